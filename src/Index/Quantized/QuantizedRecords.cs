@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
 
 namespace MiniMilvus.Index.Quantized;
 
@@ -84,21 +83,9 @@ internal readonly unsafe struct QuantizedRecords
 
     /// <summary>Asks the cache for the code of a node and its numbers.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void PrefetchCode(int node)
-    {
-        if (Sse.IsSupported) Prefetch(Code(node), Math.Min((int)_codeBytes, 768));
-    }
+    public void PrefetchCode(int node) => Prefetch.Bytes(Code(node), _codeBytes);
 
     /// <summary>Asks the cache for the neighbours of a node and their codes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void PrefetchLinks(int node)
-    {
-        if (Sse.IsSupported) Prefetch((byte*)Links(node), Math.Min((int)_listBytes, 4096));
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Prefetch(byte* at, int bytes)
-    {
-        for (int offset = 0; offset < bytes; offset += 64) Sse.Prefetch0(at + offset);
-    }
+    public void PrefetchLinks(int node) => Prefetch.Bytes(Links(node), _listBytes);
 }

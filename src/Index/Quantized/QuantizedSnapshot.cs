@@ -1,6 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
@@ -24,7 +21,9 @@ internal sealed unsafe class QuantizedSnapshot
     /// <summary>Below, whole vectors are read as fast as the query is brought into the space of the codes.</summary>
     private const int CodedRowsMin = 256;
     private const int FrontierMax = 4096;
-    private const int PrefetchedFloatsMax = 256;
+
+    /// <summary>While a row is measured by its whole vector, so many are on their way.</summary>
+    private const int RowsAhead = 4;
 
     /// <summary>Where at most one row in so many is hidden, a walk passes them by without a filter.</summary>
     private const int RowsPerHidden = 64;
@@ -174,13 +173,15 @@ internal sealed unsafe class QuantizedSnapshot
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
-        for (int i = 0; i < Math.Min(beam.Length, heap.K) && beam[i] != ulong.MaxValue; i++)
-            Prefetch(_source.Row(BeamKey.Node(beam[i])));
-        int found = 0;
-        float last = float.PositiveInfinity;
-        foreach (ulong key in beam)
+        int found = 0, asked = 0;
+        float last = float.PositiveInfinity, kth = BeamKey.Distance(beam[Math.Min(beam.Length, heap.K) - 1]);
+        ulong likely = float.IsNaN(kth) ? BeamKey.None : BeamKey.LastOf(kth + RoundingError(kth, scale, scale));
+        for (int i = 0; i < beam.Length; i++)
         {
+            ulong key = beam[i];
             if (key == ulong.MaxValue || BeamKey.Distance(key) > last) break;
+            for (; asked < Math.Min(i + RowsAhead, beam.Length) && beam[asked] < likely; asked++)
+                Prefetch.Floats(_source.Row(BeamKey.Node(beam[asked])));
             int node = BeamKey.Node(key), copies = 0;
             float distance = TMetric.Raw(in prepared[0], in _source.Row(node)[0], prepared.Length);
             if (TMetric.UsesNorms) distance *= _source.InverseNorms[node];
@@ -199,14 +200,6 @@ internal sealed unsafe class QuantizedSnapshot
         }
 
         return last;
-    }
-
-    private static void Prefetch(ReadOnlySpan<float> row)
-    {
-        if (!Sse.IsSupported) return;
-        // A hint only, so an address that moves meanwhile does no harm.
-        float* at = (float*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(row));
-        for (int i = 0; i < Math.Min(row.Length, PrefetchedFloatsMax); i += 16) Sse.Prefetch0(at + i);
     }
 
     /// <summary>

@@ -56,24 +56,30 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     public static void Link(byte* node, byte* neighbour, int padded, int coded, byte* block, int slot)
     {
         NodeNumbers* centre = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbour + padded);
-        byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
-        int shift = slot / 16 * 4, keep = 0xF0 >> shift;
+        int* codes = (int*)(block + (2 * QuantizedRecords.BlockSlots * sizeof(float)));
+        // Sixteen signs are four groups, a quarter of a register each: the slot's four bits lie in one of a quarter's four numbers.
+        int bit = (slot % 4 * 8) + (slot / 16 * 4);
+        Vector512<int> turns = Vector512.Create(bit) - (Vector512<int>.Indices & Vector512.Create(12));
+        Vector512<int> own =
+            Vector512.Equals(Vector512<int>.Indices & Vector512.Create(3), Vector512.Create(slot % 16 / 4)) & Vector512.Create(15 << bit);
         Vector512<float> squares = default, sizes = default, across = default;
         Vector512<float> nodeScale = Vector512.Create(centre->Scale), otherScale = Vector512.Create(other->Scale);
-        for (int i = 0; i < padded; i += 16)
+        nint i = 0;
+        for (; i < coded; i += 16)
         {
             Vector512<float> from = Values(node + i) * nodeScale, difference = (Values(neighbour + i) * otherScale) - from;
             squares += difference * difference;
-            if (i >= coded) continue;
             Vector512<float> isUp = Vector512.GreaterThanOrEqual(difference, Vector512<float>.Zero);
             sizes += Vector512.Abs(difference);
             across += Vector512.ConditionalSelect(isUp, from, -from);
-            int signs = (int)isUp.ExtractMostSignificantBits();
-            byte* code = codes + (i * 4);
-            code[0] = (byte)((code[0] & keep) | ((signs & 15) << shift));
-            code[16] = (byte)((code[16] & keep) | (((signs >> 4) & 15) << shift));
-            code[32] = (byte)((code[32] & keep) | (((signs >> 8) & 15) << shift));
-            code[48] = (byte)((code[48] & keep) | ((signs >> 12) << shift));
+            Vector512<int> signs = Avx512F.RotateLeftVariable(Vector512.Create((int)isUp.ExtractMostSignificantBits()), turns.AsUInt32());
+            Vector512.ConditionalSelect(own, signs, Vector512.Load(codes + i)).Store(codes + i);
+        }
+
+        for (; i < padded; i += 16)
+        {
+            Vector512<float> difference = (Values(neighbour + i) * otherScale) - (Values(node + i) * nodeScale);
+            squares += difference * difference;
         }
 
         ScalarKernels.SetFactors(centre, other, Vector512.Sum(squares), Vector512.Sum(sizes), Vector512.Sum(across), (float*)block, slot);
