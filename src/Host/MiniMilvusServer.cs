@@ -57,6 +57,8 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     public static async Task<MiniMilvusServer> StartAsync(HostOptions options, CancellationToken ct)
     {
         InstructionSets.Choose(options.SimdType);
+        using var spare = new ThreadComputePool("warm-up", 1);
+        var warming = WarmUp.RunAsync(options.Roles, spare, ct);
         // Empty: the other builders watch the whole working folder for an appsettings.json of theirs.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore();
@@ -145,6 +147,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             }
 
             await roles.StartAsync(server.RoleAddress, ct);
+            await warming;
             discovery.SetServing(true);
             ExposureWarning.Tell(options, server.GrpcAddress, roles.Access.IsRootPassword, logger);
             if (options.Has(Roles.QueryNode | Roles.DataNode))
@@ -200,10 +203,12 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
     private static void MapHttp(WebApplication app, RoleHost roles)
     {
-        app.MapGet("/healthz", () =>
-            roles.Failed.IsCompleted ? Results.Text("failed", statusCode: 503)
-            : roles.IsReady ? Results.Text("OK")
-            : Results.Text("starting", statusCode: 503));
-        app.MapGet("/livez", () => roles.Failed.IsCompleted ? Results.Text("failed", statusCode: 503) : Results.Text("OK"));
+        // With a context: for any other handler ASP.NET compiles code while the first request of any kind waits.
+        app.MapGet("/healthz", context => HealthOf(roles.IsReady).ExecuteAsync(context));
+        app.MapGet("/livez", context => HealthOf(true).ExecuteAsync(context));
+
+        IResult HealthOf(bool isReady) => roles.Failed.IsCompleted ? Results.Text("failed", statusCode: 503)
+            : isReady ? Results.Text("OK")
+            : Results.Text("starting", statusCode: 503);
     }
 }

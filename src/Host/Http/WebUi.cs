@@ -20,7 +20,7 @@ internal sealed class WebUi(EventHub hub, OwnAddress own)
     {
         string[] reading = [HttpMethods.Get, HttpMethods.Head];
         endpoints.MapMethods("/webui/{file?}", reading, context => GuardAsync(context, SendFileAsync));
-        endpoints.MapGet("/", () => Results.Redirect("/webui/"));
+        endpoints.MapGet("/", context => Results.Redirect("/webui/").ExecuteAsync(context));
         endpoints.MapGet("/webui/events", context => GuardAsync(context, SendEventsAsync));
     }
 

@@ -1,4 +1,4 @@
-using System.Numerics.Tensors;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
@@ -40,9 +40,13 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
         metric == MetricType.L2 ? 0 : Math.Max(0, squaredMax - (InnerProduct.Compute(row, row) * factor * factor));
 
     /// <summary>Moves and rotates a vector.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Project(ReadOnlySpan<float> vector, float factor, float* projected)
     {
-        TensorPrimitives.MultiplyAdd(vector, factor, _toCentre, new Span<float>(projected, vector.Length));
+        int i = 0;
+        for (; i <= vector.Length - Vector<float>.Count; i += Vector<float>.Count)
+            ((Vector.Create(vector[i..]) * factor) + new Vector<float>(_toCentre, i)).Store(projected + i);
+        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) + _toCentre[i];
         new Span<float>(projected + vector.Length, padded - vector.Length).Clear();
         _rotation.Apply(projected);
     }

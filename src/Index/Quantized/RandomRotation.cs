@@ -55,6 +55,7 @@ internal sealed unsafe class RandomRotation
 
     private int From(int round) => (round & 1) == 0 ? 0 : _length - _power;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Multiply(float* values, float* factors, int length)
     {
         if (Vector512.IsHardwareAccelerated)

@@ -27,17 +27,18 @@ internal static class Crc32CFolding
     /// What is left of a message whose checksum begins with <paramref name="state"/>: bytes whose checksum begins with zero, and how many
     /// they stand for.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int Fold(uint state, ReadOnlySpan<byte> bytes, Span<byte> remainder)
     {
         var (a, b, c, d) = (Load(bytes, 0) ^ Vector512.CreateScalar((ulong)state), Load(bytes, 1), Load(bytes, 2), Load(bytes, 3));
-        var at = FoldBytes;
+        var (at, fold) = (FoldBytes, s_fold);
         for (; bytes.Length - at >= FoldBytes; at += FoldBytes)
         {
             var next = bytes.Slice(at, FoldBytes);
-            a = Move(a) ^ Load(next, 0);
-            b = Move(b) ^ Load(next, 1);
-            c = Move(c) ^ Load(next, 2);
-            d = Move(d) ^ Load(next, 3);
+            a = Move(a, fold) ^ Load(next, 0);
+            b = Move(b, fold) ^ Load(next, 1);
+            c = Move(c, fold) ^ Load(next, 2);
+            d = Move(d, fold) ^ Load(next, 3);
         }
 
         a.AsByte().CopyTo(remainder);
@@ -53,8 +54,8 @@ internal static class Crc32CFolding
     private static Vector512<ulong> Load(ReadOnlySpan<byte> bytes, int vector) => Vector512.Create(bytes.Slice(64 * vector, 64)).AsUInt64();
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector512<ulong> Move(Vector512<ulong> value) =>
-        Pclmulqdq.V512.CarrylessMultiply(value, s_fold, 0x00) ^ Pclmulqdq.V512.CarrylessMultiply(value, s_fold, 0x11);
+    private static Vector512<ulong> Move(Vector512<ulong> value, Vector512<ulong> fold) =>
+        Pclmulqdq.V512.CarrylessMultiply(value, fold, 0x00) ^ Pclmulqdq.V512.CarrylessMultiply(value, fold, 0x11);
 
     private static Vector512<ulong> Repeat(ulong low, ulong high)
     {

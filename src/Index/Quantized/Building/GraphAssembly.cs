@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Index.Quantized.Kernels;
@@ -156,6 +157,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     public void BeginTakingOver() => _next = 0;
 
     /// <summary>Codes the links that another graph has.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void TakeOver(int worker, CancellationToken ct)
     {
         for (int first = Take(RowsPerTake); first < _begun!.Rows; first = Take(RowsPerTake))
@@ -335,6 +337,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     private int Take(int count) => Interlocked.Add(ref _next, count) - count;
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Encode(int row, QuantizedScratch scratch)
     {
         ReadOnlySpan<float> vector = _source.Row(row);
@@ -343,7 +346,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         (float scale, int sum, float norm) = Int8Encoder.Round(scratch.Query, _layout.Padded, scratch.Codes);
         byte* code = _records.Code(row);
         sbyte* codes = scratch.Codes;
-        for (int i = 0; i < _layout.Padded; i++) code[i] = (byte)(codes[i] + 128);
+        for (int i = 0; i < _records.Padded; i += sizeof(ulong)) *(ulong*)(code + i) = *(ulong*)(codes + i) ^ 0x8080_8080_8080_8080;
         float weight = _encoder.WeightOf(vector, factor, _statistics.SquaredLengthMax);
         *_records.Numbers(row) = new NodeNumbers { Norm = norm + weight, Scale = scale, Sum = sum, Weight = weight };
         new Span<int>(_records.Links(row), _layout.Slots).Fill(-1);

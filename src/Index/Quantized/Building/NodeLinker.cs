@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Index.Quantized.Kernels;
 
@@ -117,6 +118,7 @@ internal sealed unsafe class NodeLinker<TKernels>(QuantizedRecords records, ulon
     /// <summary>
     /// Links and codes a neighbour. A search beside this sees the slot with its old neighbour, with none, or with the new one.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Write(int node, int slot, int neighbour)
     {
         records.Links(node)[slot] = -1;
