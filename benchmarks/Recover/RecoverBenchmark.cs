@@ -8,7 +8,7 @@ namespace MiniMilvus.Benchmarks.Recover;
 /// <summary>
 /// kill -9 with so many rows that only the log holds, and the time from the start of the next process: to the first correct Strong answer,
 /// to the first one within twice the p99 from before the kill, and to the end of the first stretch of searches that has the recall from
-/// before within twice its p99. Beside it a plain read of the log's files in the same run.
+/// before within twice its p99. Medians of several kills; beside them a plain read of the log's files in the same run.
 /// </summary>
 internal static class RecoverBenchmark
 {
@@ -17,6 +17,7 @@ internal static class RecoverBenchmark
     private const int RoundQueries = 200;
     private const int WarmRounds = 20;
     private const int RestRounds = 9;
+    private const int Restarts = 5;
     private const int TargetRows = 100_000;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
@@ -53,19 +54,19 @@ internal static class RecoverBenchmark
         }
 
         var (bytes, rawSeconds) = ReadLog(folder);
-        var began = Stopwatch.GetTimestamp();
-        await using var second = await ServerProcess.StartAsync(folder, s_unflushed);
-        var ready = Stopwatch.GetElapsedTime(began).TotalSeconds;
-        using var again = new MilvusClient(new Uri($"http://{second.Grpc}"));
-        var recovered = again.GetCollection("recover");
-        var answered = await UntilAsync(
-            began, async () => await recovered.CountAsync(consistencyLevel: ConsistencyLevel.Strong) == rows
-                && await FindsAsync(recovered, queries, truth));
-        var (fast, settled, last) = await SettleAsync(recovered, queries, truth, rest, began);
+        var restarts = new List<Restart>();
+        while (restarts.Count < Restarts)
+        {
+            restarts.Add(await RestartAsync(folder, rows, queries, truth, rest));
+        }
+
+        Directory.Delete(folder, recursive: true);
+        var (ready, answered) = (Bench.Median(restarts.Select(r => r.Ready)), Bench.Median(restarts.Select(r => r.Answered)));
+        var (fast, settled) = (Bench.Median(restarts.Select(r => r.Fast)), Bench.Median(restarts.Select(r => r.Settled)));
         var name = $"{rows:N0} unflushed rows";
         report.Note(
-            $"{name}: at rest recall {rest.Recall:0.000}, p99 {rest.P99:0.00} ms; "
-            + $"last {RoundQueries} recall {last.Recall:0.000}, p99 {last.P99:0.00} ms; log {bytes / 1e6:N0} MB");
+            $"{name}: at rest recall {rest.Recall:0.000}, p99 {rest.P99:0.00} ms; log {bytes / 1e6:N0} MB; "
+            + $"as before after {string.Join(", ", restarts.Select(r => $"{r.Settled:0.00}"))} s");
         report.Add(Measurement.Info($"{name}: process start to its ready line", ready, "s"));
         report.Add(rows == TargetRows
             ? Measurement.AtMost($"{name}: process start to the first correct Strong answer", answered, "s", 2, null, "")
@@ -81,6 +82,21 @@ internal static class RecoverBenchmark
         report.Add(
             Measurement.Info($"{name}: replay, start of the process included", bytes / 1e6 / answered, "MB/s", bytes / 1e6 / rawSeconds,
                 "plain read of the same files"));
+    }
+
+    private static async Task<Restart> RestartAsync(string folder, int rows, float[] queries, int[] truth, Round rest)
+    {
+        var began = Stopwatch.GetTimestamp();
+        await using var server = await ServerProcess.StartAsync(folder, s_unflushed);
+        var ready = Stopwatch.GetElapsedTime(began).TotalSeconds;
+        using var client = new MilvusClient(new Uri($"http://{server.Grpc}"));
+        var collection = client.GetCollection("recover");
+        var answered = await UntilAsync(
+            began, async () => await collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong) == rows
+                && await FindsAsync(collection, queries, truth));
+        var (fast, settled) = await SettleAsync(collection, queries, truth, rest, began);
+        await server.KillAsync();
+        return new Restart(ready, answered, fast, settled);
     }
 
     /// <summary>Until what waits for a graph is at most a step.</summary>
@@ -124,7 +140,7 @@ internal static class RecoverBenchmark
     /// <summary>
     /// Searches until the last so many of them are as precise as before and at most twice as slow; and when the first one was that.
     /// </summary>
-    private static async Task<(double First, double Settled, Round Last)> SettleAsync(
+    private static async Task<(double First, double Settled)> SettleAsync(
         MilvusCollection collection, float[] queries, int[] truth, Round rest, long began)
     {
         var (first, window, last) = ((double?)null, new Queue<(double Latency, int Hits)>(), default(Round));
@@ -145,7 +161,7 @@ internal static class RecoverBenchmark
                 Bench.Percentile([.. window.Select(w => w.Latency)], 0.99));
             if (window.Count == RoundQueries && last.Recall >= rest.Recall - 0.001 && last.P99 <= 2 * rest.P99)
             {
-                return (first ?? now, now, last);
+                return (first ?? now, now);
             }
         }
 
@@ -212,4 +228,7 @@ internal static class RecoverBenchmark
     }
 
     private readonly record struct Round(double Recall, double P99);
+
+    /// <summary>Seconds from the start of the process.</summary>
+    private readonly record struct Restart(double Ready, double Answered, double Fast, double Settled);
 }
