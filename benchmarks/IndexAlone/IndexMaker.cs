@@ -1,3 +1,5 @@
+using System.Numerics.Tensors;
+
 namespace MiniMilvus.Benchmarks.IndexAlone;
 
 /// <summary>Makes rows: a 28-dimensional Gaussian → linear map to 96 → tanh(2x) → linear map to the dimension, plus noise.</summary>
@@ -23,11 +25,7 @@ internal sealed class IndexMaker(Random maps, Random rows, int dimension = Index
                     sum += inner[i] * _first[(i * Hidden) + h];
                 }
 
-                var bent = MathF.Tanh(2 * sum);
-                for (var d = 0; d < dimension; d++)
-                {
-                    target[d] += bent * _second[(h * dimension) + d];
-                }
+                TensorPrimitives.MultiplyAdd(_second.AsSpan(h * dimension, dimension), MathF.Tanh(2 * sum), target, target);
             }
 
             target.CopyTo(made, row * dimension);
