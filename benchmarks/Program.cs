@@ -17,6 +17,7 @@ using MiniMilvus.Storage.Objects;
 //   ingest | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
 //   index [rows] [--dimension N] [--data real] | ivf [rows] | filters | vectors [rows]
 //   recover [rows …] | streaming [minutes] [--rate N] [--dimension N] | upserts [rows] | window [rows]
+//   search [rows] --before OTHER/minimilvus.dll [--dimension N]
 //   text [rows] [--before OTHER/minimilvus.dll]
 //   wal [throughput|callers|latency|reading|logs|s3|quorum|peers] [--peers] [--peer kafka=HOST:PORT] [--peer pulsar=HOST:PORT]
 //   --minutes 10: how long the part quorum watches what log stores keep
@@ -30,6 +31,9 @@ try
         case "watched":
             var rounds = int.Parse(Plain(args).ElementAtOrDefault(1) ?? "9", CultureInfo.InvariantCulture);
             await WatchedIngestBenchmark.RunAsync(report, Plain(args).FirstOrDefault() ?? "", rounds);
+            break;
+        case "search" when Values(args, "--before") is [var other, ..]:
+            await TwoBuildsBenchmark.RunAsync(report, IndexData.Open(Rows(args), Dimension(args)), other);
             break;
         case "search": await SearchBenchmark.RunAsync(report, Rows(args)); break;
         case "segments": await SegmentsBenchmark.RunAsync(report, Rows(args, 5_000_000)); break;

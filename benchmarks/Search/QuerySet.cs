@@ -9,6 +9,7 @@ namespace MiniMilvus.Benchmarks.Search;
 internal sealed class QuerySet(MilvusCollection collection, float[] queries, int[] truth)
 {
     public const int Clients = 8;
+    public const int SearchesPerRate = 4 * IndexData.Queries;
     private const int EfMax = 1_024;
     private const int QueriesPerRequest = 50;
 
@@ -19,12 +20,12 @@ internal sealed class QuerySet(MilvusCollection collection, float[] queries, int
         var began = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(async _ =>
         {
-            for (var q = Interlocked.Increment(ref next); q < 4 * IndexData.Queries; q = Interlocked.Increment(ref next))
+            for (var q = Interlocked.Increment(ref next); q < SearchesPerRate; q = Interlocked.Increment(ref next))
             {
                 await SearchAsync(q % IndexData.Queries, 1, ef);
             }
         }));
-        return 4 * IndexData.Queries / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        return SearchesPerRate / Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 
     /// <summary>The least ef that reaches a recall.</summary>
@@ -61,8 +62,8 @@ internal sealed class QuerySet(MilvusCollection collection, float[] queries, int
     {
         var parameters = new SearchParameters { ConsistencyLevel = ConsistencyLevel.BoundedStaleness };
         parameters.ExtraParameters["ef"] = ef.ToString(CultureInfo.InvariantCulture);
-        var vectors = Enumerable.Range(first, count)
-            .Select(q => new ReadOnlyMemory<float>(queries, q * IndexData.Dimension, IndexData.Dimension)).ToList();
+        var floats = queries.Length / IndexData.Queries;
+        var vectors = Enumerable.Range(first, count).Select(q => new ReadOnlyMemory<float>(queries, q * floats, floats)).ToList();
         var found = await collection.SearchAsync("vector", vectors, SimilarityMetricType.L2, IndexData.TopK, parameters);
         return found.Ids.LongIds!.Count == count * IndexData.TopK
             ? found.Ids.LongIds!

@@ -37,11 +37,17 @@ internal static class SearchBenchmark
             Measurement.Info($"rows/s until {rows:N0} x {IndexData.Dimension} are durable and in a graph", rows / linked, "rows/s",
                 rows / acked, "until they are durable"));
         await MeasureAsync("growing", report, server, queries, rows);
+        await SealAsync(server, collection);
+        await MeasureAsync("sealed", report, server, queries, rows);
+    }
+
+    /// <summary>Until all rows are searched in indexes of sealed segments.</summary>
+    public static async Task SealAsync(ServerProcess server, MilvusCollection collection)
+    {
         await collection.FlushAsync();
         await collection.WaitForIndexBuildAsync("vector");
         await WaitAsync(server, "minimilvus_querynode_growing_rows", 0);
         await Task.Delay(1_000); // The swap to the index follows its commit.
-        await MeasureAsync("sealed", report, server, queries, rows);
     }
 
     private static async Task WaitAsync(ServerProcess server, string metric, double most)

@@ -53,8 +53,8 @@ internal sealed class StreamingBenchmark(
         await Bench.FillAsync(write, _rows[0], 1_000, 4, data.Floats);
         await SettleAsync();
         var buildRate = data.Rows / Stopwatch.GetElapsedTime(began).TotalSeconds;
-        await ReadAsync(RestTime / 2, default); // Compiled and warm.
-        var rest = Bench.Percentile(await ReadAsync(RestTime, default), 0.99);
+        await ReadAsync(RestTime, default); // Compiled and warm, and the first index is built.
+        var rest = Bench.Percentile(await ReadAsync(3 * RestTime, default), 0.99); // All ratios rest on it.
         report.Add(Measurement.Info($"build rate: rows/s of {data.Floats} floats until durable and in a graph", buildRate, "rows/s"));
         report.Add(Measurement.Info($"p99 at rest, {data.Rows:N0} rows, ef {Ef}", rest, "ms"));
         double[] given = [.. rates.Select(rate => double.Parse(rate, CultureInfo.InvariantCulture) / buildRate)];
