@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The one test command: sets up, builds once, runs every test project, cross-builds, and ends with one line for the whole.
 #   ./test.sh [--install] [--require-all] [--analyzers] [--long] [--mutations[=ci]] [--arm[=ci]]
-#   --install      install what is missing (done without asking when root): .NET SDK 10, node, npm, strace, docker-compose, etcd, radosgw, mkfs.ext4, chromium
+#   --install      install what is missing (done without asking when root): .NET SDK 10, node, npm, strace, docker-compose, etcd, radosgw, mkfs.ext4, chromium;
+#                  MinIO where micromamba is there
 #   --require-all  a skipped test fails the run
 #   --analyzers    also build with the analyzers, as every other build does: about a minute (CI)
 #   --long         more seeds (a thousand worlds, a thousand walks for each place), larger plots, more rows (MINIMILVUS_LONG=1); hours
@@ -27,7 +28,7 @@ for argument in "$@"; do
     --mutations=ci) mutations=ci ;;
     --arm) arm=all ;;
     --arm=ci) arm=ci ;;
-    -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "test.sh: unknown argument '$argument' (see --help)" >&2; exit 2 ;;
   esac
 done
@@ -100,6 +101,16 @@ set_up_tools() {
   if [ ${#missing[@]} -gt 0 ] && [ "$install" = 1 ]; then install_packages "${missing[@]}"; fi
 }
 
+# Debian and Ubuntu have no package of MinIO; conda-forge has one.
+minio_home=${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus/minio
+export PATH="$PATH:$minio_home/bin"
+set_up_minio() {
+  command -v minio > /dev/null || [ "$install" = 0 ] && return
+  command -v micromamba > /dev/null || { echo "no micromamba: install it, or MinIO by hand"; return; }
+  micromamba create -q -y -p "$minio_home" -c conda-forge minio-server > "$results/minio.log" 2>&1 \
+    || { echo "micromamba could not install minio-server:"; tail -3 "$results/minio.log"; }
+}
+
 set_up_node_packages() {
   local folder=tests/EndToEnd/node
   [ -f "$folder/package-lock.json" ] && command -v npm > /dev/null || return
@@ -110,7 +121,7 @@ set_up_node_packages() {
 
 step "Set up"
 set_up_dotnet
-{ set_up_tools; set_up_node_packages; } > "$results/setup.log" 2>&1 &
+{ set_up_tools; set_up_minio; set_up_node_packages; } > "$results/setup.log" 2>&1 &
 setup=$!
 
 # ---- build once, while the tools install ------------------------------------------------------------------------

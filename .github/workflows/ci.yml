@@ -18,6 +18,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
+      - uses: mamba-org/setup-micromamba@v2 # for MinIO
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --analyzers --mutations=ci --install
       - name: Searches by codes with narrower registers and with none

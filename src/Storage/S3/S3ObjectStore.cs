@@ -58,6 +58,12 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
 
     public async ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct)
     {
+        if (condition is PutCondition.IfMatch match && Options.Profile.MatchesAbsentKeys && await HeadAsync(key, ct) is null)
+        {
+            throw MiniMilvusException.Conflict(
+                ErrorReason.Unspecified, $"put of '{key}': expected an object with the ETag {match.ETag}, found none");
+        }
+
         // A put that was given up may still be sending for a moment: the stream ends with the call, and the signed hash refuses changed
         // bytes.
         using var stream = new SequenceStream(content);

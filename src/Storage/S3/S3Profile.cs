@@ -14,7 +14,7 @@ public sealed record S3Profile
     public static S3Profile S3 { get; } = new("s3") { StoresChecksums = true, NeedsEndpoint = false };
 
     /// <summary>MinIO.</summary>
-    public static S3Profile Minio { get; } = new("minio") { PathStyle = true, DefaultRegion = "us-east-1" };
+    public static S3Profile Minio { get; } = new("minio") { PathStyle = true, DefaultRegion = "us-east-1", MatchesAbsentKeys = true };
 
     /// <summary>
     /// Google Cloud Storage with an HMAC key: its own condition, which it takes only in requests signed its own way (GOOG4-HMAC-SHA256).
@@ -42,6 +42,9 @@ public sealed record S3Profile
 
     /// <summary>Whether a put can be bound to an ETag (If-Match).</summary>
     public bool HasIfMatch { get; private init; } = true;
+
+    /// <summary>The server may take such a put where there is no object at all: MinIO did until 2025.</summary>
+    internal bool MatchesAbsentKeys { get; private init; }
 
     /// <summary>endpoint/bucket/key rather than bucket.endpoint/key.</summary>
     public bool PathStyle { get; private init; }

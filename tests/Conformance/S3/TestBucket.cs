@@ -8,12 +8,12 @@ namespace MiniMilvus.Conformance.S3;
 /// The variable has settings with semicolons between: profile=minio;endpoint=http://127.0.0.1:9000;bucket=tests;accessKey=…;secretKey=…
 /// (also region, sessionToken, rootPath, pathStyle, createBucket; without keys those of the environment are taken).
 /// </summary>
-public sealed class TestBucket : IAsyncLifetime
+public class TestBucket : IAsyncLifetime
 {
     public const string Variable = "MINIMILVUS_TEST_S3";
     private static int s_roots;
     private readonly string _run = Path.GetRandomFileName();
-    private Radosgw? _radosgw;
+    private IAsyncDisposable? _server;
     private S3Options? _options;
 
     /// <summary>Whether the bucket is a user's, which is left as it was found.</summary>
@@ -24,7 +24,11 @@ public sealed class TestBucket : IAsyncLifetime
     /// <summary>Each time another root path.</summary>
     public async Task<S3Options> OptionsAsync()
     {
-        _options ??= IsForeign ? Parse(Environment.GetEnvironmentVariable(Variable)!) : (_radosgw = await Radosgw.StartAsync()).Options;
+        if (_options is null)
+        {
+            (_options, _server) = await StartAsync();
+        }
+
         var root = $"minimilvus-tests/{_run}/{Interlocked.Increment(ref s_roots)}";
         return _options with { RootPath = _options.RootPath.Length > 0 ? $"{_options.RootPath}/{root}" : root };
     }
@@ -45,10 +49,22 @@ public sealed class TestBucket : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if (_radosgw is not null)
+        if (_server is not null)
         {
-            await _radosgw.DisposeAsync();
+            await _server.DisposeAsync();
         }
+    }
+
+    /// <returns>The bucket, and the server if it was started for it.</returns>
+    protected virtual async Task<(S3Options Options, IAsyncDisposable? Server)> StartAsync()
+    {
+        if (IsForeign)
+        {
+            return (Parse(Environment.GetEnvironmentVariable(Variable)!), null);
+        }
+
+        var server = await Radosgw.StartAsync();
+        return (server.Options, server);
     }
 
     public static S3Options Parse(string text)
