@@ -16,7 +16,7 @@ namespace MiniMilvus.Index.Quantized;
 internal sealed unsafe class QuantizedSnapshot
 {
     /// <summary>Walking to a node takes about as long as reading so many bytes of codes, and some more for each row of them.</summary>
-    private const double BytesPerHop = 20_000, BytesPerCode = 250;
+    private const double BytesPerHop = 12_000, BytesPerCode = 250;
 
     /// <summary>Below, whole vectors are read as fast as the query is brought into the space of the codes.</summary>
     private const int CodedRowsMin = 256;
