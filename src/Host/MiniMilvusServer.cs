@@ -85,7 +85,8 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var tls = options.Security.TlsMode == 0
             ? null
             : new TlsPort(new ServerCertificate(options.Tls, options.Security.TlsMode == 2, TimeProvider.System), TimeProvider.System);
-        var api = new ApiPort(tls, new RestOrigins(options.RestOrigins), TimeProvider.System);
+        var own = new OwnAddress(IPAddress.Parse(options.Listen));
+        var api = new ApiPort(tls, new RestOrigins(options.RestOrigins, own), TimeProvider.System);
         api.AddServices(builder.Services);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
@@ -100,7 +101,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         options = MemoryShares.Fit(options, memoryBytes);
         var messages = new MessageWaiting(memoryBytes / 3);
         messages.AddServices(builder.Services);
-        var own = new OwnAddress(IPAddress.Parse(options.Listen));
         var heap = new HeapMeter(new RuntimeHeap(), TimeProvider.System);
         var budget = new MemoryBudget(memoryBytes, heap.UsedBytes) { Messages = messages.Room };
         var roles = new RoleHost(options, own.IsLoopback, budget, builder.AddTelemetry());

@@ -60,6 +60,11 @@ public sealed partial class RestTests
         Assert.Equal(HttpStatusCode.Forbidden, status);
         Assert.Contains("DropCollection: permission deny to ann", reason, StringComparison.Ordinal);
 
+        using (var first = await http.GetAsync(new Uri("/v1/vector/collections", UriKind.Relative)))
+        {
+            Assert.Equal(HttpStatusCode.Unauthorized, first.StatusCode);
+        }
+
         using (var plain = new HttpClient())
         {
             using var refused = await plain.GetAsync(new Uri($"http://{server.GrpcAddress}/"));

@@ -7,9 +7,17 @@ namespace MiniMilvus.Host.Http;
 internal sealed class RestEndpoint
 {
     private static readonly RestEndpoint s_mark = new();
+    private static readonly string[] s_paths = [RestApi.Path, RestApi.FirstVersionPath];
 
-    public static void Map(IEndpointRouteBuilder endpoints, RoleHost roles) =>
-        endpoints.Map(RestApi.Path + "/{**route}", context => roles.Rest is { } rest
-            ? rest.InvokeAsync(context)
-            : RestApi.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, "starting")).WithMetadata(s_mark);
+    public static void Map(IEndpointRouteBuilder endpoints, RoleHost roles)
+    {
+        foreach (var path in s_paths)
+        {
+            endpoints.Map(path + "/{**route}", context => roles.Rest is { } rest
+                ? rest.InvokeAsync(context)
+                : RestApi.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, "starting")).WithMetadata(s_mark);
+        }
+    }
+
+    public static bool Has(PathString path) => s_paths.Any(p => path.StartsWithSegments(p));
 }

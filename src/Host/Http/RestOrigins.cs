@@ -6,7 +6,7 @@ namespace MiniMilvus.Host.Http;
 /// machine, also under a name that leads to 127.0.0.1. It is refused, unless the setting names the site.
 /// </summary>
 /// <param name="allowed">With commas between them; "*" = all, as in Milvus.</param>
-internal sealed class RestOrigins(string allowed)
+internal sealed class RestOrigins(string allowed, OwnAddress own)
 {
     private readonly string[] _allowed = allowed.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
@@ -14,6 +14,11 @@ internal sealed class RestOrigins(string allowed)
     public string? Refuse(HttpContext context)
     {
         var origin = context.Request.Headers.Origin.ToString();
+        if (origin.Length == 0 && HttpMethods.IsGet(context.Request.Method) && own.Refuse(context.Request) is not null)
+        {
+            origin = $"{context.Request.Scheme}://{context.Request.Host}"; // A page that reads from its own site sends none.
+        }
+
         if (origin.Length == 0)
         {
             return null;

@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Diagnostics.Metrics;
-using MiniMilvus.Proxy.Rest;
+using MiniMilvus.Host.Http;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
@@ -47,7 +47,7 @@ internal static class TelemetryServices
         telemetry.WithTracing(traces => traces.AddSource(StationTraces.Source)
             // The API, and not who looks at the server.
             .AddAspNetCoreInstrumentation(o => o.Filter = request =>
-                request.Request.Protocol == HttpProtocol.Http2 || request.Request.Path.StartsWithSegments(RestApi.Path))
+                request.Request.Protocol == HttpProtocol.Http2 || RestEndpoint.Has(request.Request.Path))
             .AddOtlpExporter());
         return new StationTraces(TimeProvider.System);
     }

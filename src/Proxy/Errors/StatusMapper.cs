@@ -19,6 +19,8 @@ internal static class StatusMapper
 
     public const int TooLargeCode = 1102;
 
+    public const int CollectionNotFoundCode = 100;
+
     private const string InDoubt = "it may have happened or not: look, or repeat it only if doing it twice does no harm";
 
     public static Status Success() => new() { Code = 0, ErrorCode = ErrorCode.Success };
@@ -42,7 +44,7 @@ internal static class StatusMapper
         ErrorReason.NotReady => (1, ErrorCode.NotReadyServe),
         ErrorReason.DiskFull => (7, ErrorCode.UnexpectedError),
         ErrorReason.RateLimited => (8, ErrorCode.RateLimit),
-        ErrorReason.CollectionNotFound => (100, ErrorCode.CollectionNotExists),
+        ErrorReason.CollectionNotFound => (CollectionNotFoundCode, ErrorCode.CollectionNotExists),
         ErrorReason.CollectionNotLoaded => (101, ErrorCode.UnexpectedError),
         ErrorReason.TooManyCollections => (102, ErrorCode.UnexpectedError),
         ErrorReason.CollectionNotFullyLoaded => (103, ErrorCode.UnexpectedError),

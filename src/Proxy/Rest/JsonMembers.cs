@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
 namespace MiniMilvus.Proxy.Rest;
@@ -37,6 +38,23 @@ internal sealed class JsonMembers
         reader.Read(); // Anything behind the object is an error of its own.
         return members;
     }
+
+    /// <summary>The parameters of a URL, each a text.</summary>
+    public static JsonMembers Of(IQueryCollection query)
+    {
+        var members = new JsonMembers("");
+        foreach (var (name, values) in query)
+        {
+            members.SetText(name, values[0] ?? "");
+        }
+
+        return members;
+    }
+
+    /// <param name="json">One whole value.</param>
+    public void Set(string name, ReadOnlySpan<byte> json) => _all[name] = json.ToArray();
+
+    public void SetText(string name, string text) => Set(name, [(byte)'"', .. JsonEncodedText.Encode(text).EncodedUtf8Bytes, (byte)'"']);
 
     /// <summary>Empty when the member is absent or null.</summary>
     public ReadOnlyMemory<byte> Raw(string name) =>

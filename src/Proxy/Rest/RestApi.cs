@@ -6,12 +6,13 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Grpc;
+using MiniMilvus.Proxy.Rest.Routes;
 
 namespace MiniMilvus.Proxy.Rest;
 
 /// <summary>
 /// Milvus's RESTful API v2: a POST with a JSON object to <c>/v2/vectordb/…</c>. Each request becomes the messages of gRPC calls and goes
-/// to the service that answers those, so rules, limits, metrics and errors are the same.
+/// to the service that answers those, so rules, limits, metrics and errors are the same. Version 1 is answered by way of version 2.
 /// </summary>
 /// <param name="access">Null when nobody has to log in.</param>
 /// <param name="room">Large requests wait for memory there.</param>
@@ -21,6 +22,9 @@ public sealed class RestApi(
 {
     /// <summary>Where it begins.</summary>
     public const string Path = "/v2/vectordb";
+
+    /// <summary>Where version 1 begins.</summary>
+    public const string FirstVersionPath = "/v1/vector";
 
     private const string TimeoutHeader = "Request-Timeout";
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
@@ -35,22 +39,26 @@ public sealed class RestApi(
     /// <summary>Answers one request.</summary>
     public async Task InvokeAsync(HttpContext http)
     {
-        var route = http.Request.Path.Value![Path.Length..].Trim('/');
-        if (!RestRoutes.All.TryGetValue(route, out var handler))
+        var (path, routes, success) = http.Request.Path.StartsWithSegments(FirstVersionPath)
+            ? (FirstVersionPath, FirstVersionRoutes.All, StatusCodes.Status200OK)
+            : (Path, RestRoutes.All, 0);
+        var route = http.Request.Path.Value![path.Length..].Trim('/');
+        if (!routes.TryGetValue(route, out var found))
         {
-            await RefuseAsync(http, StatusCodes.Status404NotFound, $"no such route: {Path}/{route}");
+            await RefuseAsync(http, StatusCodes.Status404NotFound, $"no such route: {path}/{route}");
             return;
         }
 
-        if (!HttpMethods.IsPost(http.Request.Method))
+        if (!HttpMethods.Equals(http.Request.Method, found.Method))
         {
-            http.Response.Headers.Allow = HttpMethods.Post;
-            await RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, $"expected a POST, found {http.Request.Method}");
+            http.Response.Headers.Allow = found.Method;
+            await RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, $"expected a {found.Method}, found {http.Request.Method}");
             return;
         }
 
         // A page of another site may send any other type without being asked whether it may.
-        if (!http.Request.HasJsonContentType())
+        var hasBody = HttpMethods.IsPost(found.Method);
+        if (hasBody && !http.Request.HasJsonContentType())
         {
             await RestAnswer.RefuseAsync(http, StatusCodes.Status415UnsupportedMediaType, RestException.WrongFormat,
                 $"can only accept json format request: expected the header Content-Type: application/json, "
@@ -66,9 +74,11 @@ public sealed class RestApi(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         try
         {
-            var body = await RequestBody.ReadAsync(http.Request, room, requestBytesMax, ending.Token);
-            var request = new RestRequest(service, access, http, JsonMembers.Of(body), time, ending.Token);
-            await (await handler(request)).WriteAsync(http);
+            var members = hasBody
+                ? JsonMembers.Of(await RequestBody.ReadAsync(http.Request, room, requestBytesMax, ending.Token))
+                : JsonMembers.Of(http.Request.Query);
+            var request = new RestRequest(service, access, http, members, time, ending.Token);
+            await (await found.Handler(request)).WriteAsync(http, success);
         }
         catch (RestException e)
         {

@@ -31,7 +31,8 @@ internal static class SchemaWriter
         json.WriteEndArray();
     }
 
-    public static void Fields(Utf8JsonWriter json, IEnumerable<FieldSchema> fields)
+    /// <param name="hasSizesInTypes">As version 1 has them: <c>FloatVector(128)</c>, <c>VarChar(50)</c>.</param>
+    public static void Fields(Utf8JsonWriter json, IEnumerable<FieldSchema> fields, bool hasSizesInTypes = false)
     {
         json.WriteStartArray("fields");
         foreach (var field in fields.Where(f => !f.IsDynamic))
@@ -39,7 +40,10 @@ internal static class SchemaWriter
             json.WriteStartObject();
             json.WriteString("name", field.Name);
             json.WriteNumber("id", field.FieldID);
-            json.WriteString("type", WireNames<DataType>.Of(field.DataType));
+            var size = hasSizesInTypes && field.DataType != DataType.Array
+                ? field.TypeParams.FirstOrDefault(p => p.Key is "dim" or "max_length")
+                : null;
+            json.WriteString("type", WireNames<DataType>.Of(field.DataType) + (size is null ? "" : $"({size.Value})"));
             json.WriteString("description", field.Description);
             json.WriteBoolean("primaryKey", field.IsPrimaryKey);
             json.WriteBoolean("autoId", field.AutoID);

@@ -16,7 +16,8 @@ internal static class CollectionCreation
     private const string Vector = "vector";
     private const int Partitions = 64;
 
-    public static async ValueTask<RestAnswer> CreateAsync(RestRequest r)
+    /// <param name="indexName">Of a collection from a dimension alone; null = that of its field.</param>
+    public static async ValueTask<RestAnswer> CreateAsync(RestRequest r, string? indexName = null)
     {
         var (database, name) = (r.Database, r.Collection);
         var parameters = r.Body.Object("params");
@@ -42,7 +43,7 @@ internal static class CollectionCreation
         await r.CallAsync(r.Service.CreateCollection, request);
         if (isQuick)
         {
-            indexes = [QuickIndex(r, wire)];
+            indexes = [QuickIndex(r, wire, indexName)];
         }
 
         foreach (var index in indexes)
@@ -106,12 +107,12 @@ internal static class CollectionCreation
         };
     }
 
-    private static CreateIndexRequest QuickIndex(RestRequest r, CollectionSchema schema) => new()
+    private static CreateIndexRequest QuickIndex(RestRequest r, CollectionSchema schema, string? name) => new()
     {
         DbName = r.Database,
         CollectionName = r.Collection,
         FieldName = schema.Fields[1].Name,
-        IndexName = schema.Fields[1].Name,
+        IndexName = name ?? schema.Fields[1].Name,
         ExtraParams =
         {
             new KeyValuePair { Key = "index_type", Value = "AUTOINDEX" },

@@ -8,7 +8,7 @@ namespace MiniMilvus.Proxy.Rest.Routes;
 /// </summary>
 internal static class CollectionDescription
 {
-    public static async ValueTask<RestAnswer> DescribeAsync(RestRequest r)
+    public static async ValueTask<RestAnswer> DescribeAsync(RestRequest r, bool hasSizesInTypes = false)
     {
         var (database, name) = (r.Database, r.Collection);
         var found = await r.CallAsync(
@@ -26,7 +26,7 @@ internal static class CollectionDescription
                 json.WriteNumber("collectionID", found.CollectionID);
                 json.WriteString("description", found.Schema.Description);
                 json.WriteBoolean("autoId", found.Schema.Fields.Any(f => f.IsPrimaryKey && f.AutoID));
-                SchemaWriter.Fields(json, found.Schema.Fields);
+                SchemaWriter.Fields(json, found.Schema.Fields, hasSizesInTypes);
                 SchemaWriter.Structs(json, found.Schema.StructArrayFields);
                 SchemaWriter.Functions(json, found.Schema.Functions);
                 SchemaWriter.Texts(json, "aliases", aliases?.Aliases ?? []);

@@ -15,8 +15,8 @@ internal static class CollectionRoutes
             r.Service.ShowCollections, new ShowCollectionsRequest { DbName = r.Database })).CollectionNames)),
         ("collections/has", async r => Has(await r.CallAsync(
             r.Service.HasCollection, new HasCollectionRequest { DbName = r.Database, CollectionName = r.Collection }))),
-        ("collections/create", CollectionCreation.CreateAsync),
-        ("collections/describe", CollectionDescription.DescribeAsync),
+        ("collections/create", r => CollectionCreation.CreateAsync(r)),
+        ("collections/describe", r => CollectionDescription.DescribeAsync(r)),
         ("collections/drop", r => r.DoAsync(
             r.Service.DropCollection, new DropCollectionRequest { DbName = r.Database, CollectionName = r.Collection })),
         ("collections/rename", r => r.DoAsync(r.Service.RenameCollection, new RenameCollectionRequest
