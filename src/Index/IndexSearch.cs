@@ -37,7 +37,7 @@ public readonly record struct IndexSearch
 
     /// <summary>
     /// Rows beyond this distance are not wanted, and may be left out. All others are: lists are scanned until none of the next few has one
-    /// (a range search).
+    /// (a range search). A graph of codes walks as far as without it, and reads fewer whole vectors.
     /// </summary>
     public float Farthest { get; init; } = float.PositiveInfinity;
 

@@ -51,7 +51,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         QuantizedSnapshot? shown = Volatile.Read(ref _shown);
         if (Wanted(query, search, shown?.Count ?? 0, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int found = shown!.Search<TKernels>(query, search, k, limit, allowed, pool, results, ref stats);
-        return found == k ? k : Scan(query, search, k, limit, allowed, results, ref stats);
+        return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 
     public override void AddUpTo(int end, int rowsPerYield, CancellationToken cancellationToken)

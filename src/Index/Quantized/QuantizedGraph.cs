@@ -95,6 +95,6 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         // A scan is also the way out for a walk that cost too much or could not reach k rows: the answer is complete in any case.
         int found = Shown.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
-        return found == k ? k : Scan(query, search, k, limit, allowed, results, ref stats);
+        return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 }

@@ -59,8 +59,8 @@ internal sealed unsafe class QuantizedSnapshot
     public float Growth { get; init; }
 
     /// <summary>
-    /// Writes the k nearest allowed rows, best first. 0 where they are so few, or so many are asked for, that a scan of whole vectors costs
-    /// less, and where codes do not tell the nearest rows from others.
+    /// Writes the k nearest allowed rows, best first, or fewer that end beyond <see cref="IndexSearch.Farthest"/>. 0 where they are so few,
+    /// or so many are asked for, that a scan of whole vectors costs less, and where codes do not tell the nearest rows from others.
     /// </summary>
     public int Search(
         InstructionSet kernels, ReadOnlySpan<float> query, in IndexSearch search, int k, int limit, int allowed, HnswScratchPool pool,
@@ -92,10 +92,9 @@ internal sealed unsafe class QuantizedSnapshot
                 ? Walk<TKernels, RowsBelow>(query, search, new RowsBelow(limit), allowed, ef, scratch, ref heap, ref stats)
                 : Walk<TKernels, RowsInBelow>(
                     query, search, new RowsInBelow(search.Allowed, limit), allowed, ef, scratch, ref heap, ref stats));
-            return (isWalked || (codesPay && ScanCodes<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats)))
-                && heap.Count == k
-                ? heap.DrainSorted(results)
-                : 0;
+            if (!isWalked && !(codesPay && ScanCodes<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats))) return 0;
+            int found = heap.DrainSorted(results);
+            return found == k || (found > 0 && results[found - 1].Distance > search.Farthest) ? found : 0;
         }
         finally
         {
@@ -134,7 +133,7 @@ internal sealed unsafe class QuantizedSnapshot
         }
 
         ReadOnlySpan<ulong> beam = new(memory.Beam, reach.Width);
-        if (isDone) Rank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, filter, _twins, ref heap, ref stats);
+        if (isDone) Rank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Farthest, filter, _twins, ref heap, ref stats);
         return isDone;
     }
 
@@ -153,23 +152,24 @@ internal sealed unsafe class QuantizedSnapshot
         stats.DistanceComputations += allowed;
         ReadOnlySpan<ulong> beam = new(memory.Beam, width);
         // Each row is here by itself, also one whose vector others have.
-        float last = Rank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, new RowsBelow(limit), null, ref heap, ref stats);
+        float last = Rank(
+            scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Farthest, new RowsBelow(limit), null, ref heap, ref stats);
         return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > last;
     }
 
-    private float Rank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, TFilter filter, int* twins,
-        ref TopKHeap heap, ref SearchStats stats)
+    private float Rank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest, TFilter filter,
+        int* twins, ref TopKHeap heap, ref SearchStats stats)
         where TFilter : struct, IRowFilter => _source.Space.Metric switch
         {
-            MetricType.L2 => Rank<L2Metric, TFilter>(prepared, beam, scale, filter, twins, ref heap, ref stats),
-            MetricType.IP => Rank<InnerProductMetric, TFilter>(prepared, beam, scale, filter, twins, ref heap, ref stats),
-            _ => Rank<CosineMetric, TFilter>(prepared, beam, scale, filter, twins, ref heap, ref stats),
+            MetricType.L2 => Rank<L2Metric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
+            MetricType.IP => Rank<InnerProductMetric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
+            _ => Rank<CosineMetric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
         };
 
-    /// <summary>Measures by whole vectors whoever may be among the k nearest as far as int8 codes can tell.</summary>
+    /// <summary>Measures by whole vectors whoever may be among the k nearest, and not too far, as far as int8 codes can tell.</summary>
     /// <returns>Up to which int8 distance that is.</returns>
-    private float Rank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, TFilter filter, int* twins,
-        ref TopKHeap heap, ref SearchStats stats)
+    private float Rank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest,
+        TFilter filter, int* twins, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
@@ -195,7 +195,7 @@ internal sealed unsafe class QuantizedSnapshot
             }
 
             found += copies;
-            if (found >= heap.K && float.IsPositiveInfinity(last))
+            if ((found >= heap.K || (copies > 0 && distance > farthest)) && float.IsPositiveInfinity(last))
                 last = BeamKey.Distance(key) + RoundingError(BeamKey.Distance(key), scale, _records.Numbers(node)->Scale);
         }
 

@@ -6,6 +6,7 @@ using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.QueryNode.Segments;
@@ -188,8 +189,9 @@ internal sealed class VectorSearch
             {
                 var search = new IndexSearch(bounded, Math.Max(_ef, bounded))
                 {
-                    Allowed = task.Allowed, RowLimit = task.Rows, RefineK = _refineK, Probes = _request.Probes, Farthest = _farthest,
-                        Path = _path,
+                    Allowed = task.Allowed, RowLimit = task.Rows, RefineK = _refineK, Probes = _request.Probes, Path = _path,
+                    // What is farther than all that the heap holds won't enter it. Lists would take that for a range, and scan more.
+                    Farthest = index is InvertedLists ? _farthest : Math.Min(_farthest, heaps[i].Threshold),
                 };
                 var found = index.Search(queries.Slice(i * _space.Dimension, _space.Dimension), search, _scratch, results, ref stats);
                 foreach (var neighbor in results.AsSpan(0, found))
