@@ -73,6 +73,24 @@ public sealed class RestFirstVersionTests(RestServer server) : IClassFixture<Res
         Assert.Equal(expected, response.StatusCode);
     }
 
+    [Theory]
+    [InlineData(null, HttpStatusCode.OK)]
+    [InlineData("http://example.org", HttpStatusCode.Forbidden)]
+    [InlineData("null", HttpStatusCode.Forbidden)]
+    public async Task Programs_may_call_their_json_plain_text_and_pages_may_not(string? origin, HttpStatusCode expected)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/v1/vector/collections/create");
+        request.Content = new StringContent("""{"collectionName": "plain", "dimension": 2}""");
+        if (origin is not null)
+        {
+            request.Headers.Add("Origin", origin);
+        }
+
+        using var response = await server.Http.SendAsync(request);
+        var code = JsonElement.Parse(await response.Content.ReadAsStringAsync()).GetProperty("code").GetInt32();
+        Assert.Equal((expected, (int)expected), (response.StatusCode, code));
+    }
+
     /// <param name="json">Null = a GET.</param>
     private async Task<JsonElement> AskAsync(string route, string? json)
     {

@@ -39,7 +39,8 @@ public sealed class RestApi(
     /// <summary>Answers one request.</summary>
     public async Task InvokeAsync(HttpContext http)
     {
-        var (path, routes, success) = http.Request.Path.StartsWithSegments(FirstVersionPath)
+        var isFirstVersion = http.Request.Path.StartsWithSegments(FirstVersionPath);
+        var (path, routes, success) = isFirstVersion
             ? (FirstVersionPath, FirstVersionRoutes.All, StatusCodes.Status200OK)
             : (Path, RestRoutes.All, 0);
         var route = http.Request.Path.Value![path.Length..].Trim('/');
@@ -56,9 +57,9 @@ public sealed class RestApi(
             return;
         }
 
-        // A page of another site may send any other type without being asked whether it may.
-        var hasBody = HttpMethods.IsPost(found.Method);
-        if (hasBody && !http.Request.HasJsonContentType())
+        // A page of another site may send any other type without being asked whether it may. So does the Node SDK of version 1:
+        // there pages are refused by their origin alone.
+        if (!isFirstVersion && !http.Request.HasJsonContentType())
         {
             await RestAnswer.RefuseAsync(http, StatusCodes.Status415UnsupportedMediaType, RestException.WrongFormat,
                 $"can only accept json format request: expected the header Content-Type: application/json, "
@@ -74,7 +75,7 @@ public sealed class RestApi(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         try
         {
-            var members = hasBody
+            var members = HttpMethods.IsPost(found.Method)
                 ? JsonMembers.Of(await RequestBody.ReadAsync(http.Request, room, requestBytesMax, ending.Token))
                 : JsonMembers.Of(http.Request.Query);
             var request = new RestRequest(service, access, http, members, time, ending.Token);
