@@ -17,10 +17,12 @@ public sealed partial class FigureTests
     public void Every_missed_target_of_the_quoted_runs_stands_on_the_page_in_bold()
     {
         var bold = Bold().Matches(Repository.Read(Page)).SelectMany(m => Number().Matches(m.Value)).CountBy(n => n.Value).ToDictionary();
-        // A file of several benchmarks may be quoted for one of them, while a newer run has replaced another.
+        // A file may be quoted for some of its benchmarks or figures, while a newer run has replaced others.
         var missed = Quoted().SelectMany(f => Lines(f).Select(l => (File: f, Line: l)))
-            .GroupBy(l => (Benchmark(l.Line), l.Line.TryGetProperty("data", out var data) ? data.GetString() : null))
-            .SelectMany(g => g.Where(l => g.Key.Item1 is null || Date(l.File) == g.Max(n => Date(n.File)))).Select(l => l.Line)
+            .GroupBy(l => (Benchmark(l.Line), Text(l.Line, "data")))
+            .SelectMany(g => g.Where(l => g.Key.Item1 is null || Date(l.File) == g.Max(n => Date(n.File))))
+            .GroupBy(l => (Text(l.Line, "name"), Text(l.Line, "data")))
+            .SelectMany(g => g.Where(l => Date(l.File) == g.Max(n => Date(n.File)))).Select(l => l.Line)
             .Where(l => l.TryGetProperty("holds", out var holds) && holds.ValueKind == JsonValueKind.False)
             .Select(l => (Name: l.GetProperty("name").GetString(), Figure: Figure(l)));
         // Two targets that were missed by as much are two bold figures.
@@ -67,7 +69,9 @@ public sealed partial class FigureTests
     private static IEnumerable<JsonElement> Lines(string file) =>
         Repository.Read(file).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(l => JsonDocument.Parse(l).RootElement);
 
-    private static string? Benchmark(JsonElement line) => line.TryGetProperty("benchmark", out var name) ? name.GetString() : null;
+    private static string? Benchmark(JsonElement line) => Text(line, "benchmark");
+
+    private static string? Text(JsonElement line, string property) => line.TryGetProperty(property, out var text) ? text.GetString() : null;
 
     private static string Date(string file) => Path.GetFileName(file)[..10];
 
