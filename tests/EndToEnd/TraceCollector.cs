@@ -87,8 +87,16 @@ internal sealed class TraceCollector : IAsyncDisposable
             }
 
             using var body = new MemoryStream();
-            await call.Request.InputStream.CopyToAsync(body);
-            call.Response.Close();
+            try
+            {
+                await call.Request.InputStream.CopyToAsync(body);
+                call.Response.Close();
+            }
+            catch (Exception e) when (e is HttpListenerException or IOException or ObjectDisposedException)
+            {
+                continue; // Servers export until they are killed at the end of a test. Spans that are missed fail it by themselves.
+            }
+
             _heard.Enqueue(body.ToArray());
             foreach (var name in call.Request.RawUrl == Metrics ? [Metrics] : NamesIn(body.ToArray()))
             {
