@@ -10,10 +10,11 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Storage.S3;
 
 /// <summary>
-/// Objects in a bucket, through AWSSDK.S3; one call is one request (a list: one a page), never retried here. Every request ends within
-/// its time limit. A whole object is one put: multipart uploads are not used, for their commit is not conditional everywhere.
-/// Besides the contract's errors: Invalid for keys that are refused, a bucket that does not exist, and (reason NotSupported) a condition
-/// that the server does not know. An empty 404 of a HEAD is taken as "absent": <see cref="OpenAsync"/> has seen the bucket.
+/// Objects in a bucket, through AWSSDK.S3; one call is one request (a list: one a page; MinIO's put bound to an ETag: two), never retried
+/// here. Every request ends within its time limit. A whole object is one put: multipart uploads are not used, for their commit is not
+/// conditional everywhere. Besides the contract's errors: Invalid for keys that are refused, a bucket that does not exist, and (reason
+/// NotSupported) a condition that the server does not know. An empty 404 of a HEAD is taken as "absent": <see cref="OpenAsync"/> has seen
+/// the bucket.
 /// </summary>
 public sealed class S3ObjectStore : IObjectStore, IDisposable
 {
