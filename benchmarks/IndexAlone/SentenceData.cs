@@ -47,7 +47,7 @@ internal static class SentenceData
         file.SetLength((long)done * stepBytes);
         file.Position = file.Length;
         var sentences = Sentences();
-        using var model = new MiniLmEmbeddingGenerator(Environment.ProcessorCount);
+        using var model = new MiniLmEmbeddingGenerator(Environment.ProcessorCount, isQuantized: false);
         for (; done * Step < sentences.Length; done++)
         {
             foreach (var embedding in await model.GenerateAsync(sentences.Skip(done * Step).Take(Step)))

@@ -9,8 +9,8 @@ namespace MiniMilvus.Rag.Training;
 internal sealed class Transformer : IDisposable
 {
     private const int Width = SentenceModel.Width;
-    private const int Heads = 12;
-    private const int Layers = 6;
+    private const int Heads = SentenceModel.Heads;
+    private const int Layers = SentenceModel.Layers;
     private const double Epsilon = 1e-12;
     private const double HeadSpread = 0.02;
     private const float Never = -10_000;

@@ -20,15 +20,15 @@ internal sealed class CrossEncoder : IDisposable
     private CrossEncoder(Stream changes, int cores)
     {
         _tokenizer = SentenceModel.Tokenizer();
-        var model = SentenceModel.Read();
-        var weights = new ModelWeights(model);
+        var weights = new ModelWeights(SentenceModel.Read());
         var all = ModelChange.Read(changes);
         foreach (var change in all.Where(c => c.Name != Head))
         {
             change.AddTo(weights.Of(change.Name));
         }
         _head = all.Single(c => c.Name == Head).Right;
-        _session = new ModelSession(model, cores);
+        // In floats: it reads few sentences, and quantized it refuses fewer near misses.
+        _session = new ModelSession(weights, isQuantized: false, cores);
     }
 
     public static CrossEncoder Load(int cores) => new(typeof(CrossEncoder).Assembly.GetManifestResourceStream("cross-encoder.bin")!, cores);

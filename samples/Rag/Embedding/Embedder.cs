@@ -19,7 +19,7 @@ internal sealed record Embedder(
     /// <summary>The sentence model that comes with the program.</summary>
     public static Embedder BuiltIn(int cores)
     {
-        var model = new MiniLmEmbeddingGenerator(cores);
+        var model = new MiniLmEmbeddingGenerator(cores, isQuantized: true);
         return new Embedder(
             model, MiniLmEmbeddingGenerator.Dimension, HashOf($"{MiniLmEmbeddingGenerator.ModelName}\n{GermanGlossary.Source}"),
             $"{MiniLmEmbeddingGenerator.ModelName}, {MiniLmEmbeddingGenerator.Dimension} dimensions, on this machine", IsBuiltIn: true)

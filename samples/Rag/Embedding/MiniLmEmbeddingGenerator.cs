@@ -25,11 +25,11 @@ internal sealed class MiniLmEmbeddingGenerator : IEmbeddingGenerator<string, Emb
     private readonly BertTokenizer _tokenizer;
     private readonly int _cores;
 
-    public MiniLmEmbeddingGenerator(int cores)
+    public MiniLmEmbeddingGenerator(int cores, bool isQuantized)
     {
         _cores = cores;
         _tokenizer = SentenceModel.Tokenizer();
-        _session = new ModelSession(SentenceModel.Read(), cores);
+        _session = new ModelSession(new ModelWeights(SentenceModel.Read()), isQuantized, cores);
     }
 
     public Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(

@@ -1,23 +1,34 @@
+using System.Collections.Concurrent;
+using System.Numerics.Tensors;
 using Microsoft.ML.OnnxRuntime;
 
 namespace MiniMilvus.Rag.Embedding;
 
 /// <summary>
-/// A model in memory, as the sentence model is built. Texts of like length run together, a batch on each core: that is several times faster
-/// than all cores on one batch.
+/// A model in memory, as the sentence model is built. Texts of one length run together, so none is filled up, and a batch on each core:
+/// that is several times faster than all cores on one batch.
 /// </summary>
 internal sealed class ModelSession : IDisposable
 {
-    private const int BatchTokensMax = 1024;
+    private const int Width = SentenceModel.Width;
+
+    /// <summary>The states of so many word pieces stay in a core's cache.</summary>
+    private const int BatchTokensMax = 256;
 
     private readonly InferenceSession _session;
+    private readonly float[] _words;
+    private readonly float[] _places;
+    private readonly float[] _parts;
     private readonly int _cores;
 
-    public ModelSession(byte[] model, int cores)
+    public ModelSession(ModelWeights weights, bool isQuantized, int cores)
     {
         _cores = cores;
+        _words = weights.Of("embeddings.word_embeddings.weight").ToArray();
+        _places = weights.Of("embeddings.position_embeddings.weight").ToArray();
+        _parts = weights.Of("embeddings.token_type_embeddings.weight").ToArray();
         using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
-        _session = new InferenceSession(model, options);
+        _session = new InferenceSession(new BertLayers(weights, isQuantized).Write(), options);
     }
 
     /// <param name="texts">As word pieces.</param>
@@ -29,37 +40,43 @@ internal sealed class ModelSession : IDisposable
     {
         var results = new T[texts.Count];
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = _cores, CancellationToken = ct };
-        Parallel.ForEach(Batches(texts), parallel, batch =>
+        Parallel.ForEach(Partitioner.Create(Batches(texts), EnumerablePartitionerOptions.NoBuffering), parallel, batch =>
         {
-            var input = new ModelInput([.. batch.Select(i => texts[i])], secondPart is null ? null : row => secondPart(batch[row]));
-            input.Run(_session, states =>
+            var floats = texts[batch[0]].Count * Width;
+            var pieces = new float[batch.Length * floats];
+            for (var row = 0; row < batch.Length; row++)
             {
-                for (var row = 0; row < batch.Count; row++)
-                {
-                    results[batch[row]] = read(
-                        states.Slice(row * input.Width * SentenceModel.Width, texts[batch[row]].Count * SentenceModel.Width));
-                }
-                return batch.Count;
-            });
+                LookUp(texts[batch[row]], secondPart?.Invoke(batch[row]) ?? int.MaxValue, pieces.AsSpan(row * floats, floats));
+            }
+            using var input = OrtValue.CreateTensorValueFromMemory(pieces, [batch.Length, floats / Width, Width]);
+            using var run = new RunOptions();
+            using var outputs = _session.Run(run, [BertLayers.Input], [input], _session.OutputNames);
+            for (var row = 0; row < batch.Length; row++)
+            {
+                results[batch[row]] = read(outputs[0].GetTensorDataAsSpan<float>().Slice(row * floats, floats));
+            }
         });
         return results;
     }
 
     public void Dispose() => _session.Dispose();
 
-    /// <summary>Numbers of texts, those of like length together, and a batch for each core where there are few.</summary>
-    private IEnumerable<ArraySegment<int>> Batches(IReadOnlyList<IReadOnlyList<int>> texts)
+    /// <summary>A piece begins as the sum of what it is, where it stands, and in which part.</summary>
+    private void LookUp(IReadOnlyList<int> text, int secondPart, Span<float> states)
     {
-        var byLength = Enumerable.Range(0, texts.Count).OrderBy(i => texts[i].Count).ToArray();
-        var tokensMax = Math.Min(BatchTokensMax, texts.Sum(t => t.Count) / _cores * 5 / 4);
-        var start = 0;
-        for (var i = 1; i <= byLength.Length; i++)
+        for (var i = 0; i < text.Count; i++)
         {
-            if (i == byLength.Length || (i + 1 - start) * texts[byLength[i]].Count > tokensMax)
-            {
-                yield return new ArraySegment<int>(byLength, start, i - start);
-                start = i;
-            }
+            var state = states.Slice(i * Width, Width);
+            TensorPrimitives.Add(_words.AsSpan(text[i] * Width, Width), _places.AsSpan(i * Width, Width), state);
+            TensorPrimitives.Add(state, _parts.AsSpan(i < secondPart ? 0 : Width, Width), state);
         }
+    }
+
+    /// <summary>Numbers of texts, the longest first so that the cores end together, and a batch for each where there are few.</summary>
+    private IEnumerable<int[]> Batches(IReadOnlyList<IReadOnlyList<int>> texts)
+    {
+        var tokensMax = Math.Min(BatchTokensMax, texts.Sum(t => t.Count) / _cores);
+        return Enumerable.Range(0, texts.Count).GroupBy(i => texts[i].Count).OrderByDescending(alike => alike.Key)
+            .SelectMany(alike => alike.Chunk(Math.Max(1, tokensMax / alike.Key)));
     }
 }

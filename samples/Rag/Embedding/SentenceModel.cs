@@ -8,6 +8,8 @@ namespace MiniMilvus.Rag.Embedding;
 internal static class SentenceModel
 {
     public const int Width = 384;
+    public const int Heads = 12;
+    public const int Layers = 6;
 
     private static readonly Lazy<FrozenSet<string>> Vocabulary = new(ReadWords);
 

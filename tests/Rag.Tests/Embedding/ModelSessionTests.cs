@@ -1,0 +1,70 @@
+using System.Numerics.Tensors;
+using Microsoft.ML.OnnxRuntime;
+using MiniMilvus.Rag.Embedding;
+
+namespace MiniMilvus.Rag.Tests.Embedding;
+
+/// <summary>The graph that the sample writes, beside the one in the model's package, whose vectors older stores hold.</summary>
+public sealed class ModelSessionTests
+{
+    private const int SecondPart = 5;
+
+    private static readonly string[] Texts =
+    [
+        "price", "dogs are welcome.", "cats are welcome.", "e-4711: 0x80 | 12,50 eur ### ---",
+        "the restaurant at the lower end of the valley closes every year from the first of november until easter sunday.",
+        string.Join(' ', Enumerable.Range(1, 30).Select(i => $"row {i} weighs {i * 7} kilograms;")),
+    ];
+
+    [Theory]
+    [InlineData(false, 0.99999)]
+    [InlineData(true, 0.985)]
+    public void Vectors_are_those_of_the_model_as_it_was_published(bool isQuantized, double cosineMin)
+    {
+        var (model, texts) = (SentenceModel.Read(), Pieces());
+        using var published = new InferenceSession(model);
+        using var session = new ModelSession(new ModelWeights(model), isQuantized, cores: 2);
+        var vectors = session.Run(texts, Sum, _ => SecondPart, default);
+        var cosines = texts.Zip(vectors, (text, vector) => TensorPrimitives.CosineSimilarity(Run(published, text), vector));
+        Assert.All(cosines, cosine => Assert.InRange(cosine, cosineMin, 1.001));
+    }
+
+    [Fact]
+    public void Quantized_vector_is_the_same_in_any_company()
+    {
+        var texts = Pieces();
+        using var session = new ModelSession(new ModelWeights(SentenceModel.Read()), isQuantized: true, cores: 2);
+        Assert.Equal(texts[1].Count, texts[2].Count);
+        Assert.Equal(texts.Select(t => session.Run([t], Sum, null, default)[0]), session.Run(texts, Sum, null, default));
+    }
+
+    private static IReadOnlyList<int>[] Pieces()
+    {
+        var tokenizer = SentenceModel.Tokenizer();
+        return [.. Texts.Select(t => tokenizer.EncodeToIds(t))];
+    }
+
+    private static float[] Run(InferenceSession published, IReadOnlyList<int> text)
+    {
+        using var pieces = Row(i => text[i]);
+        using var mask = Row(_ => 1);
+        using var parts = Row(i => i < SecondPart ? 0 : 1);
+        using var options = new RunOptions();
+        using var outputs = published.Run(
+            options, ["input_ids", "attention_mask", "token_type_ids"], [pieces, mask, parts], [published.OutputNames[0]]);
+        return Sum(outputs[0].GetTensorDataAsSpan<float>());
+
+        OrtValue Row(Func<int, long> value) =>
+            OrtValue.CreateTensorValueFromMemory(Enumerable.Range(0, text.Count).Select(value).ToArray(), [1, text.Count]);
+    }
+
+    private static float[] Sum(ReadOnlySpan<float> states)
+    {
+        var sum = new float[SentenceModel.Width];
+        for (var at = 0; at < states.Length; at += sum.Length)
+        {
+            TensorPrimitives.Add(sum, states.Slice(at, sum.Length), sum);
+        }
+        return sum;
+    }
+}
