@@ -293,6 +293,35 @@ public sealed class WriteAdmissionTests
         IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
     }
 
+    [Fact]
+    public async Task Disk_that_fills_while_a_flush_hangs_is_noticed_with_the_next_group()
+    {
+        const int entriesOfGroup = 8;
+        var options = Options with
+        {
+            DiskFreeBytesMin = 256 * 1024, DiskSpaceLookInterval = TimeSpan.Zero, GroupBytesMax = entriesOfGroup * EntryBytes,
+            BlockBytesMax = entriesOfGroup * EntryBytes, AppendDelayMax = TimeSpan.Zero,
+        };
+        var world = new World(options, capacityBytes: 1024 * 1024);
+        var writer = await world.OpenAsync("log");
+        var release = world.HoldFlushes();
+        await AppendAsync(entriesOfGroup / 2);
+        await using var filler = await world.Disk.Mount().OpenAsync("filler", DiskOpenMode.CreateNew, Never);
+        await filler.WriteAtAsync(0, new byte[800 * 1024], Never);
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => AppendAsync(entriesOfGroup + 1));
+        Assert.Equal(ErrorReason.DiskFull, error.Reason);
+        await Assert.ThrowsAsync<MiniMilvusException>(() => AppendAsync(1));
+        release.SetResult();
+
+        async Task AppendAsync(int count)
+        {
+            for (var i = 0; i < count; i++)
+            {
+                await writer.EnqueueAsync(TestLog.Entry(i, EntryBytes), Never);
+            }
+        }
+    }
+
     private sealed class World(WoodpeckerOptions options, long capacityBytes = 1L << 40)
     {
         private LocalWoodpecker? _log;

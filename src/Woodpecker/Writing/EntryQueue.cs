@@ -54,6 +54,9 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
+    /// <summary>The group that takes entries just now, if there is one; read without the lock.</summary>
+    public EntryGroup? Collecting => Volatile.Read(ref _open);
+
     /// <summary>Completes at the next change; take it before looking.</summary>
     public Task Changed => _changed.Next;
 

@@ -20,6 +20,7 @@ internal sealed class LogWriter : ILogWriter
     private readonly IStationSink _stations;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Exception? _failure;
+    private EntryGroup? _foundRoom;
 
     public LogWriter(
         string log, Term term, WoodpeckerOptions options, WriteAdmission admission, EntryQueue queue, IEpochGuard guard, LogTail tail,
@@ -72,7 +73,7 @@ internal sealed class LogWriter : ILogWriter
         double disk;
         try
         {
-            disk = _admission.ThrowIfDiskFull(Log);
+            disk = ThrowIfDiskFull();
         }
         catch (MiniMilvusException e)
         {
@@ -138,6 +139,20 @@ internal sealed class LogWriter : ILogWriter
 
     /// <summary>Fails the writer from outside: its log is being deleted, or opened again in this process.</summary>
     public void Abandon(MiniMilvusException why) => Fail(why);
+
+    /// <summary>To ask reads the clock, which costs a small entry as much as its checksum: ample room is taken for a whole group.</summary>
+    private double ThrowIfDiskFull()
+    {
+        var group = _queue.Collecting;
+        if (group is not null && group == _foundRoom)
+        {
+            return 0;
+        }
+
+        var pressure = _admission.ThrowIfDiskFull(Log);
+        _foundRoom = pressure > 0 ? null : group;
+        return pressure;
+    }
 
     private ValueTask<PendingAppend> PlaceAsync(ReadOnlyMemory<byte> entry, CancellationToken ct)
     {
