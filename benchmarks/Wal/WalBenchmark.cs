@@ -16,6 +16,9 @@ internal static class WalBenchmark
 {
     public const int Rounds = 5;
 
+    /// <summary>In each round, of the log and a bare loop that does the same. Single turns differ by a factor of two.</summary>
+    public const int Turns = 5;
+
     public static async Task RunAsync(
         Report report, string? only, bool withPeers, IReadOnlyList<string> peers, ObjectStoreTariff tariff, TimeSpan quorumTime)
     {

@@ -21,7 +21,7 @@ internal static class WalLatency
         {
             var writer = await WalBenchmark.CreateAsync(log, "wal");
             await AppendAsync(writer, WarmUps); // until everything is compiled for good, as it is in a server that has run for a second
-            for (var round = 0; round < WalBenchmark.Rounds; round++)
+            for (var turn = 0; turn < WalBenchmark.Rounds * WalBenchmark.Turns; turn++)
             {
                 lone.Add(Bench.Median(await AppendAsync(writer, Appends)));
                 raw.Add(Bench.Median(RawLog.Overwrites(Path.Combine(folder, "raw"), Appends)));

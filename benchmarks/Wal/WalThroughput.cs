@@ -26,10 +26,13 @@ internal static class WalThroughput
             var groups = new List<int>();
             for (var round = 0; round < WalBenchmark.Rounds; round++)
             {
-                var (rate, made) = await AppendAsync(Path.Combine(folder, "log"), record, producers);
-                ours.Add(rate);
-                groups = made;
-                same.Add(RawLog.Throughput(Path.Combine(folder, "raw"), made));
+                for (var turn = 0; turn < WalBenchmark.Turns; turn++)
+                {
+                    (var rate, groups) = await AppendAsync(Path.Combine(folder, "log"), record, producers);
+                    ours.Add(rate);
+                    same.Add(RawLog.Throughput(Path.Combine(folder, "raw"), groups));
+                }
+
                 best.Add(new[] { 64, 256, 1024, 4096, 8192 }.Max(
                     k => RawLog.Throughput(Path.Combine(folder, "raw"), [.. Enumerable.Repeat(k * 1024, (int)(Bytes / (k * 1024)))])));
                 if ((record, producers) == (64 * 1024, 1))
