@@ -50,7 +50,7 @@ internal static partial class Log
 
     [
         LoggerMessage(5012, LogLevel.Information,
-            "segment {Segment}: index {Index} built over {Rows} rows, {Begun} of them linked while it grew, {Bytes} bytes")]
+            "segment {Segment}: index {Index} built over {Rows} rows, {Begun} of them linked before, {Bytes} bytes")]
     public static partial void IndexBuilt(ILogger logger, SegmentId segment, long index, long rows, long begun, long bytes);
 
     [LoggerMessage(5013, LogLevel.Information, "segment {Segment}: index {Index} not kept, the catalogue no longer wants it: {Reason}")]
@@ -96,7 +96,7 @@ internal static partial class Log
 
     [
         LoggerMessage(5024, LogLevel.Warning,
-            "segment {Segment}: the graph that a query node has begun is not used, the index is built from the first row on: {Reason}")]
+            "segment {Segment}: the graph of its first rows is not used, the index is built from the first row on: {Reason}")]
     public static partial void GraphNotUsed(ILogger logger, SegmentId segment, string reason);
 
     [LoggerMessage(5025, LogLevel.Warning, "{Channel}: a delete file was damaged, and is written again from the log; {Path} is out of use")]

@@ -25,7 +25,7 @@ namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
 /// Station 18: reads a flushed segment's vectors, builds their graph or lists on the compute pool, stores it as a checksummed index file,
-/// and commits that. Rows that a query node has linked already, while the segment grew, are not linked again.
+/// and commits that. Rows that were linked while the segment grew, or in the oldest input of its compaction, are not linked again.
 /// </summary>
 internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute,
     LiveAttempts live, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log, DataNodeOptions options)
@@ -83,7 +83,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         }
     }
 
-    /// <returns>The bytes of the index, and how many rows of its graph were linked while the segment grew.</returns>
+    /// <returns>The bytes of the index, and how many rows of its graph were linked before.</returns>
     private async Task<(ReadOnlyMemory<byte> Content, int Begun)> BuildAsync(
         FloatVectorColumn vectors, SegmentRecord segment, IndexRecord index, IndexPlan plan, CancellationToken ct)
     {
@@ -93,7 +93,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             case IndexPlan.Lists lists:
                 return (await ListsBuilder.BuildAsync(source, lists.Options, compute, options.IndexThreads, ct), 0);
             case IndexPlan.Graph { Options: var wanted, IsQuantized: var isQuantized }:
-                var begun = await TryContinueGrowingGraphAsync(source, segment, index, wanted, ct);
+                var begun = await TryContinueGraphAsync(source, segment, index, wanted, ct);
                 if (!isQuantized && begun.Whole is null
                     && await QuantizedGraphBuilder.BuildAsync(
                         source, wanted, begun.ByCodes, compute, options.IndexThreads, ct) is { } coded)
@@ -110,12 +110,17 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         }
     }
 
-    /// <summary>What a query node has linked already, over the file's rows; nothing when there is none that can be used.</summary>
-    private async ValueTask<Begun> TryContinueGrowingGraphAsync(
+    /// <summary>What is linked already, over the file's rows; nothing when there is none that can be used.</summary>
+    private async ValueTask<Begun> TryContinueGraphAsync(
         ContiguousVectors source, SegmentRecord segment, IndexRecord index, HnswOptions wanted, CancellationToken ct)
     {
         try
         {
+            if (!segment.CompactedFrom.IsEmpty)
+            {
+                return new Begun(null, await new InputLinks(catalog, objects, compute).ReadAsync(segment, source, index, wanted, ct));
+            }
+
             return (await growing.ExportAsync(segment, index, ct) ?? await ReadSavedAsync(segment, index, wanted, ct)) is { } taken
                 ? await compute.RunAsync(() => Read(taken, source, wanted), ct)
                 : default;

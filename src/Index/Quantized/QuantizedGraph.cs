@@ -42,6 +42,8 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
 
     internal QuantizedSnapshot Shown { get; }
 
+    internal QuantizedRecords Records => new(_layout, _bytes.Pointer, _layout.Rows, isGrowing: false);
+
     /// <inheritdoc/>
     public override int Count => _layout.Rows;
 
