@@ -46,6 +46,16 @@ public sealed class QuantizedBuildTests
         Assert.Equal(0, stats.ExactScans);
     }
 
+    [Theory, InlineData(128, 1.7), InlineData(768, 0.9)]
+    public async Task Its_bytes_stay_within_a_share_of_those_of_a_graph_of_whole_vectors(int dimension, double shareMax)
+    {
+        ContiguousVectors source = Data.Flat(MetricType.L2, dimension, Data.Clustered(1, 1000, dimension));
+        var whole = new HnswGraph(source, s_options);
+        await whole.AddUpToAsync(source.Count, new Threads(), 1, default);
+        byte[] bytes = await BytesAsync(source, s_options, null, new Threads(), 1);
+        Assert.InRange((double)bytes.Length / whole.Seal().Length, 0, shareMax);
+    }
+
     [Fact]
     public async Task A_row_is_linked_to_one_on_its_other_side_though_more_near_ones_than_a_list_holds_lie_on_this_side()
     {
