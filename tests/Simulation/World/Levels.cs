@@ -2,12 +2,14 @@ using System.Diagnostics.Metrics;
 
 namespace MiniMilvus.Simulation.World;
 
-/// <summary>What a node holds, by its own gauges, looked at whenever an append is acked (Q8).</summary>
+/// <summary>What a node holds, by its own gauges, looked at whenever rows are let in or an append is acked (Q8).</summary>
 internal sealed class Levels : IDisposable
 {
+    private const string Backlog = "milvus_streamingnode_wal_backlog_bytes";
     private readonly Dictionary<string, long> _bounds;
     private readonly Violations _violations;
     private readonly MeterListener _listener = new();
+    private string? _takingRows;
 
     public Levels(SimOptions options, Violations violations)
     {
@@ -20,8 +22,8 @@ internal sealed class Levels : IDisposable
             ["milvus_datanode_buffer_bytes"] = options.DataNode.BufferBytesMax + group,
             ["milvus_streamingnode_wal_tail_buffer_bytes"] = options.StreamingNode.TailBufferBytes,
 
-            // what was let in and is on its way comes on top; flushes, which make room, are always let in
-            ["milvus_streamingnode_wal_backlog_bytes"] = options.StreamingNode.BacklogBytesMax + (2 * group),
+            // what was let in and is on its way comes on top
+            [Backlog] = options.StreamingNode.BacklogBytesMax + (2 * group),
         };
         var isNew = false; // what worlds before this one left is not of this one
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -31,12 +33,25 @@ internal sealed class Levels : IDisposable
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<long>((instrument, bytes, _, _) => Check(instrument.Name, bytes));
+        _listener.SetMeasurementEventCallback<long>((instrument, bytes, tags, _) =>
+        {
+            if (instrument.Name != Backlog || (_takingRows is not null && tags.ToArray().Any(tag => _takingRows.Equals(tag.Value))))
+            {
+                Check(instrument.Name, bytes);
+            }
+        });
         _listener.Start();
         isNew = true;
     }
 
-    public void Look() => _listener.RecordObservableInstruments();
+    /// <param name="takingRows">
+    /// The log that lets in rows or deletes just now. Only then is its backlog bounded: flushes and drops are let in however many come.
+    /// </param>
+    public void Look(string? takingRows = null)
+    {
+        _takingRows = takingRows;
+        _listener.RecordObservableInstruments();
+    }
 
     public void Dispose() => _listener.Dispose();
 

@@ -1,5 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Simulation.Scheduling;
 
@@ -32,6 +33,9 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
             case Station.AckTracker:
                 Acked(value);
                 levels.Look();
+                break;
+            case Station.TimeTickStage when value.Message?.Body is InsertBody or DeleteBody:
+                levels.Look(takingRows: value.Channel);
                 break;
             case Station.TickPublished:
                 if (value.Tick < _published.GetValueOrDefault(value.Channel))
