@@ -1,15 +1,18 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.Core.Messages;
 
 namespace MiniMilvus.Simulation.World;
 
-/// <summary>What a node holds, by its own gauges, looked at whenever rows are let in or an append is acked (Q8).</summary>
+/// <summary>What a node holds, by its own gauges, looked at whenever an append is acked (Q8).</summary>
 internal sealed class Levels : IDisposable
 {
     private const string Backlog = "milvus_streamingnode_wal_backlog_bytes";
     private readonly Dictionary<string, long> _bounds;
+
+    /// <summary>Of each log, the bytes of what is never refused, such as flushes and drops, since it last let in rows or deletes.</summary>
+    private readonly Dictionary<string, long> _neverRefused = [];
     private readonly Violations _violations;
     private readonly MeterListener _listener = new();
-    private string? _takingRows;
 
     public Levels(SimOptions options, Violations violations)
     {
@@ -34,24 +37,15 @@ internal sealed class Levels : IDisposable
             }
         };
         _listener.SetMeasurementEventCallback<long>((instrument, bytes, tags, _) =>
-        {
-            if (instrument.Name != Backlog || (_takingRows is not null && tags.ToArray().Any(tag => _takingRows.Equals(tag.Value))))
-            {
-                Check(instrument.Name, bytes);
-            }
-        });
+            Check(instrument.Name, instrument.Name == Backlog ? bytes - _neverRefused.GetValueOrDefault((string)tags[0].Value!) : bytes));
         _listener.Start();
         isNew = true;
     }
 
-    /// <param name="takingRows">
-    /// The log that lets in rows or deletes just now. Only then is its backlog bounded: flushes and drops are let in however many come.
-    /// </param>
-    public void Look(string? takingRows = null)
-    {
-        _takingRows = takingRows;
-        _listener.RecordObservableInstruments();
-    }
+    public void Stamped(string log, MessageBody body, long bytes) =>
+        _neverRefused[log] = body is InsertBody or DeleteBody ? 0 : _neverRefused.GetValueOrDefault(log) + bytes;
+
+    public void Look() => _listener.RecordObservableInstruments();
 
     public void Dispose() => _listener.Dispose();
 

@@ -1,6 +1,5 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
-using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Simulation.Scheduling;
 
@@ -34,8 +33,8 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
                 Acked(value);
                 levels.Look();
                 break;
-            case Station.TimeTickStage when value.Message?.Body is InsertBody or DeleteBody:
-                levels.Look(takingRows: value.Channel);
+            case Station.TimeTickStage when value.Message is { } message:
+                levels.Stamped(value.Channel, message.Body, value.Bytes);
                 break;
             case Station.TickPublished:
                 if (value.Tick < _published.GetValueOrDefault(value.Channel))
