@@ -71,6 +71,8 @@ public sealed class SealedLinksTests
         Assert.Null(SealedLinks.Take(graph, Data.Flat(MetricType.L2, Dimension, values[..(199 * Dimension)]), s_options));
         float[] withoutOne = [.. values[..(199 * Dimension)], .. values[(200 * Dimension)..]];
         Assert.Null(SealedLinks.Take(graph, Data.Flat(MetricType.L2, Dimension, withoutOne), s_options));
+        graph.Dispose();
+        Assert.Throws<ObjectDisposedException>(() => SealedLinks.Take(graph, all, s_options));
     }
 
     private static async Task<QuantizedGraph> BuildAsync(VectorSource source, HnswOptions options, LinkedRows? begun) =>

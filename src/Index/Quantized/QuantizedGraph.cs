@@ -42,7 +42,9 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
 
     internal QuantizedSnapshot Shown { get; }
 
-    internal QuantizedRecords Records => new(_layout, _bytes.Pointer, _layout.Rows, isGrowing: false);
+    internal QuantizedRecords Records => _bytes.IsDisposed
+        ? throw new ObjectDisposedException(nameof(QuantizedGraph))
+        : new(_layout, _bytes.Pointer, _layout.Rows, isGrowing: false);
 
     /// <inheritdoc/>
     public override int Count => _layout.Rows;

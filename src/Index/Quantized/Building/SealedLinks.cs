@@ -12,7 +12,7 @@ public static unsafe class SealedLinks
 {
     private static readonly Courtesy s_courtesy = new(rowsPerYield: 1024);
 
-    /// <returns>Null where the source does not begin with the graph's rows, or the graph is of another kind.</returns>
+    /// <returns>Null where the source does not begin with the graph's rows, the graph has other options, or a row no parent.</returns>
     public static LinkedRows? Take(QuantizedGraph graph, VectorSource source, HnswOptions options)
     {
         if (graph.M != options.M || graph.EfConstruction < options.EfConstruction || !BeginsWith(source, graph.Source)) return null;
