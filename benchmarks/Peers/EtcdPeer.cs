@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
 
@@ -33,8 +34,8 @@ internal sealed class EtcdPeer : IPeer
         }
 
         Directory.CreateDirectory(folder);
-        var clients = Enumerable.Range(0, members).Select(_ => $"http://127.0.0.1:{PeerProcess.FreePort()}").ToList();
-        var peers = clients.ConvertAll(_ => $"http://127.0.0.1:{PeerProcess.FreePort()}");
+        var clients = Enumerable.Range(0, members).Select(_ => $"http://127.0.0.1:{ReservedPorts.Take()}").ToList();
+        var peers = clients.ConvertAll(_ => $"http://127.0.0.1:{ReservedPorts.Take()}");
         EtcdMetaStore? store = null;
         var processes = await Task.WhenAll(clients.Select((client, i) => PeerProcess.StartAsync(folder, "TERM", Command(i), async () =>
         {

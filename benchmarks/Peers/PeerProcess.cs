@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 
 namespace MiniMilvus.Benchmarks.Peers;
 
@@ -31,13 +29,6 @@ internal sealed class PeerProcess : IAsyncDisposable
     public static string? Find(string program, params string[] folders) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Concat(folders).Where(f => f.Length > 0)
             .Select(f => Path.Combine(f, program)).FirstOrDefault(File.Exists);
-
-    public static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 
     /// <summary>Started, and answering <paramref name="isReady"/> without an error.</summary>
     public static async Task<PeerProcess> StartAsync(string folder, string stopSignal, IEnumerable<string> command, Func<Task> isReady)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Conformance.Support;
 using Npgsql;
 using NpgsqlTypes;
 
@@ -42,7 +43,7 @@ internal sealed class PostgresPeer : IPeer
             await PeerProcess.RunAsync(TimeSpan.FromSeconds(10), "chown", "postgres", folder);
         }
 
-        var (data, port) = (Path.Combine(folder, "data"), PeerProcess.FreePort());
+        var (data, port) = (Path.Combine(folder, "data"), ReservedPorts.Take());
         await PeerProcess.RunAsync(TimeSpan.FromMinutes(1),
             [.. asUser, initdb, "-D", data, "-U", "bench", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]);
         var source = NpgsqlDataSource.Create(

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Benchmarks.Peers;
 
@@ -32,7 +33,7 @@ internal sealed class RedisPeer : IPeer
         }
 
         Directory.CreateDirectory(folder);
-        var (port, info) = (PeerProcess.FreePort(), "");
+        var (port, info) = (ReservedPorts.Take(), "");
         string[] arguments = ["--bind", "127.0.0.1", "--port", $"{port}", "--dir", folder, "--save", "", "--appendonly", "yes",
             "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0", "--daemonize", "no"];
         var process = await PeerProcess.StartAsync(folder, "TERM", [redis, .. arguments], async () =>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using MiniMilvus.Client;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -11,7 +12,9 @@ public sealed class CoordinatorTests
     public async Task Other_roles_go_on_while_the_coordinator_is_killed_and_started_again()
     {
         using var folder = new DataFolder();
-        await using var killed = await ServerProcess.StartAsync(folder.Data, "--roles", "coordinator");
+        string[] command = ["dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
+            "--grpc-port", $"{ReservedPorts.Take()}", "--http-port", "0"];
+        await using var killed = await ServerProcess.StartAsync(command);
         string[] coordinator = ["--coordinator", killed.GrpcAddress];
         await using var writer = await ServerProcess.StartAsync(folder.Data, ["--roles", "streamingnode,datanode", .. coordinator]);
         await using var reader = await ServerProcess.StartAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
@@ -31,9 +34,7 @@ public sealed class CoordinatorTests
             proxy, $$"""{"collectionName": "kept", "data": [[{{query}}]], "limit": 1, "consistencyLevel": "Eventually"}"""),
             StringComparison.Ordinal);
 
-        await using var again = await ServerProcess.StartAsync(
-            ["dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
-                "--grpc-port", killed.GrpcAddress.Split(':')[^1], "--http-port", "0"]);
+        await using var again = await ServerProcess.StartAsync(command);
         Assert.True(await ledger.InsertAsync(client, 100, 100), proxy.Log());
         await ledger.AssertByQueryAsync(client);
         foreach (var process in new[] { writer, reader, proxy })

@@ -1,4 +1,5 @@
 using MiniMilvus.Conformance.S3;
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.EndToEnd;
@@ -10,7 +11,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class SharedS3 : IAsyncLifetime
 {
     private readonly DataFolder _folder = new(isUnderTest: false);
-    private readonly int _port = ZeroDiskServices.FreePort();
+    private readonly int _port = ReservedPorts.Take(51); // see radosgw.sh
     private readonly List<FakeS3> _servers = [];
 
     public async Task InitializeAsync()

@@ -1,3 +1,5 @@
+using MiniMilvus.Conformance.Support;
+
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>A second coordinator on a folder, which waits for the end of the first.</summary>
@@ -8,14 +10,11 @@ internal sealed class Standby : IAsyncDisposable
 
     public Standby(DataFolder folder)
     {
-        using (var port = new ClosedPort())
-        {
-            Address = port.Address;
-        }
-
+        var port = ReservedPorts.Take();
+        Address = $"127.0.0.1:{port}";
         _ready = ServerProcess.StartAsync(
             ["dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
-                "--grpc-port", Address.Split(':')[^1], "--http-port", "0", "--coordinator.enableActiveStandby", "true"], _stop.Token);
+                "--grpc-port", $"{port}", "--http-port", "0", "--coordinator.enableActiveStandby", "true"], _stop.Token);
     }
 
     /// <summary>HOST:PORT, where nobody listens before it is the coordinator.</summary>

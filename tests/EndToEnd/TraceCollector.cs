@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -25,12 +25,7 @@ internal sealed class TraceCollector : IAsyncDisposable
     public TraceCollector(string traceId)
     {
         _traceIdField = [0x0A, 0x10, .. Convert.FromHexString(traceId)];
-        using (var free = new TcpListener(IPAddress.Loopback, 0))
-        {
-            free.Start();
-            Address = $"http://127.0.0.1:{((IPEndPoint)free.LocalEndpoint).Port}";
-        }
-
+        Address = $"http://127.0.0.1:{ReservedPorts.Take()}";
         _listener.Prefixes.Add($"{Address}/");
         _listener.Start();
         _serving = ServeAsync();

@@ -1,7 +1,5 @@
-using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using MiniMilvus.Client;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -17,7 +15,8 @@ public sealed class TrialStoresTests
         string[] command =
         [
             "dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--http-port", "0", "--log-stores", "3",
-            "--grpc-port", hasUsers ? "0" : FreePort(), "--common.security.authorizationEnabled", hasUsers ? "true" : "false",
+            "--grpc-port", hasUsers ? "0" : $"{ReservedPorts.Take()}",
+            "--common.security.authorizationEnabled", hasUsers ? "true" : "false",
         ];
         await using var server = await ServerProcess.StartAsync(command);
         using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"), "root", "Milvus");
@@ -30,11 +29,4 @@ public sealed class TrialStoresTests
 
     private static long Bytes(string folder) =>
         Directory.Exists(folder) ? new DirectoryInfo(folder).EnumerateFiles("*.wal", SearchOption.AllDirectories).Sum(f => f.Length) : 0;
-
-    private static string FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
-    }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using MiniMilvus.Conformance.S3;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -10,8 +9,7 @@ namespace MiniMilvus.EndToEnd;
 /// <param name="s3">The settings that name the S3 server.</param>
 internal sealed class ZeroDiskServices(string folder, string[] s3) : IAsyncDisposable
 {
-    private static readonly HashSet<int> s_given = [];
-    private readonly int _etcdPort = FreePort();
+    private readonly int _etcdPort = ReservedPorts.Take();
     private Process? _etcd;
 
     public ZeroDiskServices(string folder, FakeS3 bucket)
@@ -32,7 +30,7 @@ internal sealed class ZeroDiskServices(string folder, string[] s3) : IAsyncDispo
             return;
         }
 
-        var peer = FreePort();
+        var peer = ReservedPorts.Take();
         _etcd = Process.Start(new ProcessStartInfo("etcd",
         [
             "--data-dir", Path.Combine(folder, "etcd"), "--log-level", "error", "--initial-cluster", $"default=http://127.0.0.1:{peer}",
@@ -53,30 +51,6 @@ internal sealed class ZeroDiskServices(string folder, string[] s3) : IAsyncDispo
         {
             await StopEtcdAsync();
             _etcd.Dispose();
-        }
-    }
-
-    /// <summary>Below the ports that the system hands out: radosgw.sh takes some neighbours too.</summary>
-    internal static int FreePort()
-    {
-        for (var port = 21_000 + (Environment.ProcessId % 50 * 100); ; port += 100)
-        {
-            try
-            {
-                using var listener = new TcpListener(IPAddress.Loopback, port);
-                listener.Start();
-                lock (s_given)
-                {
-                    if (s_given.Add(port))
-                    {
-                        return port;
-                    }
-                }
-            }
-            catch (SocketException)
-            {
-                continue;
-            }
         }
     }
 }

@@ -74,9 +74,9 @@ public sealed class ServerProcessTests(ServerProcessTests.Running running) : ICl
     [Fact]
     public async Task Server_of_others_is_seen_to_go_and_to_come_back()
     {
-        using var others = new TcpListener(IPAddress.Loopback, 0);
+        var (port, folder) = (ReservedPorts.Take(), new TemporaryFolder());
+        using var others = new TcpListener(IPAddress.Loopback, port);
         others.Start();
-        var (port, folder) = (((IPEndPoint)others.LocalEndpoint).Port, new TemporaryFolder());
         await using var found = await ServerConnection.OpenAsync(null, folder.Path, new ServerPorts(port), CancellationToken.None);
         Assert.True(found.State.IsUp);
         others.Stop();

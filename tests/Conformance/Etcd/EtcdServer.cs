@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Etcd;
 
@@ -10,15 +8,14 @@ namespace MiniMilvus.Conformance.Etcd;
 /// <summary>One etcd of one member on loopback, with a data folder of its own that outlives its process.</summary>
 public sealed class EtcdServer : IAsyncDisposable
 {
-    private const int StartsMax = 3;
     private static int s_roots;
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(60);
     private readonly TemporaryFolder _folder = new(isUnderTest: false);
     private readonly ConcurrentQueue<string> _log = new();
     private readonly string[] _more;
     private readonly string _scheme;
-    private int _clientPort;
-    private int _peerPort;
+    private readonly int _clientPort = ReservedPorts.Take();
+    private readonly int _peerPort = ReservedPorts.Take();
     private Process? _process;
 
     private EtcdServer(string scheme, string[] more)
@@ -36,23 +33,15 @@ public sealed class EtcdServer : IAsyncDisposable
     public static async Task<EtcdServer> StartAsync(string scheme = "http", params string[] more)
     {
         var server = new EtcdServer(scheme, more);
-        for (var start = 1; ; start++)
+        try
         {
-            (server._clientPort, server._peerPort) = (FreePort(), FreePort());
-            try
-            {
-                await server.RestartAsync();
-                return server;
-            }
-            catch (InvalidOperationException) when (start < StartsMax)
-            {
-                // Somebody took one of the ports between the look and the start.
-            }
-            catch
-            {
-                await server.DisposeAsync();
-                throw;
-            }
+            await server.RestartAsync();
+            return server;
+        }
+        catch
+        {
+            await server.DisposeAsync();
+            throw;
         }
     }
 
@@ -113,13 +102,6 @@ public sealed class EtcdServer : IAsyncDisposable
     {
         await KillAsync();
         _folder.Delete();
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     private string Log() => string.Join('\n', _log.TakeLast(50));

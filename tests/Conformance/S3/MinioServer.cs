@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.S3;
 
@@ -11,12 +9,11 @@ namespace MiniMilvus.Conformance.S3;
 internal sealed class MinioServer : IAsyncDisposable
 {
     private const string User = "test-access", Secret = "test-secret";
-    private const int StartsMax = 3;
     private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(90);
     private readonly TemporaryFolder _folder = new(isUnderTest: false);
     private readonly ConcurrentQueue<string> _log = new();
     private readonly TaskCompletionSource<bool> _serves = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly int _port = FreePort();
+    private readonly int _port = ReservedPorts.Take();
     private readonly Process _process;
 
     private MinioServer()
@@ -46,21 +43,14 @@ internal sealed class MinioServer : IAsyncDisposable
 
     public static async Task<MinioServer> StartAsync()
     {
-        // Somebody may take the port between the look and the start.
-        for (var start = 1; ; start++)
+        var server = new MinioServer();
+        if (await Task.WhenAny(server._serves.Task, Task.Delay(s_startTime)) is Task<bool> { Result: true })
         {
-            var server = new MinioServer();
-            if (await Task.WhenAny(server._serves.Task, Task.Delay(s_startTime)) is Task<bool> { Result: true })
-            {
-                return server;
-            }
-
-            await server.DisposeAsync();
-            if (start == StartsMax)
-            {
-                throw new InvalidOperationException($"minio did not start ({StartsMax} attempts):\n{string.Join('\n', server._log)}");
-            }
+            return server;
         }
+
+        await server.DisposeAsync();
+        throw new InvalidOperationException($"minio did not start:\n{string.Join('\n', server._log)}");
     }
 
     public async ValueTask DisposeAsync()
@@ -78,12 +68,5 @@ internal sealed class MinioServer : IAsyncDisposable
         {
             _serves.TrySetResult(line.Data is not null);
         }
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 }

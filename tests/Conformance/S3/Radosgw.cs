@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.S3;
 
@@ -13,7 +11,7 @@ internal sealed class Radosgw : IAsyncDisposable
 {
     private const int StartsMax = 2;
     private readonly TemporaryFolder _folder = new(isUnderTest: false);
-    private readonly int _port = FreePort();
+    private readonly int _port = ReservedPorts.Take(51); // see radosgw.sh
 
     private string Home => Path.Combine(_folder.Path, "radosgw");
 
@@ -66,36 +64,6 @@ internal sealed class Radosgw : IAsyncDisposable
         {
             process.Kill(entireProcessTree: false);
             return (-1, e.Message);
-        }
-    }
-
-    /// <summary>Below the ports that the system hands out, with its neighbours (see radosgw.sh) free for now.</summary>
-    private static int FreePort()
-    {
-        var random = new Random(Environment.ProcessId ^ (int)Stopwatch.GetTimestamp());
-        for (var attempt = 0; attempt < 100; attempt++)
-        {
-            var port = random.Next(200, 320) * 100;
-            if (Enumerable.Range(0, 2).Concat(Enumerable.Range(10, 20)).All(offset => IsFree(port + offset)))
-            {
-                return port;
-            }
-        }
-
-        throw new InvalidOperationException("no free ports between 20000 and 32000");
-    }
-
-    private static bool IsFree(int port)
-    {
-        using var socket = new TcpListener(IPAddress.Loopback, port);
-        try
-        {
-            socket.Start();
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
         }
     }
 }
