@@ -53,6 +53,23 @@ public sealed class MemoryTests
     }
 
     [Fact]
+    public async Task Mapped_files_larger_than_the_memory_for_sealed_segments_are_loaded()
+    {
+        using var folder = new DataFolder();
+        await using var server = await ServerProcess.StartAsync(folder.Data, "--queryNode.sealedBytesMax", "500000");
+        using var client = server.Connect();
+        var collection = await CreateAsync(client);
+        await collection.InsertAsync(Rows(0, 2 * Batch)); // 2 MB of vectors
+        await collection.ReleaseAsync();
+        await collection.FlushAsync();
+
+        await collection.LoadAsync();
+        await collection.WaitForCollectionLoadAsync(timeout: TimeSpan.FromSeconds(60));
+        Assert.Equal(2 * Batch, await collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong));
+        Assert.DoesNotContain("expected room", server.Log(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Upserts_of_the_same_rows_thousands_of_times_and_a_flush_leave_one_version_of_each()
     {
         using var folder = new DataFolder();

@@ -7,6 +7,8 @@ namespace MiniMilvus.Storage.Objects;
 /// <summary>A store that can be looked at and not changed: what would write is Invalid before it reaches the store below.</summary>
 public sealed class ReadOnlyObjectStore(IObjectStore store) : IObjectStore
 {
+    public bool MapsViews => store.MapsViews;
+
     public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct) =>
         throw Refused($"put of '{key}'");
 

@@ -19,6 +19,8 @@ public sealed class RetryingObjectStore(IObjectStore store, Retry retry) : IObje
     public static RetryingObjectStore ForReaders(IObjectStore store, TimeProvider time) =>
         new(store, new Retry(time, s_pauseFirst, s_pauseMax, AttemptsMax));
 
+    public bool MapsViews => store.MapsViews;
+
     public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct) =>
         retry.RunAsync($"put {key}", token => store.PutAsync(key, content, condition, token), ct);
 
