@@ -59,7 +59,7 @@ public sealed class DataNodeRole : IDisposable
         var files = _files = new RetryingObjectStore(objects, _retry);
         var slots = new WorkSlots(options.FlushConcurrency);
         var replay = new SegmentReplay(logReader, _retry);
-        var flusher = new SegmentFlusher(catalog, files, flushing, replay, _live, _budget, slots, time, stations, _metrics, _log);
+        var flusher = new SegmentFlusher(catalog, files, flushing, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
         var deletes = new DeleteFlusher(files, flushing, replay, _live, time, _metrics, _log);
         _context = new NodeContext(
             logReader, catalog, flusher, deletes, seals, _budget, memory, _retry, time, stations, _metrics, _log, options);

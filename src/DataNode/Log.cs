@@ -105,6 +105,12 @@ internal static partial class Log
     [LoggerMessage(5026, LogLevel.Error, "{Channel}: the delete file {Path} is damaged and cannot be written again from the log: {Reason}")]
     public static partial void DeletesNotRepaired(ILogger logger, VChannel channel, string path, string reason);
 
+    [LoggerMessage(5032, LogLevel.Warning, "segment {Segment}: no memory for index {Index} over {Rows} rows, trying again in {Pause}")]
+    public static partial void IndexPostponed(ILogger logger, SegmentId segment, long index, long rows, TimeSpan pause);
+
+    [LoggerMessage(5033, LogLevel.Warning, "pchannel {Channel}: no memory for a compaction, next time again")]
+    public static partial void CompactionPostponed(ILogger logger, PChannel channel);
+
     [LoggerMessage(5028, LogLevel.Debug, "{Channel}: {Files} delete files merged, {Kept} deletes kept and {Dropped} left out")]
     public static partial void DeletesMerged(ILogger logger, VChannel channel, int files, long kept, long dropped);
 

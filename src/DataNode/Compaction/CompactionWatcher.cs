@@ -43,6 +43,7 @@ internal sealed class CompactionWatcher(
     private long _lookedTo = -1;
     private long _lastFile;
     private bool _isWaitingForAge;
+    private bool _wasShortOfMemory;
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -106,8 +107,10 @@ internal sealed class CompactionWatcher(
 
     // ---- what the policies say ------------------------------------------------------------------------------------
 
-    private bool IsDue(CatalogSnapshot snapshot) => options.Compaction.IsAutomatic && (snapshot.Revision != _lookedTo || _isWaitingForAge)
-        && time.GetElapsedTime(_lookedAt) >= IntervalFor(snapshot);
+    private bool IsDue(CatalogSnapshot snapshot) => IsWorthALook(snapshot) && time.GetElapsedTime(_lookedAt) >= IntervalFor(snapshot);
+
+    private bool IsWorthALook(CatalogSnapshot snapshot) =>
+        options.Compaction.IsAutomatic && (snapshot.Revision != _lookedTo || _isWaitingForAge || _wasShortOfMemory);
 
     /// <summary>
     /// The usual interval, or a short one when so many deletes have come since the last look that a good part of
@@ -137,6 +140,7 @@ internal sealed class CompactionWatcher(
     private async Task LookAsync(CancellationToken ct)
     {
         var tried = new HashSet<SegmentId>();
+        _wasShortOfMemory = false;
         while (true)
         {
             await gate.WaitAsync(ct);
@@ -277,6 +281,11 @@ internal sealed class CompactionWatcher(
                 state = CompactionPlanState.Failed;
                 await RefuseAsync(lease, plan.Inputs, e, token);
             }
+            catch (OutOfMemoryException)
+            {
+                state = CompactionPlanState.Failed; // Else one that was asked for would begin again at once.
+                throw;
+            }
         }, ct);
         return state;
     }
@@ -327,7 +336,7 @@ internal sealed class CompactionWatcher(
         return isAny;
     }
 
-    private static async Task GuardAsync(ChannelLease lease, Func<CancellationToken, Task> step, CancellationToken ct)
+    private async Task GuardAsync(ChannelLease lease, Func<CancellationToken, Task> step, CancellationToken ct)
     {
         try
         {
@@ -337,6 +346,11 @@ internal sealed class CompactionWatcher(
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
             lease.Lose(); // The channel's worker ends and says so.
+        }
+        catch (OutOfMemoryException)
+        {
+            _wasShortOfMemory = true;
+            Log.CompactionPostponed(log, lease.Channel);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -348,7 +362,7 @@ internal sealed class CompactionWatcher(
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var tasks = new List<Task> { catalog.ChangedAsync(snapshot.Revision, wait.Token).AsTask(), added.WaitAsync(wait.Token) };
-        if (options.Compaction.IsAutomatic && (snapshot.Revision != _lookedTo || _isWaitingForAge))
+        if (IsWorthALook(snapshot))
         {
             var left = IntervalFor(snapshot) - time.GetElapsedTime(_lookedAt);
             tasks.Add(Task.Delay(left > Tick ? left : Tick, time, wait.Token));

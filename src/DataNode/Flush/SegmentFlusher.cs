@@ -1,8 +1,10 @@
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Garbage;
@@ -18,7 +20,7 @@ namespace MiniMilvus.DataNode.Flush;
 /// </summary>
 internal sealed class SegmentFlusher(
     CatalogView catalog, IObjectStore objects, IComputePool compute, SegmentReplay replay, LiveAttempts live, BufferBudget budget,
-    WorkSlots slots, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
+    WorkSlots slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
     /// <returns>False when the catalogue no longer wants the segment.</returns>
     public async Task<bool> FlushAsync(ChannelLease lease, VChannel channel, WriteBuffer buffer, CancellationToken ct)
@@ -130,7 +132,7 @@ internal sealed class SegmentFlusher(
     private async Task<SegmentRecord> UploadAsync(
         ChannelLease lease, LiveAttempts.Attempt live, SegmentRecord segment, IReadOnlyList<BufferedRows> batches, CancellationToken ct)
     {
-        var (rows, ticks) = await compute.RunAsync(() => (ColumnAssembly.Assemble(batches), ColumnAssembly.Ticks(batches)), ct);
+        var (rows, ticks) = await retry.RunAsync($"flushing segment {segment.Id}", token => AssembleAsync(batches, token), ct);
         if (segment.CompactedFrom.IsEmpty && rows.Count != segment.Rows)
         {
             throw MiniMilvusException.Internal($"segment {segment.Id}: expected {segment.Rows} rows, assembled {rows.Count} (S2)");
@@ -156,6 +158,20 @@ internal sealed class SegmentFlusher(
             MaxTick = manifest.MaxTick,
             Keys = KeyRange.Of(rows.PrimaryKeyColumn),
         };
+    }
+
+    /// <summary>The copy may find no memory while an index is built or segments are merged.</summary>
+    private async ValueTask<(RowBatch Rows, long[] Ticks)> AssembleAsync(IReadOnlyList<BufferedRows> batches, CancellationToken ct)
+    {
+        try
+        {
+            return await compute.RunAsync(() => (ColumnAssembly.Assemble(batches), ColumnAssembly.Ticks(batches)), ct);
+        }
+        catch (OutOfMemoryException)
+        {
+            throw MiniMilvusException.Unavailable(
+                ErrorReason.CapacityExceeded, $"expected memory for a copy of {batches.Sum(b => b.Rows.Bytes)} bytes, found less");
+        }
     }
 
     private async Task<bool> CommitAsync(ChannelLease lease, VChannel channel, SegmentRecord record, CancellationToken ct)

@@ -26,6 +26,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
 
     private readonly ConcurrentDictionary<(string Manifest, long Index), bool> _refused = [];
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
+    private readonly PostponedBuilds _postponed = new(options.RetryDelayMax, time);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -49,6 +50,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 }
 
                 var missing = Missing(catalog.Current).ToList();
+                var untilDue = _postponed.TakeOutOf(missing);
                 foreach (var one in missing)
                 {
                     var key = (one.Segment.Id, one.Index.Id);
@@ -63,7 +65,8 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 {
                     await Task.WhenAny(
                         [changed, added, .. running.Values.Select(b => b.Ended),
-                            .. _dying.IsAnyRecent ? [Task.Delay(DyingSegments.Patience, time, wait.Token)] : Array.Empty<Task>()]);
+                            .. _dying.IsAnyRecent ? [Task.Delay(DyingSegments.Patience, time, wait.Token)] : Array.Empty<Task>(),
+                            .. untilDue is { } due ? [Task.Delay(due, time, wait.Token)] : Array.Empty<Task>()]);
                     wait.Cancel();
                 }
 
@@ -128,9 +131,15 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                     either.Token);
                 return;
             }
+            catch (OutOfMemoryException)
+            {
+                var pause = _postponed.Add(missing);
+                Log.IndexPostponed(log, missing.Segment.Id, missing.Index.Id, missing.Segment.Rows, pause);
+                return;
+            }
             catch (Exception e) when (e is not (MiniMilvusException or OperationCanceledException))
             {
-                // Too large for memory or a file, or a mistake of ours: the node would only come to it again after a restart.
+                // Too large for a file, or a mistake of ours: the node would only come to it again after a restart.
                 _refused.TryAdd((missing.Segment.ManifestPath, missing.Index.Id), true);
                 Log.IndexGivenUp(log, missing.Segment.Id, missing.Index.Id, e);
                 return;
