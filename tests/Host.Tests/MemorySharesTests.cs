@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Host.Configuration;
 
 namespace MiniMilvus.Host.Tests;
@@ -23,6 +24,18 @@ public sealed class MemorySharesTests
         Assert.True(query.GrowingBytesMax + data.BufferBytesMax + fitted.StreamingNode.TailBufferBytes + query.ResultBytesMax <= whole);
         Assert.True(data.BufferBytesMax >= fitted.StreamingNode.SegmentBytesMax, "a segment must fit into the buffers");
         Assert.True(data.SealPressureBytes < data.BufferBytesMax, "seals must be asked for before the buffers are full");
+    }
+
+    [Theory, InlineData(16), InlineData(64), InlineData(128), InlineData(768)]
+    public void On_a_small_machine_the_graph_of_a_full_segment_takes_a_quarter_at_most(int dimension)
+    {
+        var whole = 384 * MiB;
+        var fitted = MemoryShares.Fit(new HostOptions(), whole);
+        var graphBytesPerRow = Array.MaxLength / IndexFileRows.MaxOf(dimension, m: 16);
+        Assert.InRange(GraphBytes(fitted.StreamingNode.SegmentRowsMax, fitted.StreamingNode.SegmentBytesMax), whole / 20, whole / 4);
+        Assert.InRange(GraphBytes(fitted.DataCoord.SegmentRowsMax, fitted.DataCoord.SegmentBytesMax), whole / 20, whole / 4);
+
+        long GraphBytes(long rowsMax, long bytesMax) => graphBytesPerRow * Math.Min(rowsMax, bytesMax / (dimension * sizeof(float)));
     }
 
     [Fact]

@@ -13,6 +13,14 @@ namespace MiniMilvus.Host.Configuration;
 internal static class MemoryShares
 {
     private const double OfAvailable = 0.8;
+    private const long BytesMin = 1 << 20;
+    private const long RowsMin = 10_000;
+
+    /// <summary>
+    /// What a row takes at least while its graph is built, be its vector ever so short. So a segment of short rows is bounded by their
+    /// number, and its index by the same share of the memory as that of others.
+    /// </summary>
+    private const long GraphBytesPerRow = 800;
 
     private static readonly HostOptions s_usual = new();
 
@@ -24,11 +32,13 @@ internal static class MemoryShares
     public static HostOptions Fit(HostOptions options, long bytesMax)
     {
         var segment = Fit(options, options.StreamingNode.SegmentBytesMax, s_usual.StreamingNode.SegmentBytesMax, bytesMax / 12);
+        var rows = bytesMax / 6 / GraphBytesPerRow;
         return options with
         {
             StreamingNode = options.StreamingNode with
             {
                 SegmentBytesMax = segment,
+                SegmentRowsMax = Fit(options, options.StreamingNode.SegmentRowsMax, s_usual.StreamingNode.SegmentRowsMax, rows, RowsMin),
                 TailBufferBytes = Fit(options, options.StreamingNode.TailBufferBytes, s_usual.StreamingNode.TailBufferBytes, bytesMax / 32),
             },
             QueryNode = options.QueryNode with
@@ -45,13 +55,15 @@ internal static class MemoryShares
             },
             DataCoord = options.DataCoord with
             {
-                SegmentBytesMax = Fit(options, options.DataCoord.SegmentBytesMax, s_usual.DataCoord.SegmentBytesMax, bytesMax / 12)
+                SegmentBytesMax = Fit(options, options.DataCoord.SegmentBytesMax, s_usual.DataCoord.SegmentBytesMax, bytesMax / 12),
+                SegmentRowsMax = Fit(options, options.DataCoord.SegmentRowsMax, s_usual.DataCoord.SegmentRowsMax, rows, RowsMin),
             },
         };
     }
 
     /// <param name="setting">Its name in the code, by which <see cref="HostOptions.Given"/> knows it.</param>
     private static long Fit(
-        HostOptions options, long value, long usual, long share, [CallerArgumentExpression(nameof(value))] string setting = "") =>
-        value == usual && !options.Given.Contains(setting) ? Math.Min(usual, Math.Max(share, 1 << 20)) : value;
+        HostOptions options, long value, long usual, long share, long least = BytesMin,
+        [CallerArgumentExpression(nameof(value))] string setting = "") =>
+        value == usual && !options.Given.Contains(setting) ? Math.Min(usual, Math.Max(share, least)) : value;
 }
