@@ -20,10 +20,14 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
 
     public void Error(string text) => console.MarkupLine($"[red]error:[/] {Markup.Escape(text)}");
 
-    public async Task<T> ProgressAsync<T>(Func<IProgress<IndexingProgress>, Task<T>> work) =>
-        await console.Progress().AutoClear(true)
+    public async Task<T> ProgressAsync<T>(Func<IProgress<IndexingProgress>, Task<T>> work)
+    {
+        // Asking turns the terminal's echo off: a question that is typed meanwhile appears at the prompt, and not inside the bar.
+        _ = !Console.IsInputRedirected && Console.KeyAvailable;
+        return await console.Progress().AutoClear(true)
             .Columns(new ProgressBarColumn(), new PercentageColumn(), new TaskDescriptionColumn { Alignment = Justify.Left })
             .StartAsync(context => work(new Bar(context)));
+    }
 
     public void Show(Source source)
     {
