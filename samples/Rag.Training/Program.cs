@@ -14,18 +14,18 @@ if (args.Length is not (>= 2 and <= 4) || !Directory.Exists(args[0]) || (args.Le
 }
 var limit = double.IsFinite(minutes) ? TimeSpan.FromMinutes(minutes) : TimeSpan.MaxValue;
 torch.random.manual_seed(1);
-var texts = TrainingText.ReadAll(args[0]).ToList();
-using var embedder = Embedder.BuiltIn(Environment.ProcessorCount);
-var questions = await new HardSentences(embedder, SentenceModel.Tokenizer()).ChooseAsync(texts, CancellationToken.None);
-Console.WriteLine($"{texts.Count} texts, {questions.Count} questions");
 var weights = new ModelWeights(SentenceModel.Read());
 var earlier = args.Length > 2 ? Read(args[2]) : [];
-var changes = earlier.Where(c => c.Name != CrossEncoder.Head).ToList();
+var changes = earlier.Where(c => c.Name is not (CrossEncoder.Head or CrossEncoder.Kinds)).ToList();
 changes.ForEach(c => c.AddTo(weights.Of(c.Name)));
 var head = earlier.FirstOrDefault(c => c.Name == CrossEncoder.Head)?.Right;
-using var transformer = new Transformer(weights, head);
+using var transformer = new Transformer(weights, head, earlier.FirstOrDefault(c => c.Name == CrossEncoder.Kinds)?.Right);
 // A run that goes on from another shows the questions in another order.
 var seed = head is null ? 1 : BitConverter.SingleToInt32Bits(head[0]);
+var texts = TrainingText.ReadAll(args[0]).ToList();
+using var embedder = Embedder.BuiltIn(Environment.ProcessorCount);
+var questions = await new HardSentences(embedder, SentenceModel.Tokenizer(), seed).ChooseAsync(texts, CancellationToken.None);
+Console.WriteLine($"{texts.Count} texts, {questions.Count} questions, {questions.Count(q => q.Swapped.Count > 0)} with a word swapped");
 new Trainer(transformer, Console.Out, seed).Run(questions, limit, Save);
 return 0;
 

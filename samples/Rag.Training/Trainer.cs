@@ -93,7 +93,8 @@ internal sealed class Trainer(Transformer model, TextWriter output, int seed)
     private ShownSentence[] Show(TrainingQuestion question) =>
     [
         question.Right,
+        .. question.Swapped,
         .. question.Wrong.Select((sentence, rank) => (Sentence: sentence, Turn: _random.NextDouble() * (rank + 4)))
-            .OrderBy(w => w.Turn).Select(w => w.Sentence).Take(SentencesShown - 1),
+            .OrderBy(w => w.Turn).Select(w => w.Sentence).Take(SentencesShown - 1 - question.Swapped.Count),
     ];
 }

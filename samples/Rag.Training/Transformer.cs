@@ -19,11 +19,15 @@ internal sealed class Transformer : IDisposable
     private readonly Tensor _words;
     private readonly Tensor _places;
     private readonly Parameter _head;
+    private readonly Parameter _kinds;
 
     /// <param name="model">The sentence model, or what an earlier run made of it.</param>
     /// <param name="head">What that run has learned to score with; null in the first.</param>
-    public Transformer(ModelWeights model, float[]? head)
+    /// <param name="kinds">What it has learned of <see cref="SentencePair.Kinds"/>.</param>
+    public Transformer(ModelWeights model, float[]? head, float[]? kinds)
     {
+        var parts = model.Of("embeddings.token_type_embeddings.weight").ToArray();
+        _kinds = new Parameter(tensor(kinds ?? [.. parts, .. parts]).reshape(-1, Width));
         _weights = new LearnedWeights(model);
         _head = new Parameter(head is null ? randn(Width + 1, 1) * HeadSpread : tensor(head).reshape(Width + 1, 1));
         _words = tensor(model.Of("embeddings.word_embeddings.weight").ToArray()).reshape(-1, Width);
@@ -33,10 +37,14 @@ internal sealed class Transformer : IDisposable
         Score([new SentencePair([0, 0], 1)]).Dispose();
     }
 
-    public IEnumerable<Parameter> Learned => _weights.All.Append(_head);
+    public IEnumerable<Parameter> Learned => _weights.All.Append(_head).Append(_kinds);
 
     public IReadOnlyCollection<ModelChange> Changes() =>
-        [.. _weights.Changes(), ModelChange.OfVector(CrossEncoder.Head, LearnedWeights.Values(_head))];
+    [
+        .. _weights.Changes(),
+        ModelChange.OfVector(CrossEncoder.Head, LearnedWeights.Values(_head)),
+        ModelChange.OfVector(CrossEncoder.Kinds, LearnedWeights.Values(_kinds)),
+    ];
 
     /// <returns>One for each pair: the logarithm of the odds that its sentence answers its question, against "none of them does".</returns>
     public Tensor Score(IReadOnlyList<SentencePair> pairs)
@@ -46,21 +54,22 @@ internal sealed class Transformer : IDisposable
         Array.Fill(mask, Never);
         for (var row = 0; row < pairs.Count; row++)
         {
-            for (var i = 0; i < pairs[row].Tokens.Length; i++)
+            var kinds = pairs[row].Kinds();
+            for (var i = 0; i < kinds.Length; i++)
             {
                 var at = (row * width) + i;
-                (tokens[at], types[at], mask[at]) = (pairs[row].Tokens[i], i < pairs[row].SentenceStart ? 0 : 1, 0);
+                (tokens[at], types[at], mask[at]) = (pairs[row].Tokens[i], kinds[i], 0);
             }
         }
         var x = _words.index_select(0, tensor(tokens)) + _places.slice(0, 0, width, 1).repeat(pairs.Count, 1)
-            + _weights.Vector("embeddings.token_type_embeddings.weight").reshape(2, Width).index_select(0, tensor(types));
+            + _kinds.index_select(0, tensor(types));
         x = Normed("embeddings.LayerNorm", x.to(ScalarType.BFloat16));
         var hidden = tensor(mask).reshape(pairs.Count, 1, 1, width).to(ScalarType.BFloat16);
         for (var layer = 0; layer < Layers; layer++)
         {
-            x = Layer($"encoder.layer.{layer}", x, width, hidden);
+            x = Layer($"encoder.layer.{layer}", x, pairs.Count, hidden, isLast: layer == Layers - 1);
         }
-        var first = x.reshape(-1, width, Width).select(1, 0).to(ScalarType.Float32);
+        var first = x.to(ScalarType.Float32);
         return (first.matmul(_head.slice(0, 0, Width, 1)) + _head.slice(0, Width, Width + 1, 1)).squeeze(-1);
     }
 
@@ -70,18 +79,21 @@ internal sealed class Transformer : IDisposable
         _words.Dispose();
         _places.Dispose();
         _head.Dispose();
+        _kinds.Dispose();
     }
 
-    private Tensor Layer(string name, Tensor x, long width, Tensor hidden)
+    /// <param name="isLast">Then it gives the first piece of each pair alone: nothing reads the others.</param>
+    private Tensor Layer(string name, Tensor all, long pairs, Tensor hidden, bool isLast)
     {
-        var near = (Part("query") / Math.Sqrt(Width / Heads)).matmul(Part("key").transpose(-1, -2)).add_(hidden);
-        var attended = nn.functional.softmax(near, -1).matmul(Part("value")).transpose(1, 2).reshape(-1, Width);
+        var x = isLast ? all.reshape(pairs, -1, Width).select(1, 0).contiguous() : all;
+        var near = (Part(x, "query") / Math.Sqrt(Width / Heads)).matmul(Part(all, "key").transpose(-1, -2)).add_(hidden);
+        var attended = nn.functional.softmax(near, -1).matmul(Part(all, "value")).transpose(1, 2).reshape(-1, Width);
         x = Normed($"{name}.attention.output.LayerNorm", _weights.Multiply(attended, $"{name}.attention.output.dense").add_(x));
         var inner = nn.functional.gelu(_weights.Multiply(x, $"{name}.intermediate.dense"));
         return Normed($"{name}.output.LayerNorm", _weights.Multiply(inner, $"{name}.output.dense").add_(x));
 
-        Tensor Part(string part) =>
-            _weights.Multiply(x, $"{name}.attention.self.{part}").reshape(-1, width, Heads, Width / Heads).transpose(1, 2);
+        Tensor Part(Tensor of, string part) =>
+            _weights.Multiply(of, $"{name}.attention.self.{part}").reshape(pairs, -1, Heads, Width / Heads).transpose(1, 2);
     }
 
     private Tensor Normed(string name, Tensor x) =>

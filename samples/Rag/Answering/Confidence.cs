@@ -6,10 +6,10 @@ namespace MiniMilvus.Rag.Answering;
 /// <summary>How sure it is that the best sentence answers the question, from 0 to 1. <c>--calibrate</c> finds the figures.</summary>
 internal static class Confidence
 {
-    public const double Threshold = 0.37;
+    public const double Threshold = 0.49;
 
     /// <summary>One for each signal, then the constant.</summary>
-    private static readonly ImmutableArray<double> Weights = [0.22, 0.44, 0.14, 3.98, 0.98, -1.79, -1.63, 0.44, 0.16, -3.38];
+    private static readonly ImmutableArray<double> Weights = [0.27, 0.37, 0.18, 3.76, 1.02, -2.53, -1.48, 0.52, 0.13, -3.13];
 
     private const double CodeFound = 0.9;
 

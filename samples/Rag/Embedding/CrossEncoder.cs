@@ -11,6 +11,7 @@ namespace MiniMilvus.Rag.Embedding;
 internal sealed class CrossEncoder : IDisposable
 {
     public const string Head = "head";
+    public const string Kinds = "kinds";
     private const int Width = SentenceModel.Width;
 
     private readonly BertTokenizer _tokenizer;
@@ -22,13 +23,13 @@ internal sealed class CrossEncoder : IDisposable
         _tokenizer = SentenceModel.Tokenizer();
         var weights = new ModelWeights(SentenceModel.Read());
         var all = ModelChange.Read(changes);
-        foreach (var change in all.Where(c => c.Name != Head))
+        foreach (var change in all.Where(c => c.Name is not (Head or Kinds)))
         {
             change.AddTo(weights.Of(change.Name));
         }
         _head = all.Single(c => c.Name == Head).Right;
         // In floats: it reads few sentences, and quantized it refuses fewer near misses.
-        _session = new ModelSession(weights, isQuantized: false, cores);
+        _session = new ModelSession(weights, isQuantized: false, cores, all.Single(c => c.Name == Kinds).Right);
     }
 
     public static CrossEncoder Load(int cores) => new(typeof(CrossEncoder).Assembly.GetManifestResourceStream("cross-encoder.bin")!, cores);
@@ -44,7 +45,7 @@ internal sealed class CrossEncoder : IDisposable
         var pairs = sentences.Select(s => SentencePair.Of(_tokenizer, asked[s.Question], s.Passage, s.Unit)).ToArray();
         return _session.Run(
             [.. pairs.Select(p => p.Tokens)], first => TensorPrimitives.Dot(first[..Width], _head.AsSpan(0, Width)) + _head[Width],
-            row => pairs[row].SentenceStart, CancellationToken.None);
+            row => pairs[row].Kinds(), CancellationToken.None);
     }
 
     public void Dispose() => _session.Dispose();

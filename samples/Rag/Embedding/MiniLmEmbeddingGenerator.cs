@@ -45,7 +45,7 @@ internal sealed class MiniLmEmbeddingGenerator : IEmbeddingGenerator<string, Emb
     public float[][] EmbedEnglish(IReadOnlyList<string> english) => Embed(english, CancellationToken.None);
 
     private float[][] Embed(IReadOnlyList<string> english, CancellationToken ct) =>
-        _session.Run([.. english.Select(Tokens)], Mean, secondPart: null, ct);
+        _session.Run([.. english.Select(Tokens)], Mean, kinds: null, ct);
 
     public object? GetService(Type serviceType, object? serviceKey = null) =>
         serviceKey is not null ? null

@@ -18,25 +18,26 @@ internal sealed class ModelSession : IDisposable
     private readonly InferenceSession _session;
     private readonly float[] _words;
     private readonly float[] _places;
-    private readonly float[] _parts;
+    private readonly float[] _kinds;
     private readonly int _cores;
 
-    public ModelSession(ModelWeights weights, bool isQuantized, int cores)
+    /// <param name="kinds">A vector for each kind of piece, in place of the model's own two.</param>
+    public ModelSession(ModelWeights weights, bool isQuantized, int cores, float[]? kinds = null)
     {
         _cores = cores;
         _words = weights.Of("embeddings.word_embeddings.weight").ToArray();
         _places = weights.Of("embeddings.position_embeddings.weight").ToArray();
-        _parts = weights.Of("embeddings.token_type_embeddings.weight").ToArray();
+        _kinds = kinds ?? weights.Of("embeddings.token_type_embeddings.weight").ToArray();
         using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
         _session = new InferenceSession(new BertLayers(weights, isQuantized).Write(), options);
     }
 
     /// <param name="texts">As word pieces.</param>
     /// <param name="read">Gets the states of one text: <see cref="SentenceModel.Width"/> numbers for each of its pieces.</param>
-    /// <param name="secondPart">Where the second part of a text begins, if texts have one.</param>
+    /// <param name="kinds">Of the pieces of a text, if they are not all of the first.</param>
     /// <returns>What was read, in the order of the texts.</returns>
     public T[] Run<T>(
-        IReadOnlyList<IReadOnlyList<int>> texts, Func<ReadOnlySpan<float>, T> read, Func<int, int>? secondPart, CancellationToken ct)
+        IReadOnlyList<IReadOnlyList<int>> texts, Func<ReadOnlySpan<float>, T> read, Func<int, int[]>? kinds, CancellationToken ct)
     {
         var results = new T[texts.Count];
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = _cores, CancellationToken = ct };
@@ -46,7 +47,7 @@ internal sealed class ModelSession : IDisposable
             var pieces = new float[batch.Length * floats];
             for (var row = 0; row < batch.Length; row++)
             {
-                LookUp(texts[batch[row]], secondPart?.Invoke(batch[row]) ?? int.MaxValue, pieces.AsSpan(row * floats, floats));
+                LookUp(texts[batch[row]], kinds?.Invoke(batch[row]), pieces.AsSpan(row * floats, floats));
             }
             using var input = OrtValue.CreateTensorValueFromMemory(pieces, [batch.Length, floats / Width, Width]);
             using var run = new RunOptions();
@@ -61,14 +62,14 @@ internal sealed class ModelSession : IDisposable
 
     public void Dispose() => _session.Dispose();
 
-    /// <summary>A piece begins as the sum of what it is, where it stands, and in which part.</summary>
-    private void LookUp(IReadOnlyList<int> text, int secondPart, Span<float> states)
+    /// <summary>A piece begins as the sum of what it is, where it stands, and of which kind.</summary>
+    private void LookUp(IReadOnlyList<int> text, int[]? kinds, Span<float> states)
     {
         for (var i = 0; i < text.Count; i++)
         {
             var state = states.Slice(i * Width, Width);
             TensorPrimitives.Add(_words.AsSpan(text[i] * Width, Width), _places.AsSpan(i * Width, Width), state);
-            TensorPrimitives.Add(state, _parts.AsSpan(i < secondPart ? 0 : Width, Width), state);
+            TensorPrimitives.Add(state, _kinds.AsSpan((kinds?[i] ?? 0) * Width, Width), state);
         }
     }
 

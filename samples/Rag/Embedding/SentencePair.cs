@@ -14,6 +14,21 @@ internal readonly record struct SentencePair(int[] Tokens, int SentenceStart)
     private const int HeadingMax = 16;
     private const int BeforeMax = 32;
 
+    /// <summary>
+    /// For each piece: 0 in the question and 1 behind it; 2 more where the other part has it too. A model this small would hardly notice by
+    /// itself that one word of the question is missing.
+    /// </summary>
+    public int[] Kinds()
+    {
+        var kinds = new int[Tokens.Length];
+        for (var i = 0; i < kinds.Length; i++)
+        {
+            var other = i < SentenceStart ? Tokens.AsSpan(SentenceStart) : Tokens.AsSpan(0, SentenceStart);
+            kinds[i] = (i < SentenceStart ? 0 : 1) + (other.Contains(Tokens[i]) ? 2 : 0);
+        }
+        return kinds;
+    }
+
     /// <summary>The sentence comes with the one before it and with its headings: "It costs 5 euros" alone says little.</summary>
     public static SentencePair Of(BertTokenizer tokenizer, int[] question, Passage passage, int unit)
     {

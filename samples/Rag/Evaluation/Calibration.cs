@@ -18,7 +18,10 @@ internal sealed record Calibration(ImmutableArray<double> Weights, double Thresh
     /// <summary>Of the questions that people ask. The documents here have more that they cannot answer.</summary>
     private const double AnswerableShare = 0.7;
 
-    /// <summary>Of thresholds that serve people nearly alike, the highest: a wrong answer does more harm than "I don't know".</summary>
+    /// <summary>Of a wrong answer, beside a needless "I don't know": that still shows the nearest sentence.</summary>
+    private const double Harm = 1.5;
+
+    /// <summary>Of thresholds that serve people nearly alike, the highest.</summary>
     private const double Alike = 0.0025;
 
     public static Calibration Fit(IReadOnlyList<QuestionResult> results)
@@ -33,7 +36,7 @@ internal sealed record Calibration(ImmutableArray<double> Weights, double Thresh
         var served = Enumerable.Range(1, 99).Select(percent => percent / 100.0).Select(t => (
             Threshold: t,
             Share: (AnswerableShare * Right(t, isAnswerable: true) / answerable)
-                + ((1 - AnswerableShare) * Right(t, isAnswerable: false) / (rows.Count - answerable)))).ToList();
+                + (Harm * (1 - AnswerableShare) * Right(t, isAnswerable: false) / (rows.Count - answerable)))).ToList();
         var threshold = served.Last(s => s.Share >= served.Max(o => o.Share) - Alike).Threshold;
         var right = Right(threshold, isAnswerable: true) + Right(threshold, isAnswerable: false);
         return new Calibration(weights, threshold, right, rows.Count);

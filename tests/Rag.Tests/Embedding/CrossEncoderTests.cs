@@ -32,6 +32,20 @@ public sealed class CrossEncoderTests
         Assert.Equal(model.Score(question, [(passage, 0)])[0], model.Score(question, [(passage, 0), (passage, 1)])[0], 3);
     }
 
+    [Fact]
+    public void Pieces_that_question_and_sentence_share_are_of_kinds_of_their_own() =>
+        Assert.Equal([0, 2, 0, 1, 3, 3], new SentencePair([10, 11, 12, 13, 11, 11], SentenceStart: 3).Kinds());
+
+    [Theory]
+    [InlineData("How wide is the kitchen window?", "The kitchen window is 212 cm wide.", "The bedroom window is 212 cm wide.")]
+    [InlineData("When is the boiler serviced?", "The boiler is serviced every October.", "The lift is serviced every October.")]
+    public void The_same_fact_of_another_thing_scores_below_no_answer(string question, string answer, string nearMiss)
+    {
+        using var model = CrossEncoder.Load(cores: 2);
+        var scores = model.Score(question, [(Passage(answer), 0), (Passage(nearMiss), 0)]);
+        Assert.True(scores[0] > 0 && scores[1] < 0, $"the answer scores {scores[0]}, the near miss {scores[1]}");
+    }
+
     private static int Best(float[] scores) => Array.IndexOf(scores, scores.Max());
 
     private static Passage Passage(params string[] sentences)

@@ -24,7 +24,7 @@ public sealed class ModelSessionTests
         var (model, texts) = (SentenceModel.Read(), Pieces());
         using var published = new InferenceSession(model);
         using var session = new ModelSession(new ModelWeights(model), isQuantized, cores: 2);
-        var vectors = session.Run(texts, Sum, _ => SecondPart, default);
+        var vectors = session.Run(texts, Sum, t => [.. texts[t].Select((_, i) => i < SecondPart ? 0 : 1)], default);
         var cosines = texts.Zip(vectors, (text, vector) => TensorPrimitives.CosineSimilarity(Run(published, text), vector));
         Assert.All(cosines, cosine => Assert.InRange(cosine, cosineMin, 1.001));
     }
