@@ -96,7 +96,7 @@ internal static partial class Log
 
     [
         LoggerMessage(5024, LogLevel.Warning,
-            "segment {Segment}: the graph of its first rows is not used, the index is built from the first row on: {Reason}")]
+            "segment {Segment}: the links that its rows had are not used, they are linked anew: {Reason}")]
     public static partial void GraphNotUsed(ILogger logger, SegmentId segment, string reason);
 
     [LoggerMessage(5025, LogLevel.Warning, "{Channel}: a delete file was damaged, and is written again from the log; {Path} is out of use")]

@@ -17,38 +17,47 @@ namespace MiniMilvus.DataNode.Tests;
 
 public sealed partial class CompactionTests
 {
-    [Theory, InlineData("whole"), InlineData("has lost a row"), InlineData("has a damaged index")]
-    public async Task Index_of_an_output_goes_on_from_that_of_its_oldest_input(string oldest)
+    [Theory]
+    [InlineData("is whole", 900), InlineData("has lost a row", 899)]
+    [InlineData("has a damaged index", 300), InlineData("has no index", 900)]
+    public async Task Index_of_an_output_goes_on_from_the_graphs_of_its_inputs(string first, int linked)
     {
         const int dim = 64;
-        await using var world = new World { Dim = dim };
+        var graphs = new GrownGraphs();
+        await using var world = new World { Dim = dim, Graphs = graphs };
         world.Options = world.Options with { Compaction = Eager with { DropTolerance = TimeSpan.FromHours(1) } };
         await using var node = world.Start();
         var index = new IndexRecord { Id = 9, Name = "v", Field = FakeLog.Vector, IndexType = "HNSW", Metric = MetricType.L2 };
         var shard = await world.CreateCollectionAsync(10, index);
+        var schema = (await world.UntilAsync(s => s.FindCollection(Collection) is not null)).FindCollection(Collection)!.Schema;
+        var options = ((IndexPlan.Graph)IndexPlan.Of(schema, index)).Options;
         long[] keys = [.. Enumerable.Range(1, 900).Select(k => (long)k)];
-        var file = (await WriteAsync(keys[..600], rows: 600)).Indexes[0];
-        using var first = QuantizedGraph.Open(await ReadAsync(file), Vectors(keys[..600]));
-        if (oldest == "has lost a row")
+        var olderLinks = await WriteAsync(keys[..600], getsIndex: first != "has no index");
+        var expected = new MergedLinks(Vectors(first == "has lost a row" ? keys[1..] : keys), options);
+        if (first == "has no index")
         {
-            world.Log.Append(shard, World.Delete(shard, 1));
-            await world.ManualFlushAsync(shard);
-            keys = keys[1..];
+            expected.Add(olderLinks, Vectors(keys[..600]));
         }
-        else if (oldest == "has a damaged index")
+        else if (await IndexOfAsync(rows: 600) is var file && first == "has a damaged index")
         {
             await world.Objects.PutAsync(file.Path, new(new byte[100]), PutCondition.Always, default);
         }
+        else
+        {
+            using var graph = QuantizedGraph.Open(await ReadAsync(file), Vectors(keys[..600]));
+            expected.Add(graph);
+        }
 
-        var output = await WriteAsync(keys[^300..], keys.Length);
-        var options = ((IndexPlan.Graph)IndexPlan.Of(world.View.Current.FindCollection(Collection)!.Schema, index)).Options;
-        var found = await ReadAsync(output.Indexes[0]);
-        Assert.Equal(oldest != "whole", await IsBuiltFromAsync(null));
-        Assert.True(oldest != "whole" || await IsBuiltFromAsync(SealedLinks.Take(first, Vectors(keys), options)));
+        if (first == "has lost a row")
+        {
+            world.Log.Append(shard, World.Delete(shard, 1));
+            await world.ManualFlushAsync(shard);
+        }
 
-        async Task<bool> IsBuiltFromAsync(LinkedRows? links) =>
-            await QuantizedGraphBuilder.BuildAsync(Vectors(keys), options, links, world, 1, default) is { } built
-            && built.Span.SequenceEqual(found.Span);
+        expected.Add(await WriteAsync(keys[600..], getsIndex: false), Vectors(keys[600..]));
+        Assert.Equal(linked, expected.Rows);
+        var found = await ReadAsync(await IndexOfAsync(first == "has lost a row" ? 899 : 900));
+        Assert.Equal((await QuantizedGraphBuilder.MergeAsync(expected, world, 1, default))!.Value.ToArray(), found.ToArray());
 
         static ContiguousVectors Vectors(long[] of) =>
             new(new VectorSpace(MetricType.L2, dim), ((FloatVectorColumn)FakeLog.Rows(dim, of).Find(FakeLog.Vector)!).Values);
@@ -56,12 +65,20 @@ public sealed partial class CompactionTests
         async Task<ReadOnlyMemory<byte>> ReadAsync(SegmentIndexRecord of) =>
             IndexFile.Decode(await world.Objects.GetAsync(of.Path, default), index.Id, of.Path);
 
-        async Task<SegmentRecord> WriteAsync(long[] more, int rows)
+        async Task<SegmentIndexRecord> IndexOfAsync(int rows) =>
+            Flushed(await world.UntilAsync(s => Flushed(s) is [{ Indexes.IsEmpty: false } only] && only.Rows == rows))[0].Indexes[0];
+
+        async Task<LinkedRows> WriteAsync(long[] more, bool getsIndex)
         {
             var segment = await world.CreateSegmentAsync(shard);
+            var links = graphs.Grow(segment, Vectors(more), options);
+            var before = node.Life.Hold;
+            node.Life.Hold = step => !getsIndex && step.Contains($"/{segment}/index/", StringComparison.Ordinal)
+                ? world.UntilAsync(s => s.FindSegment(Collection, segment)!.State == SegmentState.Compacted)
+                : before?.Invoke(step) ?? Task.CompletedTask;
             world.Log.Append(shard, new InsertBody(Collection, new PartitionId(1), segment, 1, FakeLog.Rows(dim, more)));
             await world.ManualFlushAsync(shard, segment);
-            return Flushed(await world.UntilAsync(s => Flushed(s) is [{ Indexes.IsEmpty: false } only] && only.Rows == rows))[0];
+            return links;
         }
     }
 

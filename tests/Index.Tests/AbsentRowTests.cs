@@ -31,6 +31,7 @@ public sealed class AbsentRowTests
     [Theory]
     [InlineData(MetricType.L2, "growing"), InlineData(MetricType.Cosine, "growing")]
     [InlineData(MetricType.L2, "sealed"), InlineData(MetricType.IP, "sealed"), InlineData(MetricType.Cosine, "sealed")]
+    [InlineData(MetricType.L2, "merged"), InlineData(MetricType.Cosine, "merged")]
     public async Task Search_among_them_finds_every_row_that_has_a_vector_and_no_other(MetricType metric, string kind)
     {
         float[] values = Data.Clustered(1, Rows, Dimension), queries = Data.Clustered(2, 50, Dimension);
@@ -90,6 +91,7 @@ public sealed class AbsentRowTests
 
     private static async Task<VectorIndex> BuildAsync(ContiguousVectors source, string kind)
     {
+        if (kind == "merged") return await Merging.BuildAsync(source, s_options);
         if (kind == "growing")
         {
             GrowingIndex growing = GrowingIndex.Create(source, s_options);

@@ -39,13 +39,15 @@ public sealed class QuantizedGraphTests
     {
         ContiguousVectors source = Data.Flat(metric, dimension, Made(kind, 1, Rows, dimension));
         float[] queries = Made(kind, 2, Queries, dimension);
-        using QuantizedGraph graph = await BuildAsync(source);
+        using QuantizedGraph graph = await BuildAsync(source), merged = await Merging.BuildAsync(source, s_options);
         using SealedGraph whole = SealedGraph.Open(HnswGraph.Build(source, s_options, default).Seal(), source);
         var search = new IndexSearch(K, 64) { Path = SearchPath.Walk };
         SearchStats stats = default, other = default;
         double found = ByDistance(graph, queries, search, ref stats), expected = ByDistance(whole, queries, search, ref other);
         // Of 600 neighbours, a share is known to about two hundredths.
         Assert.True(found >= Math.Min(0.98, expected - 0.025), $"recall {found}, of whole vectors {expected}");
+        found = ByDistance(merged, queries, search, ref stats);
+        Assert.True(found >= Math.Min(0.98, expected - 0.025), $"recall {found} after a merge, of whole vectors {expected}");
         Assert.Equal(0, stats.ExactScans);
     }
 

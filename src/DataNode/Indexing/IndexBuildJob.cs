@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
@@ -18,14 +17,13 @@ using MiniMilvus.Index.Quantized.Building;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
 /// Station 18: reads a flushed segment's vectors, builds their graph or lists on the compute pool, stores it as a checksummed index file,
-/// and commits that. Rows that were linked while the segment grew, or in the oldest input of its compaction, are not linked again.
+/// and commits that. It goes on from the links that the rows have (<see cref="EarlierLinks"/>).
 /// </summary>
 internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute,
     LiveAttempts live, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log, DataNodeOptions options)
@@ -93,15 +91,21 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             case IndexPlan.Lists lists:
                 return (await ListsBuilder.BuildAsync(source, lists.Options, compute, options.IndexThreads, ct), 0);
             case IndexPlan.Graph { Options: var wanted, IsQuantized: var isQuantized }:
-                var begun = await TryContinueGraphAsync(source, segment, index, wanted, ct);
-                if (!isQuantized && begun.Whole is null
-                    && await QuantizedGraphBuilder.BuildAsync(
-                        source, wanted, begun.ByCodes, compute, options.IndexThreads, ct) is { } coded)
+                var earlier = new EarlierLinks(catalog, objects, growing, compute, log, index, wanted);
+                var (whole, byCodes) = segment.CompactedFrom.IsEmpty ? await earlier.OfFlushedAsync(segment, source, ct) : default;
+                if (!isQuantized && whole is null && QuantizedGraphBuilder.Serves(source, wanted))
                 {
-                    return (coded, begun.ByCodes?.Rows ?? 0);
+                    var merged = segment.CompactedFrom.IsEmpty ? null : await earlier.OfCompactedAsync(segment, source, ct);
+                    var building = merged is null
+                        ? QuantizedGraphBuilder.BuildAsync(source, wanted, byCodes, compute, options.IndexThreads, ct)
+                        : QuantizedGraphBuilder.MergeAsync(merged, compute, options.IndexThreads, ct);
+                    if (await building is { } coded)
+                    {
+                        return (coded, merged?.Rows ?? byCodes?.Rows ?? 0);
+                    }
                 }
 
-                var graph = begun.Whole ?? new HnswGraph(source, wanted);
+                var graph = whole ?? new HnswGraph(source, wanted);
                 var linked = graph.Count;
                 await graph.AddUpToAsync(source.Count, compute, options.IndexThreads, ct);
                 return (await compute.RunAsync(() => graph.Seal(isQuantized), ct), linked);
@@ -109,58 +113,4 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
                 throw new InvalidOperationException($"expected a graph or lists, found {plan}");
         }
     }
-
-    /// <summary>What is linked already, over the file's rows; nothing when there is none that can be used.</summary>
-    private async ValueTask<Begun> TryContinueGraphAsync(
-        ContiguousVectors source, SegmentRecord segment, IndexRecord index, HnswOptions wanted, CancellationToken ct)
-    {
-        try
-        {
-            if (!segment.CompactedFrom.IsEmpty)
-            {
-                return new Begun(null, await new InputLinks(catalog, objects, compute).ReadAsync(segment, source, index, wanted, ct));
-            }
-
-            return (await growing.ExportAsync(segment, index, ct) ?? await ReadSavedAsync(segment, index, wanted, ct)) is { } taken
-                ? await compute.RunAsync(() => Read(taken, source, wanted), ct)
-                : default;
-        }
-        catch (Exception e) when (e is not OperationCanceledException)
-        {
-            Log.GraphNotUsed(log, segment.Id, e.Message); // It only saves work.
-            return default;
-        }
-    }
-
-    /// <summary>What a query node saved while the segment grew, where none has the graph any more, or none is in this process.</summary>
-    private async ValueTask<GrowingGraph?> ReadSavedAsync(
-        SegmentRecord segment, IndexRecord index, HnswOptions wanted, CancellationToken ct)
-    {
-        var path = ObjectPaths.GrowingGraph(segment.Collection, segment.Partition, segment.Id, index.Field);
-        if (await objects.HeadAsync(path, ct) is null)
-        {
-            return null;
-        }
-
-        var (kind, graph) = GrowingGraphFile.Decode(await objects.GetAsync(path, ct), segment.Id, path);
-        return kind.Metric == index.Metric && kind.M == wanted.M && kind.EfConstruction >= wanted.EfConstruction ? graph : null;
-    }
-
-    private static Begun Read(GrowingGraph taken, ContiguousVectors source, HnswOptions wanted)
-    {
-        var values = source.Values.Span[..(int)Math.Min(source.Values.Length, (long)taken.Rows * source.Space.Dimension)];
-        if (Crc32C.Of(MemoryMarshal.AsBytes(values)) != taken.Checksum)
-        {
-            throw new InvalidDataException($"expected the first {taken.Rows} of {source.Count} rows, found others");
-        }
-
-        return LinkedRows.IsLinkedRows(taken.Links.Span)
-            ? new Begun(null, LinkedRows.Read(taken.Links.Span, source, wanted))
-            : new Begun(HnswGraph.ReadBegun(taken.Links.Span, source), null);
-    }
-
-    /// <summary>
-    /// What an index goes on from. Where codes did not serve the rows while they came, their graph is over whole vectors.
-    /// </summary>
-    private readonly record struct Begun(HnswGraph? Whole, LinkedRows? ByCodes);
 }

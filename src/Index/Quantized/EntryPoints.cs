@@ -30,13 +30,13 @@ internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockB
 
     /// <summary>Takes some of the first rows, evenly.</summary>
     /// <param name="centre">A code of zeros with its numbers: the centre as a node.</param>
-    /// <param name="representative">Of each row, the one that is linked.</param>
-    public void Choose<TKernels>(in QuantizedRecords records, int rows, byte* centre, int[] representative)
+    /// <param name="linkedAt">Of each place among those rows, the one that is linked for it.</param>
+    public void Choose<TKernels>(in QuantizedRecords records, int rows, byte* centre, Func<int, int> linkedAt)
         where TKernels : struct, IGraphKernels
     {
         for (int i = 0; i < count; i++)
         {
-            nodes[i] = representative[(int)((i + 0.5) * rows / count)];
+            nodes[i] = linkedAt((int)((i + 0.5) * rows / count));
             byte* block = blocks + ((nint)i / QuantizedRecords.BlockSlots * blockBytes);
             TKernels.Link(centre, records.Code(nodes[i]), records.Padded, records.Coded, block, i % QuantizedRecords.BlockSlots);
         }

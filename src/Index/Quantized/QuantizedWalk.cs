@@ -24,8 +24,10 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
 
     /// <summary>Leaves the nearest nodes in the scratch's beam, nearest first.</summary>
     /// <param name="entry">A node near the query.</param>
+    /// <param name="root">The node that reaches all others.</param>
+    /// <param name="waiting">So many other near nodes are marked, and pending in the scratch.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Nearest(int entry, in WalkReach reach, ref SearchStats stats)
+    public void Nearest(int entry, in WalkReach reach, ref SearchStats stats, int root = 0, int waiting = 0)
     {
         ulong* beam = scratch.Beam;
         var near = new SortedKeys(beam, reach.Width);
@@ -33,7 +35,6 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         ulong* keys = stackalloc ulong[Together];
         long hops = 0, measured = 0;
         Descend(entry, ref near, fresh, ref hops, ref measured);
-        int waiting = 0;
         for (ulong current = None; ;)
         {
             ulong limit = reach.Limit(beam, _query.Rounding), chosen = near.Take(limit);
@@ -57,9 +58,9 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
 
             if (chosen == None && found == 0 && waiting == 0)
             {
-                // The first row reaches all others: a walk that is wide enough finds every row.
-                if (beam[reach.K - 1] != None || !scratch.TryMark(0)) break;
-                fresh[found++] = 0;
+                // A walk that is wide enough finds every row.
+                if (beam[reach.K - 1] != None || !scratch.TryMark(root)) break;
+                fresh[found++] = root;
             }
 
             current = chosen;

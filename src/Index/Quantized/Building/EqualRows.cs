@@ -59,6 +59,10 @@ internal sealed class EqualRows
         }
     }
 
+    /// <summary>The row that is linked for a vector; −1 where none has it.</summary>
+    public int Find(VectorSource source, ReadOnlySpan<float> vector) =>
+        _last is not null && _last.TryGetValue(HashOf(vector), out int last) && source.Row(last).SequenceEqual(vector) ? First[last] : None;
+
     /// <summary>Gives back what only further rows need.</summary>
     public void Finish() => _last = null;
 

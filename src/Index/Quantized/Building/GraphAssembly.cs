@@ -37,8 +37,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly bool[] _hasParent = new bool[BatchRowsMax];
     private readonly List<ulong> _links = [];
     private readonly List<int> _targets = [];
-    private readonly int _width;
+    private readonly NeighbourSearch<TKernels> _search;
     private readonly bool _isGrowing;
+    private readonly MergedLinks? _merged;
+    private readonly LinkOrder _order;
     private NodeLinker<TKernels>[] _linkers = [];
     private LinkedRows? _begun;
     private EntryPoints _entries;
@@ -53,10 +55,14 @@ internal sealed unsafe class GraphAssembly<TKernels>
     /// <param name="equal">Has the rows that are linked, before they are.</param>
     /// <param name="begun">Links to go on from.</param>
     /// <param name="isGrowing">Whether it is searched meanwhile.</param>
+    /// <param name="merged">In place of <paramref name="begun"/>, for a graph that is not searched meanwhile.</param>
     public GraphAssembly(
-        VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? begun, bool isGrowing)
+        VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? begun, bool isGrowing,
+        MergedLinks? merged = null)
     {
-        (_source, _statistics, _equal, _begun, _isGrowing) = (source, statistics, equal, begun, isGrowing);
+        (_source, _statistics, _equal, _begun, _isGrowing, _merged) = (source, statistics, equal, begun, isGrowing, merged);
+        _order = merged is null ? default : new LinkOrder(merged.ChooseTakenOver());
+        BegunRows = begun?.Rows ?? _order.FirstRows;
         _layout = layout with { HasTwins = isGrowing || equal.HasAny, QueryLength = statistics.Length };
         // A file has zeros where nothing lies; memory that nothing was written to costs a growing graph nothing.
         int bytes = (int)_layout.TotalBytes + Layouts.Alignment;
@@ -69,8 +75,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         _twins = _layout.HasTwins ? (int*)(_start + _layout.TwinsAt) : null;
         _encoder = new Int8Encoder(_layout.Metric, statistics.Centre, _layout.Padded, _layout.Seed, _layout.QueryLength);
         (_counted, _kept) = (new ulong[_layout.Rows], new ulong[_layout.Rows]);
-        // Lists are filled up with near rows, so a search that is much narrower makes as good a graph as one of whole vectors.
-        _width = (Math.Max(_layout.EfConstruction * 2 / 5, _layout.Slots) + 7) / 8 * 8;
+        _search = new NeighbourSearch<TKernels>(_records, _order, equal, merged, _layout.EfConstruction);
     }
 
     public int Room => _layout.Rows;
@@ -79,9 +84,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
     public RowStatistics Statistics => _statistics;
 
     /// <summary>Rows that wait to be taken over from another graph.</summary>
-    public int BegunRows => _begun?.Rows ?? 0;
+    public int BegunRows { get; private set; }
 
-    /// <summary>The first row of the batch.</summary>
+    /// <summary>The place of the batch's first row in the <see cref="LinkOrder"/>.</summary>
     public int From { get; private set; }
 
     public int To { get; private set; }
@@ -104,7 +109,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
     public void Employ(int workers)
     {
         int more = Math.Max(0, workers - _linkers.Length);
-        _linkers = [.. _linkers, .. Enumerable.Range(0, more).Select(_ => new NodeLinker<TKernels>(_records, _counted, _kept, _layout.M))];
+        _linkers = [.. _linkers, .. Enumerable.Range(0, more).Select(_ => NewLinker())];
+        NodeLinker<TKernels> NewLinker() => new(_records, _counted, _kept, _layout.M, _order);
     }
 
     /// <summary>Lets in the rows up to an end, for the workers to encode.</summary>
@@ -160,33 +166,47 @@ internal sealed unsafe class GraphAssembly<TKernels>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void TakeOver(int worker, CancellationToken ct)
     {
-        for (int first = Take(RowsPerTake); first < _begun!.Rows; first = Take(RowsPerTake))
+        for (int first = Take(RowsPerTake); first < BegunRows; first = Take(RowsPerTake))
         {
             ct.ThrowIfCancellationRequested();
-            for (int row = first; row < Math.Min(first + RowsPerTake, _begun.Rows); row++)
+            for (int place = first; place < Math.Min(first + RowsPerTake, BegunRows); place++)
             {
-                ReadOnlySpan<int> links = _begun.Of(row);
+                int row = _order.RowAt(place);
+                ReadOnlySpan<int> links = _begun is null ? _merged!.Of(row) : _begun.Of(row);
                 foreach (int neighbour in links)
                 {
                     if (neighbour >= 0) _records.PrefetchCode(neighbour);
                 }
 
+                ulong mutual = 0;
                 for (int slot = 0; slot < links.Length; slot++)
                 {
-                    if (links[slot] >= 0 && _equal.First[links[slot]] == links[slot]) _linkers[worker].Write(row, slot, links[slot]);
+                    int neighbour = links[slot];
+                    if (neighbour < 0 || _equal.First[neighbour] != neighbour || _order.PlaceOf(neighbour) >= BegunRows) continue;
+                    _linkers[worker].Write(row, slot, neighbour);
+                    if (_merged is not null && _merged.Of(neighbour).Contains(row)) mutual |= 1UL << slot;
                 }
 
-                (_counted[row], _kept[row]) = (_begun.Counted[row], _begun.Kept[row]);
+                // A file does not say which neighbours count: but those that were chosen have linked back.
+                (_counted[row], _kept[row]) = _begun is null ? (mutual, 0) : (_begun.Counted[row], _begun.Kept[row]);
             }
 
             if (IsCourteous) Thread.Yield();
         }
     }
 
+    /// <summary>A file does not say who keeps whom: each row gets a parent anew.</summary>
     public void EndTakingOver()
     {
-        if (_begun!.EntryRows > 0) ChooseEntries(_begun.EntryRows);
-        (Linked, _begun) = (_begun.Rows, null);
+        if (_begun is { EntryRows: > 0 }) ChooseEntries(_begun.EntryRows);
+        for (int place = 1; _begun is null && place < BegunRows; place++)
+        {
+            int row = _order.RowAt(place);
+            if (!_linkers[0].TryNeighbours(row, mayLink: false)) _linkers[0].FindParent(row, _equal.First);
+            if (place % LinkedPerYield == 0) Thread.Yield();
+        }
+
+        (Linked, BegunRows, _begun) = (BegunRows, 0, null);
     }
 
     /// <summary>Begins the next batch; false when there is none up to the end.</summary>
@@ -207,8 +227,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
         for (int i = Take(1); i < To - From; i = Take(1))
         {
             ct.ThrowIfCancellationRequested();
-            _hasParent[i] = _equal.First[From + i] != From + i;
-            _chosen[i] = _hasParent[i] ? [] : FindNeighbours(From + i, linker);
+            int row = _order.RowAt(From + i);
+            _hasParent[i] = _equal.First[row] != row;
+            _chosen[i] = _hasParent[i] ? [] : FindNeighbours(row, linker);
             if (i % RowsPerYield == 0) Thread.Yield();
         }
     }
@@ -240,8 +261,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
         {
             for (int i = _targets[group]; i < _targets[group + 1]; i++)
             {
-                int target = (int)(_links[i] >> 32), row = (int)(uint)_links[i];
-                if (_linkers[worker].LinkTo(target, row, asParent: _chosen[row - From][0] == target)) _hasParent[row - From] = true;
+                int target = (int)(_links[i] >> 32), place = (int)(uint)_links[i];
+                bool asParent = _chosen[place - From][0] == target;
+                if (_linkers[worker].LinkTo(target, _order.RowAt(place), asParent)) _hasParent[place - From] = true;
             }
 
             if (group % ListsPerYield == 0) Thread.Yield();
@@ -253,7 +275,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     {
         for (int i = 0; i < To - From; i++)
         {
-            if (!_hasParent[i]) _linkers[0].FindParent(From + i, _equal.First);
+            if (!_hasParent[i]) _linkers[0].FindParent(_order.RowAt(From + i), _equal.First);
         }
 
         Linked = To;
@@ -305,6 +327,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
     /// <summary>The bytes of the file, when all rows are linked.</summary>
     public ReadOnlyMemory<byte> Seal()
     {
+        // Searches count on the first row to reach all others.
+        if (_order.RowAt(0) is > 0 and var root && _linkers[0].SlotOf(0, root) < 0) _linkers[0].LinkTo(0, root, asParent: false);
         _layout.Encode(_content.Span);
         _statistics.Centre.CopyTo(new Span<float>(_start + _layout.CentreAt, _layout.Dimension));
         EntriesAt((int*)(_start + _layout.EntriesAt), _start + _layout.EntryBlocksAt, _layout.Entries, _layout.Rows);
@@ -323,7 +347,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         for (int i = 0; i < sampled; i++)
         {
             int row = from + (int)((long)i * (end - from) / sampled);
-            ReadOnlySpan<ulong> beam = Walk(row, width, _linkers[0].Scratch, out _);
+            ReadOnlySpan<ulong> beam = _search.Walk(row, width, _entries, _linkers[0].Scratch, out _);
             if (beam[^1] == ulong.MaxValue) continue;
             float[] distances = [.. beam.ToArray().Select(key => _source.Space.Distance(_source.Row(row), _source.Row(BeamKey.Node(key))))];
             // Rows that are as far but for the last digits are as right: all are, around a vector of zeros.
@@ -356,27 +380,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     private int[] FindNeighbours(int row, NodeLinker<TKernels> linker)
     {
-        QuantizedScratch scratch = linker.Scratch;
-        ReadOnlySpan<ulong> beam = Walk(row, _width, scratch, out QuantizedQuery query);
-        for (int other = From; other < row; other++)
-        {
-            if (_equal.First[other] != other) continue;
-            ulong key = BeamKey.Of(query.To<TKernels>(other, _records), other);
-            if (key < scratch.Beam[_width - 1]) TKernels.Insert(scratch.Beam, _width, key);
-        }
-
-        linker.LinkFrom(row, beam);
+        linker.LinkFrom(row, _search.Of(row, From, _entries, linker.Scratch));
         return linker.Chosen.ToArray();
-    }
-
-    private ReadOnlySpan<ulong> Walk(int row, int width, QuantizedScratch scratch, out QuantizedQuery query)
-    {
-        scratch.Prepare(_records, width, 0);
-        query = QuantizedQuery.Of(row, _records, scratch);
-        var unused = default(SearchStats);
-        int entry = _entries.Nearest<TKernels>(query, scratch.Estimates);
-        new QuantizedWalk<TKernels>(_records, query, scratch).Nearest(entry, WalkReach.Whole(width), ref unused);
-        return new ReadOnlySpan<ulong>(scratch.Beam, width);
     }
 
     // In memory of their own: searches on their way keep the ones that they began with.
@@ -397,7 +402,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         byte* centre = stackalloc byte[_layout.Padded + NodeNumbers.Bytes];
         new Span<byte>(centre, _layout.Padded).Fill(128);
         *(NodeNumbers*)(centre + _layout.Padded) = default;
-        entries.Choose<TKernels>(_records, rows, centre, _equal.First);
+        entries.Choose<TKernels>(_records, rows, centre, place => _equal.First[_order.RowAt(place)]);
         return entries;
     }
 }

@@ -17,17 +17,15 @@ internal static class LinkingSteps
         where TKernels : struct, IGraphKernels
     {
         graph.Employ(1);
-        if (graph.BegunRows is > 0 and var begun)
+        graph.Admit(end);
+        graph.Encode(0, end, ct);
+        if (graph.BegunRows > 0)
         {
-            graph.Admit(begun);
-            graph.Encode(0, begun, ct);
             graph.BeginTakingOver();
             graph.TakeOver(0, ct);
             graph.EndTakingOver();
         }
 
-        graph.Admit(end);
-        graph.Encode(0, end, ct);
         while (graph.Begin(end))
         {
             graph.FindNeighbours(0, ct);
@@ -46,17 +44,15 @@ internal static class LinkingSteps
         where TKernels : struct, IGraphKernels
     {
         graph.Employ(workers);
-        if (graph.BegunRows is > 0 and var begun)
-        {
-            await SharedWork.RunAsync(pool, 1, _ => graph.Admit(begun), ct);
-            await SharedWork.RunAsync(pool, workers, w => graph.Encode(w, begun, ct), ct);
-            graph.BeginTakingOver();
-            await SharedWork.RunAsync(pool, workers, w => graph.TakeOver(w, ct), ct);
-            graph.EndTakingOver();
-        }
-
         await SharedWork.RunAsync(pool, 1, _ => graph.Admit(end), ct);
         await SharedWork.RunAsync(pool, workers, w => graph.Encode(w, end, ct), ct);
+        if (graph.BegunRows > 0)
+        {
+            graph.BeginTakingOver();
+            await SharedWork.RunAsync(pool, workers, w => graph.TakeOver(w, ct), ct);
+            await SharedWork.RunAsync(pool, 1, _ => graph.EndTakingOver(), ct);
+        }
+
         while (graph.Begin(end))
         {
             int shared = Math.Min(workers, graph.To - graph.From);

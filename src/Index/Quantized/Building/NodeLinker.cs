@@ -12,7 +12,8 @@ namespace MiniMilvus.Index.Quantized.Building;
 /// <param name="counted">Of each node, the slots whose neighbours were chosen; others may be overwritten.</param>
 /// <param name="kept">Of those, the ones that are never given up. Each row but the first is kept by one that came before it, its parent; so
 /// a walk from the first row reaches all.</param>
-internal sealed unsafe class NodeLinker<TKernels>(QuantizedRecords records, ulong[] counted, ulong[] kept, int m)
+internal sealed unsafe class NodeLinker<TKernels>(
+    QuantizedRecords records, ulong[] counted, ulong[] kept, int m, LinkOrder order = default)
     where TKernels : struct, IGraphKernels
 {
     private const int Alignment = 64;
@@ -72,23 +73,33 @@ internal sealed unsafe class NodeLinker<TKernels>(QuantizedRecords records, ulon
     /// <param name="first">Of each row, the one that is linked for it.</param>
     public void FindParent(int row, int[] first)
     {
-        int* links = records.Links(row);
-        for (int slot = 0; slot < records.Slots; slot++)
+        if (TryNeighbours(row, mayLink: true)) return;
+        for (int place = order.PlaceOf(row) - 1; place >= 0; place--)
         {
-            if (links[slot] >= 0 && links[slot] < row && TryAdopt(links[slot], row)) return;
-        }
-
-        for (int parent = row - 1; parent >= 0; parent--)
-        {
-            if (first[parent] == parent && TryAdopt(parent, row)) return;
+            int parent = order.RowAt(place);
+            if (first[parent] == parent && TryAdopt(parent, row, mayLink: true)) return;
         }
     }
 
-    private bool TryAdopt(int parent, int row)
+    /// <summary>Makes one of a row's earlier neighbours its parent, mostly the nearest.</summary>
+    /// <param name="mayLink">Whether that may be one which has no link to the row yet.</param>
+    public bool TryNeighbours(int row, bool mayLink)
+    {
+        foreach (int neighbour in new ReadOnlySpan<int>(records.Links(row), records.Slots))
+        {
+            if (neighbour >= 0 && order.PlaceOf(neighbour) < order.PlaceOf(row) && TryAdopt(neighbour, row, mayLink)) return true;
+        }
+
+        return false;
+    }
+
+    public int SlotOf(int node, int neighbour) => new ReadOnlySpan<int>(records.Links(node), records.Slots).IndexOf(neighbour);
+
+    private bool TryAdopt(int parent, int row, bool mayLink)
     {
         if (!HasRoomForChild(parent)) return false;
-        int slot = new ReadOnlySpan<int>(records.Links(parent), records.Slots).IndexOf(row);
-        if (slot < 0) return LinkTo(parent, row, asParent: true);
+        int slot = SlotOf(parent, row);
+        if (slot < 0) return mayLink && LinkTo(parent, row, asParent: true);
         counted[parent] |= 1UL << slot;
         kept[parent] |= 1UL << slot;
         return true;

@@ -13,6 +13,9 @@ public static class QuantizedGraphBuilder
 {
     private const int SampledRows = 64;
 
+    /// <summary>Whether there may be such a graph, as far as the number of rows and of their values tell.</summary>
+    public static bool Serves(VectorSource source, HnswOptions options) => QuantizedLayout.Serves(source.Space, options, source.Count);
+
     /// <summary>
     /// Links all rows of a source that does not change meanwhile. Null where codes do not serve them: an <see cref="HnswGraph"/> does.
     /// </summary>
@@ -26,30 +29,38 @@ public static class QuantizedGraphBuilder
         VectorSource source, HnswOptions options, LinkedRows? begun, IComputePool pool, int workers, CancellationToken cancellationToken) =>
         BuildAsync(InstructionSets.Chosen, source, options, begun, pool, workers, cancellationToken);
 
+    /// <summary>The same for rows that finished graphs have linked, each among its own.</summary>
+    public static Task<ReadOnlyMemory<byte>?> MergeAsync(
+        MergedLinks merged, IComputePool pool, int workers, CancellationToken cancellationToken) =>
+        BuildAsync(InstructionSets.Chosen, merged.Source, merged.Options, null, pool, workers, cancellationToken, merged);
+
     internal static Task<ReadOnlyMemory<byte>?> BuildAsync(
         InstructionSet kernels, VectorSource source, HnswOptions options, LinkedRows? begun, IComputePool pool, int workers,
-        CancellationToken ct) => kernels switch
+        CancellationToken ct, MergedLinks? merged = null) => kernels switch
         {
-            InstructionSet.Avx512 => BuildAsync<Avx512Kernels>(source, options, begun, pool, workers, ct),
-            InstructionSet.Avx2 => BuildAsync<Avx2Kernels>(source, options, begun, pool, workers, ct),
-            InstructionSet.Vector128 => BuildAsync<Vector128Kernels>(source, options, begun, pool, workers, ct),
-            _ => BuildAsync<ScalarKernels>(source, options, begun, pool, workers, ct),
+            InstructionSet.Avx512 => BuildAsync<Avx512Kernels>(source, options, begun, merged, pool, workers, ct),
+            InstructionSet.Avx2 => BuildAsync<Avx2Kernels>(source, options, begun, merged, pool, workers, ct),
+            InstructionSet.Vector128 => BuildAsync<Vector128Kernels>(source, options, begun, merged, pool, workers, ct),
+            _ => BuildAsync<ScalarKernels>(source, options, begun, merged, pool, workers, ct),
         };
 
     private static async Task<ReadOnlyMemory<byte>?> BuildAsync<TKernels>(
-        VectorSource source, HnswOptions options, LinkedRows? begun, IComputePool pool, int workers, CancellationToken ct)
+        VectorSource source, HnswOptions options, LinkedRows? begun, MergedLinks? merged, IComputePool pool, int workers,
+        CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
         options.Check();
         ArgumentOutOfRangeException.ThrowIfLessThan(workers, 1);
-        if (!QuantizedLayout.Serves(source.Space, options, source.Count)) return null;
+        if (!Serves(source, options)) return null;
         Courtesy courtesy = Courtesy.Of(source.Space.Dimension);
         RowStatistics statistics = await pool.RunAsync(() => RowStatistics.Of(source, source.Count, courtesy), ct);
         if (!float.IsFinite(statistics.SquaredLengthMax)) return null;
-        var equal = new EqualRows();
+        EqualRows equal = merged?.Equal ?? new EqualRows();
         await SharedWork.RunAsync(pool, 1, _ => equal.Add(source, source.Count, courtesy), ct);
         QuantizedLayout layout = QuantizedLayout.Of(source.Space, options, source.Count);
-        var graph = new GraphAssembly<TKernels>(source, layout, statistics, equal, begun, isGrowing: false) { IsCourteous = true };
+        GraphAssembly<TKernels> graph = await pool.RunAsync(
+            () => new GraphAssembly<TKernels>(source, layout, statistics, equal, begun, isGrowing: false, merged) { IsCourteous = true },
+            ct);
         await LinkingSteps.RunAsync(graph, source.Count, pool, workers, _ => { }, ct);
         return await pool.RunAsync(
             () => graph.CodesTellNearRowsApart(0, source.Count, SampledRows) ? graph.Seal() : default(ReadOnlyMemory<byte>?), ct);
