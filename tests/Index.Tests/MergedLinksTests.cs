@@ -67,6 +67,22 @@ public sealed class MergedLinksTests
         Assert.InRange(Recall(merged), Recall(anew) - 0.01, 1);
     }
 
+    /// <summary>As when the same documents are written into each: a row's old neighbours may all lie far from its new ones.</summary>
+    [Fact]
+    public async Task Inputs_that_go_through_the_same_subjects_one_by_one_are_joined_in_each()
+    {
+        const int Subjects = 150, RowsEach = 20, Rows = 3 * Subjects * RowsEach;
+        float[] centres = Data.Uniform(3, Subjects, Dimension);
+        float[] values = Around(Data.Uniform(1, Rows, Dimension), RowsEach), queries = Around(Data.Uniform(2, 300, Dimension), 1);
+        ContiguousVectors source = Data.Flat(MetricType.L2, Dimension, values);
+        using QuantizedGraph merged = await Merging.BuildAsync(source, s_options), anew = await BuildAsync(source, s_options);
+        var (search, stats) = (new IndexSearch(10, 24) { Path = SearchPath.Walk }, default(SearchStats));
+        Assert.InRange(Data.Recall(merged, queries, search, ref stats), Data.Recall(anew, queries, search, ref stats) - 0.01, 1);
+
+        float[] Around(float[] noise, int rowsEach) =>
+            [.. noise.Select((value, i) => (value / 4) + centres[(i / Dimension / rowsEach % Subjects * Dimension) + (i % Dimension)])];
+    }
+
     [Fact]
     public async Task The_first_row_reaches_all_where_it_lies_far_from_the_largest_input()
     {

@@ -21,7 +21,7 @@ internal sealed unsafe class NeighbourSearch<TKernels>(
         ReadOnlySpan<int> known = merged is null ? [] : merged.Of(row);
         int linked = 0;
         foreach (int other in known) linked += order.PlaceOf(other) < batch ? 1 : 0;
-        if (linked >= KnownMin) return FromKnown(row, batch, known, scratch);
+        if (linked >= KnownMin) return FromKnown(row, batch, known, entries, scratch);
         ReadOnlySpan<ulong> beam = Walk(row, _width, entries, scratch, out QuantizedQuery query);
         for (int place = batch; place < order.PlaceOf(row); place++)
         {
@@ -45,10 +45,13 @@ internal sealed unsafe class NeighbourSearch<TKernels>(
     private static int WidthOf(int wanted, int slots) => (Math.Max(wanted, slots) + 7) / 8 * 8;
 
     /// <summary>The old neighbours lead to those from other graphs; and they say which rows of the batch are near.</summary>
-    private ReadOnlySpan<ulong> FromKnown(int row, int batch, ReadOnlySpan<int> known, QuantizedScratch scratch)
+    private ReadOnlySpan<ulong> FromKnown(int row, int batch, ReadOnlySpan<int> known, in EntryPoints entries, QuantizedScratch scratch)
     {
         scratch.Prepare(records, _width, 0);
-        int waiting = 0;
+        QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
+        // Those that are in the graph by now may all be far.
+        int entry = entries.Nearest<TKernels>(query, scratch.Estimates), waiting = 0;
+        scratch.TryMark(entry);
         foreach (int other in known)
         {
             if (order.PlaceOf(other) >= batch || !scratch.TryMark(other)) continue;
@@ -56,10 +59,7 @@ internal sealed unsafe class NeighbourSearch<TKernels>(
             scratch.Pending[waiting++] = other;
         }
 
-        QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
         var unused = default(SearchStats);
-        int entry = scratch.Pending[0];
-        scratch.Pending[0] = scratch.Pending[--waiting];
         new QuantizedWalk<TKernels>(records, query, scratch)
             .Nearest(entry, WalkReach.Whole(_widthFromKnown), ref unused, order.RowAt(0), waiting);
         var beam = new ReadOnlySpan<ulong>(scratch.Beam, _width);
