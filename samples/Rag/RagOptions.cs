@@ -38,7 +38,7 @@ internal sealed record RagOptions
         var ask = new Option<string?>("--ask") { Description = "Answer one question and leave." };
         var documents = new Option<string[]>("--documents")
         {
-            Description = "A folder or file to ask: Markdown, text, HTML, PDF, Word, CSV, TSV. May be repeated; "
+            Description = "A folder or file to ask: Markdown, text, HTML, PDF, Word, CSV, TSV, mails. May be repeated; "
                 + "other sources stay stored, but are not asked.",
         };
         var remove = new Option<string[]>("--remove")

@@ -43,6 +43,16 @@ internal sealed class DocumentBuilder(string name)
     public void AddHeading(string text, int level, int? page = null, int? line = null) =>
         Add(TextBlockKind.Heading, text, Math.Clamp(level, 1, 6), page, line);
 
+    /// <summary>Adds a document that lies inside this one; its lines and pages are not those of the file.</summary>
+    public void Append(DocumentView inner, int levelsDown)
+    {
+        foreach (var block in inner.Blocks)
+        {
+            var level = block.Kind == TextBlockKind.Heading ? Math.Min(block.Level + levelsDown, 6) : block.Level;
+            Add(block.Kind, inner.Text.Substring(block.Start, block.Length), level);
+        }
+    }
+
     public void SetTitle(string? title)
     {
         if (title is not null && TidyText.Clean(title) is { Length: > 0 } clean)

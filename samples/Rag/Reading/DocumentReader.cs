@@ -14,22 +14,24 @@ internal static class DocumentReader
     private static readonly FrozenSet<string> Names = new[]
     {
         ".md", ".markdown", ".mdown", ".txt", ".text", ".log", ".rst", ".adoc", ".asc", ".org", "", ".html", ".htm", ".xhtml",
-        ".pdf", ".docx", ".docm", ".csv", ".tsv", ".tab",
+        ".pdf", ".docx", ".docm", ".csv", ".tsv", ".tab", ".eml",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Whether files of that name are documents, as far as one can tell without opening them.</summary>
     public static bool Knows(string name) => Names.Contains(Path.GetExtension(name));
 
+    public static bool IsMail(string name) => name.EndsWith(".eml", StringComparison.OrdinalIgnoreCase);
+
     /// <exception cref="UnreadableFileException">Nothing in it can be read.</exception>
-    public static DocumentView Read(string name, byte[] bytes)
+    public static DocumentView Read(string name, byte[] bytes) =>
+        bytes.Length == 0 ? throw new UnreadableFileException("empty") : Checked(() => ReadAs(name, bytes));
+
+    /// <summary>What a reader gives, if that has text; however it fails, that is an <see cref="UnreadableFileException"/>.</summary>
+    public static DocumentView Checked(Func<DocumentView> read)
     {
-        if (bytes.Length == 0)
-        {
-            throw new UnreadableFileException("empty");
-        }
         try
         {
-            var document = ReadAs(name, bytes);
+            var document = read();
             return string.IsNullOrWhiteSpace(document.Text) ? throw new UnreadableFileException("without text") : document;
         }
         catch (Exception e) when (e is not (UnreadableFileException or OutOfMemoryException))
@@ -41,6 +43,10 @@ internal static class DocumentReader
 
     private static DocumentView ReadAs(string name, byte[] bytes)
     {
+        if (IsMail(name))
+        {
+            return MailReader.Read(name, bytes);
+        }
         var extension = Path.GetExtension(name).ToUpperInvariant();
         if (bytes.AsSpan(0, Math.Min(bytes.Length, 1024)).IndexOf("%PDF-"u8) >= 0 || extension == ".PDF")
         {

@@ -25,7 +25,7 @@ internal static partial class HtmlReader
     }
 
     /// <summary>Adds a piece of HTML that stands inside another format.</summary>
-    public static void AddTo(DocumentBuilder document, string html, TextBlockKind kind, int line)
+    public static void AddTo(DocumentBuilder document, string html, TextBlockKind kind, int? line)
     {
         var page = new HtmlParser().ParseDocument(html);
         if (page.Body is { } body)

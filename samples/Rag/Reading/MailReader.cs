@@ -1,0 +1,111 @@
+using System.Globalization;
+using System.Text;
+using MimeKit;
+using MiniMilvus.Rag.Library;
+
+namespace MiniMilvus.Rag.Reading;
+
+/// <summary>Saved mails (.eml): subject, who wrote to whom and when, the text, and the documents that are attached.</summary>
+internal static class MailReader
+{
+    /// <summary>Of mails inside mails.</summary>
+    private const int DepthMax = 8;
+
+    static MailReader() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
+
+    public static DocumentView Read(string name, byte[] bytes) => Read(name, bytes, depth: 0);
+
+    private static DocumentView Read(string name, byte[] bytes, int depth)
+    {
+        try
+        {
+            // Old Macs end lines with a carriage return alone.
+            var lines = bytes.Contains((byte)'\n') ? bytes : Array.ConvertAll(bytes, b => b == '\r' ? (byte)'\n' : b);
+            using var mail = MimeMessage.Load(new MemoryStream(lines));
+            return Read(name, mail, depth);
+        }
+        catch (FormatException)
+        {
+            // It does not begin with headers: an editor saved it.
+            return PlainTextReader.Read(name, TextDecoder.Decode(bytes));
+        }
+    }
+
+    private static DocumentView Read(string name, MimeMessage mail, int depth)
+    {
+        if (depth > DepthMax)
+        {
+            throw new UnreadableFileException($"inside more than {DepthMax} other mails");
+        }
+        var document = new DocumentBuilder(name);
+        document.AddHeading(mail.Subject ?? "", 1);
+        var date = mail.Date == DateTimeOffset.MinValue ? "" : mail.Date.ToString("dddd, d MMMM yyyy, HH:mm", CultureInfo.InvariantCulture);
+        (string Name, string Value)[] headers =
+            [("Mail written by", Names(mail.From)), ("Sent to", Names(mail.To)), ("Copy to", Names(mail.Cc)), ("Sent on", date)];
+        document.Add(TextBlockKind.TableRow, string.Join("; ", headers.Where(h => h.Value.Length > 0).Select(h => $"{h.Name}: {h.Value}")));
+        AddPart(document, mail.Body, depth);
+        return document.Build();
+    }
+
+    private static string Names(InternetAddressList list) =>
+        string.Join(", ", list.Mailboxes.Select(m => string.IsNullOrWhiteSpace(m.Name) ? m.Address : $"{m.Name} ({m.Address})"));
+
+    private static void AddPart(DocumentBuilder document, MimeEntity? part, int depth)
+    {
+        switch (part)
+        {
+            case MultipartAlternative { Count: > 0 } forms:
+                // The last is the richest: its tables are tables.
+                AddPart(document, forms.LastOrDefault(f => f is Multipart or TextPart { IsHtml: true }) ?? forms[0], depth);
+                break;
+            case Multipart parts:
+                foreach (var one in parts)
+                {
+                    AddPart(document, one, depth);
+                }
+                break;
+            case MessagePart { Message: { } inner }:
+                Attach(document, "a mail", () => Read("", inner, depth + 1));
+                break;
+            case TextPart { FileName: null, IsHtml: true } page:
+                HtmlReader.AddTo(document, TextOf(page), TextBlockKind.Paragraph, line: null);
+                break;
+            case TextPart { FileName: null, IsPlain: true } text:
+                document.Append(PlainTextReader.Read("", TextOf(text)), levelsDown: 1);
+                break;
+            case MimePart { ContentType.MediaSubtype: "pkcs7-mime" or "pgp-encrypted" }:
+                throw new UnreadableFileException("an encrypted mail");
+            case MimePart { FileName: { } name } file when file.IsAttachment || DocumentReader.Knows(name):
+                Attach(document, name, () => DocumentReader.IsMail(name) ? Read(name, BytesOf(file), depth + 1)
+                    : DocumentReader.Knows(name) ? DocumentReader.Read(name, BytesOf(file))
+                    : throw new UnreadableFileException("not a document"));
+                break;
+        }
+    }
+
+    private static void Attach(DocumentBuilder document, string name, Func<DocumentView> read)
+    {
+        try
+        {
+            var attached = DocumentReader.Checked(read);
+            document.AddHeading($"Attached: {name}", 2);
+            document.Append(attached, levelsDown: 2);
+        }
+        catch (UnreadableFileException e)
+        {
+            document.Add(TextBlockKind.Paragraph, $"Attached, but not read: {name} ({e.Message}).");
+        }
+    }
+
+    /// <summary>Mails name a wrong encoding as often as pages do; but those of ISO 2022 cannot be told from ASCII by their bytes.</summary>
+    private static string TextOf(TextPart part) => part.ContentType.Charset?.Contains("2022", StringComparison.Ordinal) == true
+        ? part.Text.ReplaceLineEndings("\n")
+        : TextDecoder.Decode(BytesOf(part), part.ContentType.Charset);
+
+    private static byte[] BytesOf(MimePart part)
+    {
+        using var bytes = new MemoryStream();
+        part.Content?.DecodeTo(bytes);
+        return bytes.ToArray();
+    }
+}
