@@ -26,7 +26,8 @@ public sealed class MailTests
         Assert.Equal(
             [
                 "Heading 1: Schlüssel",
-                "TableRow 0: Mail written by: Jürgen Holm (jh@example.org); Sent to: club@example.org; Sent on: Tuesday, 3 March 2026, 09:15",
+                "TableRow 0: Mail written by: Jürgen Holm (jh@example.org); Sent to: club@example.org; "
+                + "Sent on: Tuesday, 3 March 2026, 09:15",
                 "Paragraph 0: A new key costs 12 € and is handed out on Fridays.",
             ],
             Blocks(mail));
