@@ -44,6 +44,8 @@ start() {
   fsid=$(cat /proc/sys/kernel/random/uuid)
   cat > ceph.conf << CONF
 [global]
+# By default the monitor does not start with 5 % of the disk free, however much that is.
+mon data avail crit = 0
 fsid=$fsid
 mon_host=v1:127.0.0.1:$((port + 1))
 ms_bind_msgr2=false
