@@ -16,7 +16,8 @@ fi
 {
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
-install=0 require_all=0 analyzers=false mutations=0 arm=0 project_limit=900 test_limit=5min
+# The limits only end what hangs. They leave room for a machine that is three times as slow as a usual one.
+install=0 require_all=0 analyzers=false mutations=0 arm=0 project_limit=2700 test_limit=10min
 [ "$(id -u)" = 0 ] && install=1
 for argument in "$@"; do
   case "$argument" in

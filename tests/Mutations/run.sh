@@ -2,13 +2,13 @@
 # Breaks the code on purpose, one patch at a time, and requires that the tests named in the patch see it.
 #   tests/Mutations/run.sh [--ci] [NAME…]    all of tests/Mutations/*.patch, or those named; --ci: those with '# ci: yes'
 # Works in a copy of the tree; the tree itself is never touched. Ends with one line "N passed, N failed, N skipped".
-#   MINIMILVUS_MUTATION_TIMEOUT  seconds for one build or one test run (180)
+#   MINIMILVUS_MUTATION_TIMEOUT  seconds for one build or one test run (600)
 set -uo pipefail
 # In braces: bash reads all of it before it runs any of it, so an edit during a run changes nothing.
 {
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
-limit=${MINIMILVUS_MUTATION_TIMEOUT:-180}
+limit=${MINIMILVUS_MUTATION_TIMEOUT:-600}
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 DOTNET_CLI_UI_LANGUAGE=en
 work=$(mktemp -d "${TMPDIR:-/tmp}/minimilvus-mutations.XXXXXX")
 child=

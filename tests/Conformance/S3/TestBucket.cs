@@ -13,8 +13,9 @@ public class TestBucket : IAsyncLifetime
     public const string Variable = "MINIMILVUS_TEST_S3";
     private static int s_roots;
     private readonly string _run = Path.GetRandomFileName();
-    private IAsyncDisposable? _server;
-    private S3Options? _options;
+
+    /// <summary>Tried once: a server that does not start would keep each test waiting for minutes.</summary>
+    private Task<(S3Options Options, IAsyncDisposable? Server)>? _start;
 
     /// <summary>Whether the bucket is a user's, which is left as it was found.</summary>
     public static bool IsForeign => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Variable));
@@ -24,13 +25,9 @@ public class TestBucket : IAsyncLifetime
     /// <summary>Each time another root path.</summary>
     public async Task<S3Options> OptionsAsync()
     {
-        if (_options is null)
-        {
-            (_options, _server) = await StartAsync();
-        }
-
+        var (options, _) = await (_start ??= StartAsync());
         var root = $"minimilvus-tests/{_run}/{Interlocked.Increment(ref s_roots)}";
-        return _options with { RootPath = _options.RootPath.Length > 0 ? $"{_options.RootPath}/{root}" : root };
+        return options with { RootPath = options.RootPath.Length > 0 ? $"{options.RootPath}/{root}" : root };
     }
 
     /// <summary>Removes what a test left in a user's bucket.</summary>
@@ -49,9 +46,9 @@ public class TestBucket : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if (_server is not null)
+        if (_start is { IsCompletedSuccessfully: true } && (await _start).Server is { } server)
         {
-            await _server.DisposeAsync();
+            await server.DisposeAsync();
         }
     }
 
