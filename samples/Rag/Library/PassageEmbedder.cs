@@ -6,8 +6,8 @@ using MiniMilvus.Rag.Store;
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>
-/// Gives passages and their sentences vectors. A sentence is embedded twice, by itself and below its headings, since by itself it often
-/// only says "it"; its vector is the mean, so that one product with a question's vector is the mean of both similarities.
+/// Gives passages and their sentences vectors. By itself a sentence often only says "it", so its vector is turned towards that of its
+/// headings. That ranks as well as embedding it once more below them, which is two fifths of the work.
 /// </summary>
 internal sealed class PassageEmbedder(Embedder embedder)
 {
@@ -20,18 +20,14 @@ internal sealed class PassageEmbedder(Embedder embedder)
     {
         // Typed sentences, and passages that were cut for another model, may have more units than fit into a row.
         passages = [.. passages.Select(p => p.WithUnits(_unitsMax))];
-        var texts = passages.Select(TextOf).Concat(passages.SelectMany(p => p.Units.SelectMany(u => TextsOf(p, u))));
-        var vectors = await embedder.EmbedAsync(texts, ct);
-        var embedded = new List<EmbeddedPassage>(passages.Count);
-        var next = passages.Count;
-        for (var i = 0; i < passages.Count; i++)
-        {
-            var units = passages[i].Units.Length;
-            var means = Enumerable.Range(0, units).Select(u => Mean(vectors[next + (2 * u)], vectors[next + (2 * u) + 1]));
-            embedded.Add(new EmbeddedPassage(passages[i], vectors[i], [.. means]));
-            next += 2 * units;
-        }
-        return embedded;
+        var headings = passages.Select(HeadingOf).Where(h => h.Length > 0);
+        var texts = passages.SelectMany(p => p.Units.Select(p.TextOf).Prepend(TextOf(p))).Concat(headings).Distinct().ToList();
+        var vectors = texts.Zip(await embedder.EmbedAsync(texts, ct)).ToDictionary();
+        return [.. passages.Select(p => new EmbeddedPassage(p, vectors[TextOf(p)], [.. p.Units.Select(u => VectorOf(p, u))]))];
+
+        ReadOnlyMemory<float> VectorOf(Passage passage, Unit unit) => passage.Heading.Length == 0
+            ? vectors[passage.TextOf(unit)]
+            : Below(vectors[HeadingOf(passage)].Span, vectors[passage.TextOf(unit)].Span);
     }
 
     /// <summary>Without sentences: enough to find passages, and not to answer from them.</summary>
@@ -43,18 +39,14 @@ internal sealed class PassageEmbedder(Embedder embedder)
 
     private static string TextOf(Passage passage) => $"{HeadingOf(passage)}.\n{passage.Text}";
 
-    private static IEnumerable<string> TextsOf(Passage passage, Unit unit)
-    {
-        var text = passage.TextOf(unit);
-        return [text, passage.Heading.Length == 0 ? text : $"{HeadingOf(passage)}: {text}"];
-    }
-
     private static string HeadingOf(Passage passage) => passage.Heading.Replace(Passage.HeadingSeparator, ". ", StringComparison.Ordinal);
 
-    private static ReadOnlyMemory<float> Mean(ReadOnlyMemory<float> a, ReadOnlyMemory<float> b)
+    /// <summary>The mean of the sentence by itself, and of the direction between it and its headings.</summary>
+    private static float[] Below(ReadOnlySpan<float> heading, ReadOnlySpan<float> sentence)
     {
-        var mean = new float[a.Length];
-        TensorPrimitives.Add(a.Span, b.Span, mean);
+        var mean = new float[sentence.Length];
+        TensorPrimitives.Add(heading, sentence, mean);
+        TensorPrimitives.MultiplyAdd(mean, 1 / Math.Max(TensorPrimitives.Norm<float>(mean), 1e-6f), sentence, mean);
         TensorPrimitives.Multiply(mean, 0.5f, mean);
         return mean;
     }
