@@ -11,14 +11,17 @@ internal sealed partial class ExpectedValue
     /// <summary>Questions by their words, in English, and what answers them. The first that fits counts.</summary>
     private static readonly (Regex Question, ExpectedValue Value)[] Kinds =
     [
+        // "Where is the serial number?" and "Who keeps the website?" ask for neither.
+        Kind(@"^\W*where\b(?!.*\b(write|send|e-?mail|reach)\b)", ValuePatterns.Place),
+        Kind(@"^\W*who\b(?!.*\b(write|send|e-?mail|reach|number)\b)", ValuePatterns.Person),
         Kind(
             @"phone number|telephone|\bextension\b|number (do|can|should) i (call|ring|dial)|\bfax\b|\bnumber of the (?!people)\w+",
             ValuePatterns.PhoneNumber),
         // "Can I cancel by e-mail?" asks for no address, "Can I reach you by e-mail?" does. German has "E-e-mail" here.
         Kind(
             @"^(?!\W*(when|how (long|often|soon|quickly))\b)"
-            + @"(?!\W*(can|could|may|must|should|will|do|does|is|are)\b(?!.*\b(reach|contact|write|ask|address)\b)"
-            + @".*\b(by|via) (e-)?e-?mail).*(e-?mail|website|web address)",
+            + @"(?!\W*(how )?(can|could|may|must|should|will|do|does|is|are)\b(?!.*\b(reach|contact|write|ask|address)\b)"
+            + @".*\b(by|via|for|to|my) (e-)?e-?mail).*\b(e-?mail|website|web address)",
             ValuePatterns.InternetAddress),
         Kind(@"\b(what|which)( \w+)? colou?rs?\b|what('s| is) the colou?r\b", ValuePatterns.Colour),
         Kind(@"how many (k?cal\b|(kilo)?calories)", ValuePatterns.FoodEnergy),
@@ -29,6 +32,8 @@ internal sealed partial class ExpectedValue
         Kind(@"how heavy|\bweighs?\b|how much weight", ValuePatterns.Weight),
         Kind("how loud", ValuePatterns.Loudness),
         Kind(@"how fast\b", ValuePatterns.Speed),
+        Kind(@"how far (ahead|in advance|back)\b", ValuePatterns.Moment),
+        Kind(@"how much (do|does|did)\b.*\b(feed|fed|eat|drink|add|hold)\b(?!.*\bcosts?\b)", ValuePatterns.Number),
         Kind(
             @"how much (is|are|for|was|were|does|do|did|would|will)\b(?! included)"
             + @"|^(?!.*\b(who|when|where|why|how long|how do|can i|do i have|what('s| is| are)( \w+)? included|included in"

@@ -97,7 +97,7 @@ internal static class ValuePatterns
 
     public const string Frequency =
         @"(?i)\b(an?|every|each|per|once|twice|times|daily|weekly|monthly|yearly|always|never|fortnightly|annual\w*|after"
-        + @"|(mon|tues|wednes|thurs|fri|satur|sun)days?)\b";
+        + @"|(mon|tues|wednes|thurs|fri|satur|sun)days?|all \w+ (minute|hour|day|week|month|year)s?)\b";
 
     public const string Number = "(?i)" + Numbers;
 
@@ -109,12 +109,12 @@ internal static class ValuePatterns
         + @"|members|everybody|everyone|nobody|somebody|we|us|you)\b|\(\p{Lu}|\d{4}"
         + @"|^\p{Lu}\p{Ll}+( \p{Lu}\p{Ll}+)?: " // "Colin: order the paint", as minutes say it
         + $@"|(?<=[\w,;:)–-] )(?!(?i:{Calendar})\b)\p{{Lu}}\p{{Ll}}+"
-        + @"|^(?!(The|These|Those|All|Some|Our|Your|My|No|If|In|At|On|For|Two|Three"
+        + @"|(^|(?<=[.!?] ))(?!(The|These|Those|All|Some|Our|Your|My|No|If|In|At|On|For|Two|Three"
         + @"|He|She|It|They|There)\b)\p{Lu}\w+ (\w+s|got|had|will|can)\b";
 
     // "On the 21st", "at 4" and "in May" are times; "at 4 Mill Lane" is a place.
     public const string Place =
         $@"(?i)\b((in|at|on|into|from|to|by|between)\b(?! (the )?(\d+(st|nd|rd|th)\b|\d+([:.]\d+)?(?! (?-i:\p{{Lu}}))\b|({Calendar})\b))"
         + "|(behind|beside|under|below|above|near|left of|right of|next to|opposite|outside|inside|round"
-        + @"|www|number|room|street|road|lane|floor|shelf|place|region|country|town|city|here|there)\b)";
+        + @"|www|number|room|street|road|lane|floor|shelf|place|location|region|country|town|city|here|there|where)\b)";
 }

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Language;
@@ -11,6 +10,9 @@ namespace MiniMilvus.Rag.Language;
 internal static partial class Spelling
 {
     private const int WordMin = 4;
+
+    /// <summary>Up to this length, another letter makes another word more often than an error: "wean" is not "weak".</summary>
+    private const int ShortMax = 5;
 
     /// <summary>From this length on, two letters may be wrong.</summary>
     private const int LongMin = 8;
@@ -30,7 +32,11 @@ internal static partial class Spelling
         return Word().Replace(question, match =>
         {
             var word = Letters.Fold(match.Value);
-            if (word.Length < WordMin || SentenceModel.Words.Contains(word) || (isGerman && GermanGlossary.Knows(match.Value)))
+            if (word is "whats" or "wheres" or "whens")
+            {
+                return match.Value[..^1];
+            }
+            if (word.Length < WordMin || KnownWords.Has(word) || (isGerman && GermanGlossary.Knows(match.Value)))
             {
                 return match.Value;
             }
@@ -42,7 +48,7 @@ internal static partial class Spelling
 
     private static string? Nearest(string word, IEnumerable<string> said, int errors)
     {
-        var (nearest, least) = ((string?)null, (errors * WrongLetter) + 1);
+        var (nearest, least) = ((string?)null, (errors * (word.Length <= ShortMax ? Slip : WrongLetter)) + 1);
         foreach (var other in said)
         {
             // Hardly anybody mistypes the first letter, and other words begin with another one.

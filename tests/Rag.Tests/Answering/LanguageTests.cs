@@ -41,6 +41,12 @@ public sealed class LanguageTests
     [InlineData("wann krieg ich die kautoin zurück", "Eine Kaution von 130 Euro", "wann krieg ich die Kaution zurück")]
     [InlineData("How often do I descal it?", "Descale it every week.", "How often do I Descale it?")]
     [InlineData("Is there a sauna?", "There is a sauce.", "Is there a sauna?")]
+    [InlineData("When are the bins emptied?", "Sweep up the bits.", "When are the bins emptied?")]
+    [InlineData("How many loaves fit in?", "The van leaves at six.", "How many loaves fit in?")]
+    [InlineData("What if the dog chews it?", "Chess is in the cupboard.", "What if the dog chews it?")]
+    [InlineData("When do we wean them?", "Weak lambs stay in.", "When do we wean them?")]
+    [InlineData("Wie lange hält sich das Brot?", "Bei guter Sicht.", "Wie lange hält sich das Brot?")]
+    [InlineData("wheres the key", "It is on the hook.", "where the key")]
     [InlineData("Where is Zumba?", "Rumba is on Friday.", "Where is Zumba?")]
     [InlineData("What does DW-46O cost?", "DW-460 costs 9 euros.", "What does DW-46O cost?")]
     public void A_typing_error_is_put_right_by_the_words_of_the_texts(string question, string text, string expected) =>
@@ -101,6 +107,12 @@ public sealed class LanguageTests
     [InlineData("Um wie viel Uhr beginnt das Fest?", "Ab 14 Uhr.", "Am 5. Juli.")]
     [InlineData("When is her birthday?", "It is on 3 May.", "Date: Tue, 3 Sep 2024 21:14")]
     [InlineData("When do we meet?", "[14/03/2025, 20:11:40] Nora: on Friday", "[14/03/2025, 20:11:40] Nora: at the hut")]
+    [InlineData("Where is the serial number?", "It is behind the door.", "Serial: 448210")]
+    [InlineData("Who keeps the website?", "That is for Luc to do.", "see www.example.org")]
+    [InlineData("Who buys the wheel?", "The tyre is flat. Maud will buy one.", "The tyre is flat. It needs mending.")]
+    [InlineData("How far ahead do I order?", "We need five days' notice.", "The shop is 2 km away.")]
+    [InlineData("How much do I feed the cat?", "Half of one pouch.", "Food is free.")]
+    [InlineData("Wie oft wechsle ich den Filter?", "Der Filter wird alle vier Wochen gewechselt.", "Der Filter ist im Deckel.")]
     public void A_question_tells_what_kind_of_value_answers_it(string question, string answer, string other)
     {
         var value = new QuestionWords(question).Value;
@@ -118,6 +130,8 @@ public sealed class LanguageTests
     [InlineData("Is breakfast included in the price?")]
     [InlineData("What does the rent cover?")]
     [InlineData("Was ist im Preis inbegriffen?")]
+    [InlineData("How do I check my voicemail?")]
+    [InlineData("How do I scan to my email?")]
     public void Other_questions_ask_for_no_value(string question) => Assert.Null(new QuestionWords(question).Value);
 
     [Theory]
