@@ -9,16 +9,16 @@ namespace MiniMilvus.Rag.Training;
 /// Puts beside each question the sentences that the sentence model finds nearest to it: those that are hard to tell from the answer.
 /// Most are of the question's own text, some of the texts beside it, and some are the answer with a word swapped.
 /// </summary>
-/// <param name="seed">Of the swaps, and of which questions are left out.</param>
+/// <param name="seed">Of the swaps.</param>
 internal sealed class HardSentences(Embedder embedder, BertTokenizer tokenizer, int seed)
 {
     private const int TextsTogether = 10;
-    private const int OwnMax = 9;
-    private const int OthersMax = 4;
-    private const int SwapsMax = 2;
+    private const int OwnMax = 5;
+    private const int OthersMax = 1;
+    private const int SwapsMax = 1;
 
-    /// <summary>Of the questions that name nothing as their answer does, so many are shown: people's own questions mostly do.</summary>
-    private const double RewordedShare = 0.35;
+    /// <summary>Of the questions that allow one. The others teach that an answer may take a word for granted.</summary>
+    private const double SwappedShare = 0.5;
 
     private readonly Random _random = new(seed);
 
@@ -40,9 +40,9 @@ internal sealed class HardSentences(Embedder embedder, BertTokenizer tokenizer, 
                     // A word may stand where the sentence is cut off.
                     var swapped = swaps.Of(question, answer, known, _random).Select(s => (s.Question, Pieces: PiecesOf(s.Answer)))
                         .Where(s => !s.Pieces.SequenceEqual(pieces[answer])).OrderBy(_ => _random.Next()).Take(SwapsMax).ToList();
-                    if (swapped.Count == 0 && _random.NextDouble() > RewordedShare)
+                    if (_random.NextDouble() > SwappedShare)
                     {
-                        continue;
+                        swapped.Clear();
                     }
                     var (ask, right) = (question, pieces[answer]);
                     if (swapped.Count > 0 && _random.Next(2) == 0)

@@ -1,3 +1,4 @@
+using System.Runtime.Intrinsics.X86;
 using MiniMilvus.Rag.Embedding;
 using TorchSharp;
 using TorchSharp.Modules;
@@ -7,10 +8,14 @@ namespace MiniMilvus.Rag.Training;
 
 /// <summary>
 /// The weights of the sentence model with what is learned on top of them: beside each matrix, which stays as it is, a product of two thin
-/// ones; and all vectors. Matrices work with 16 bits, which is several times as fast, and learn with 32.
+/// ones; and all vectors. They work with <see cref="Precision"/>, and learn with 32 bits.
 /// </summary>
 internal sealed class LearnedWeights(ModelWeights model) : IDisposable
 {
+    /// <summary>16 bits are several times as fast where the processor has AVX-512 BF16, and far slower elsewhere.</summary>
+    public static readonly ScalarType Precision =
+        X86Base.IsSupported && (X86Base.CpuId(7, 1).Eax & (1 << 5)) != 0 ? ScalarType.BFloat16 : ScalarType.Float32;
+
     private const int Rank = 32;
 
     private readonly Dictionary<string, (Tensor Fixed, Parameter Left, Parameter Right)> _matrices = [];
@@ -27,7 +32,7 @@ internal sealed class LearnedWeights(ModelWeights model) : IDisposable
             var columns = model.Of($"{name}.bias").Length;
             var rows = values.Length / columns;
             matrix = (
-                tensor(values).reshape(rows, columns).to(ScalarType.BFloat16).DetachFromDisposeScope(),
+                tensor(values).reshape(rows, columns).to(Precision).DetachFromDisposeScope(),
                 Lasting(randn(rows, Rank) / Math.Sqrt(rows)), Lasting(zeros(Rank, columns)));
             _matrices.Add(name, matrix);
         }
@@ -62,7 +67,7 @@ internal sealed class LearnedWeights(ModelWeights model) : IDisposable
 
     private static float[] Difference(Tensor now, float[] before) => [.. Values(now).Zip(before, (a, b) => a - b)];
 
-    private static Tensor Short(Tensor tensor) => tensor.to(ScalarType.BFloat16);
+    private static Tensor Short(Tensor tensor) => tensor.to(Precision);
 
     private static Parameter Lasting(Tensor values) => (Parameter)new Parameter(values).DetachFromDisposeScope();
 }

@@ -14,16 +14,16 @@ namespace MiniMilvus.Rag.Training;
 /// <param name="seed">Of the order in which questions and sentences are shown.</param>
 internal sealed class Trainer(Transformer model, TextWriter output, int seed)
 {
-    private const int SentencesShown = 6;
-    private const int QuestionsAStep = 24;
+    private const int SentencesShown = 4;
+    private const int QuestionsAStep = 16;
 
     /// <summary>A few at a time: what they leave behind for the way back then stays in the processor's cache.</summary>
     private const int QuestionsTogether = 2;
 
-    private const int WarmUpSteps = 40;
+    private const int WarmUpSteps = 20;
     private const int StepsBetweenLines = 20;
-    private const int StepsBetweenSaves = 500;
-    private const double Rate = 8e-4;
+    private const int StepsBetweenSaves = 100;
+    private const double Rate = 6e-4;
     private const double RateMin = 0.02;
     private const double Decay = 0.01;
     private const double Memory = 0.98;
@@ -94,7 +94,7 @@ internal sealed class Trainer(Transformer model, TextWriter output, int seed)
     [
         question.Right,
         .. question.Swapped,
-        .. question.Wrong.Select((sentence, rank) => (Sentence: sentence, Turn: _random.NextDouble() * (rank + 4)))
+        .. question.Wrong.Select((sentence, rank) => (Sentence: sentence, Turn: _random.NextDouble() * (rank + 1)))
             .OrderBy(w => w.Turn).Select(w => w.Sentence).Take(SentencesShown - 1 - question.Swapped.Count),
     ];
 }

@@ -63,8 +63,8 @@ internal sealed class Transformer : IDisposable
         }
         var x = _words.index_select(0, tensor(tokens)) + _places.slice(0, 0, width, 1).repeat(pairs.Count, 1)
             + _kinds.index_select(0, tensor(types));
-        x = Normed("embeddings.LayerNorm", x.to(ScalarType.BFloat16));
-        var hidden = tensor(mask).reshape(pairs.Count, 1, 1, width).to(ScalarType.BFloat16);
+        x = Normed("embeddings.LayerNorm", x.to(LearnedWeights.Precision));
+        var hidden = tensor(mask).reshape(pairs.Count, 1, 1, width).to(LearnedWeights.Precision);
         for (var layer = 0; layer < Layers; layer++)
         {
             x = Layer($"encoder.layer.{layer}", x, pairs.Count, hidden, isLast: layer == Layers - 1);

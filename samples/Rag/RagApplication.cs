@@ -29,7 +29,6 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         screen.Title("MiniMilvus RAG");
         // The model takes its time to load; the server starts meanwhile.
         var opening = OpenEmbedderAsync(ct);
-        var loading = Task.Run(() => CrossEncoder.Load(Environment.ProcessorCount), ct);
         await using var server = await ServerConnection.OpenAsync(
             options.Address, options.DataFolder, new ServerPorts(options.ServerPort), ct);
         screen.Info($"Server   {server.Address}, {server.Description}, version {await server.Client.GetVersionAsync(ct)}");
@@ -37,12 +36,28 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         screen.Info($"Model    {embedder.Description}");
         using var outside = server.Connect();
         using var writer = options.ChatUrl is { } url ? AnswerWriter.Connect(url, options.ChatModel, RagOptions.Key) : null;
-        using var crossEncoder = await loading;
+        using var crossEncoder = CrossEncoder.Load(Environment.ProcessorCount);
         var answerer = new Answerer(embedder, crossEncoder, options.Passages, options.Calibrate ? 0 : options.Threshold, writer);
         if (options.Evaluate || options.Calibrate)
         {
             return await EvaluateAsync(server.Client, outside, embedder, answerer, ct);
         }
+        // Not sooner: until here both cores are busy, and from here on one mostly waits for the server.
+        var warming = Task.Run(answerer.WarmUp, ct);
+        try
+        {
+            await AnswerAsync(server, outside, embedder, answerer, ct);
+            return 0;
+        }
+        finally
+        {
+            await warming;
+        }
+    }
+
+    private async Task AnswerAsync(
+        ServerConnection server, MilvusClient outside, Embedder embedder, Answerer answerer, CancellationToken ct)
+    {
         using var library = await screen.ProgressAsync(progress => DocumentLibrary.OpenAsync(
             new LibraryOptions(options.Collection, Path.Combine(options.DataFolder, "dropped"), options.Refit),
             server.Client, outside, embedder, answerer, progress, ct));
@@ -54,12 +69,11 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         {
             await PrepareAsync(library, page: null, ct);
             screen.Show(question, await library.AskAsync(question, ct));
-            return 0;
+            return;
         }
         await using var page = options.PagePort is { } port ? await OpenPageAsync(library, server, port, ct) : null;
         await PrepareAsync(library, page, ct);
         await TalkAsync(library, page, ct);
-        return 0;
     }
 
     private async Task<Embedder> OpenEmbedderAsync(CancellationToken ct)
@@ -139,7 +153,10 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         {
             var results = report.Collections.SelectMany(c => c.Results).ToList();
             screen.Info($"Ranking: weights {RankingFit.Format(RankingFit.Fit(results.Select(r => r.Sentences)))}.");
-            screen.Info(Calibration.Fit(results).ToString());
+            var calibration = Calibration.Fit(results);
+            var path = Path.Combine(Directory.CreateDirectory(options.DataFolder).FullName, Confidence.WeightsFile);
+            await File.WriteAllLinesAsync(path, calibration.WeightLines(), ct);
+            screen.Info($"{calibration} The weights are in {path}.");
             return 0;
         }
         if (!report.HasFullText)

@@ -51,7 +51,7 @@ internal sealed record RagOptions
         };
         var calibrate = new Option<bool>("--calibrate")
         {
-            Description = "Find the weights and the threshold on the evaluation's calibration collection.",
+            Description = "Find the weights and the threshold on the evaluation's calibration collections.",
         };
         var data = new Option<string>("--data")
         {

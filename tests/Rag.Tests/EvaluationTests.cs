@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
@@ -59,6 +60,18 @@ public sealed class EvaluationTests
         var calibration = Calibration.Fit(results);
         Assert.Equal((40, 40), (calibration.Right, calibration.Questions));
         Assert.True(calibration.Weights[0] > 10 * Math.Abs(calibration.Weights[1]));
+    }
+
+    [Fact]
+    public void Calibration_counts_no_question_as_right_that_it_has_learned_by_heart()
+    {
+        // All signals are noise, and enough of them to tell any forty questions apart.
+        var random = new Random(1);
+        var results = Enumerable.Range(0, 40)
+            .Select(i => Result(isAnswerable: i % 2 == 0, [.. Enumerable.Range(0, 400).Select(_ => random.NextDouble())])).ToList();
+        var calibration = Calibration.Fit(results);
+        Assert.All(results, r => Assert.Equal(r.ShowsAnswer, Confidence.Of(r.Signals.AsSpan(), calibration.Weights.AsSpan()) > 0.5));
+        Assert.InRange(calibration.Right, 0, 30);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Language;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Answering;
@@ -50,6 +51,15 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var timing = new AnswerTiming(
             Stopwatch.GetElapsedTime(start, embedded), Stopwatch.GetElapsedTime(embedded, searched), Stopwatch.GetElapsedTime(searched));
         return (answer with { Notice = notice, Timing = timing }, ranking);
+    }
+
+    /// <summary>Answers a question of its own, so that the first real one finds the models loaded and the code compiled.</summary>
+    public void WarmUp()
+    {
+        const string text = "It opens at noon.";
+        var passage = new Passage(0, "Shop", 0, text, [new Unit(0, text.Length, TextBlockKind.Paragraph, null, null)], []);
+        var words = new QuestionWords(Spelling.Correct("When does it open?", [text]));
+        Compose(words, Ranker.Rank(words, [], [new StoredPassage("", "", "", passage, [], 0)], embedder.Words, crossEncoder));
     }
 
     /// <summary>The answer that a ranking gives, without a language model.</summary>

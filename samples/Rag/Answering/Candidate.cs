@@ -16,7 +16,7 @@ internal sealed record Candidate(StoredPassage Passage, int Unit, double Meaning
     /// One for each of <see cref="Signals"/>. <c>--calibrate</c> finds the figures. Wording counts more here than it says, which changes
     /// nothing there, and keeps rows of a table apart that differ in one word.
     /// </summary>
-    private static readonly ImmutableArray<double> Weights = [6.41, 3.77, 1.90, 3.50, 0.43, -1.12, 2.14, 0.60];
+    private static readonly ImmutableArray<double> Weights = [6.41, 3.77, 1.90, 3.50, 0.43, -1.12, 2.14, 0.80];
 
     /// <summary>Measured of the best candidates alone.</summary>
     public Coverage? Coverage { get; init; }
@@ -27,11 +27,16 @@ internal sealed record Candidate(StoredPassage Passage, int Unit, double Meaning
     /// <summary>How likely it answers the question, by the model that reads both together. Of the best candidates alone.</summary>
     public double? Answers { get; init; }
 
+    /// <summary>That model's state behind <see cref="Answers"/>, then the question's vector where it is the sentence model's.</summary>
+    public ImmutableArray<float> Reading { get; init; } = [];
+
     public ImmutableArray<double> Signals =>
         [Meaning, Beside, Passage.Score, Wording, HasValue == true ? 1 : 0, HasValue == false ? 1 : 0, Coverage?.Mean ?? 0, Answers ?? 0];
 
     /// <summary>A sentence that leads by 1 is 2.7 times as likely the right one.</summary>
     public double Score => TensorPrimitives.Dot<double>(Signals.AsSpan(), Weights.AsSpan());
+
+    public bool HasAllWords => Wording > 0.95;
 
     public bool IsTableRow => Passage.Passage.Units[Unit].Kind == TextBlockKind.TableRow;
 

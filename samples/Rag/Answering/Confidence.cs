@@ -1,4 +1,7 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using System.Numerics.Tensors;
+using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Language;
 
 namespace MiniMilvus.Rag.Answering;
@@ -6,10 +9,15 @@ namespace MiniMilvus.Rag.Answering;
 /// <summary>How sure it is that the best sentence answers the question, from 0 to 1. <c>--calibrate</c> finds the figures.</summary>
 internal static class Confidence
 {
-    public const double Threshold = 0.49;
+    public const double Threshold = 0.36;
+
+    public const string WeightsFile = "confidence.txt";
+
+    /// <summary>How many signals have a name; the others are those of <see cref="Candidate.Reading"/>.</summary>
+    public const int Named = 9;
 
     /// <summary>One for each signal, then the constant.</summary>
-    private static readonly ImmutableArray<double> Weights = [0.27, 0.37, 0.18, 3.76, 1.02, -2.53, -1.48, 0.52, 0.13, -3.13];
+    private static readonly ImmutableArray<double> Weights = ReadWeights();
 
     private const double CodeFound = 0.9;
 
@@ -27,7 +35,7 @@ internal static class Confidence
     {
         var best = ranking[0];
         var confidence = Of(SignalsOf(question, ranking).AsSpan(), Weights.AsSpan());
-        if (question.NamesCode && best.Wording > 0.95)
+        if (question.NamesCode && best.HasAllWords)
         {
             return Math.Max(confidence, CodeFound);
         }
@@ -37,21 +45,15 @@ internal static class Confidence
             : confidence;
     }
 
-    public static double Of(ReadOnlySpan<double> signals, ReadOnlySpan<double> weights)
-    {
-        var sum = weights[^1];
-        for (var i = 0; i < signals.Length; i++)
-        {
-            sum += weights[i] * signals[i];
-        }
-        return 1 / (1 + Math.Exp(-sum));
-    }
+    public static double Of(ReadOnlySpan<double> signals, ReadOnlySpan<double> weights) =>
+        1 / (1 + Math.Exp(-(TensorPrimitives.Dot(signals, weights[..signals.Length]) + weights[^1])));
 
     /// <summary>
     /// How likely any sentence answers, by the model that reads it with the question: the likeliest, and all of them. The best sentence's
     /// lead over others; how near it is, its neighbours and its document; whether the kind of thing asked for is missing; the word of the
     /// question that is spoken of least; and how many words it has: a long question tells more than its answer repeats. A document that is
-    /// nearer than its best sentence speaks of the subject, but does not say what was asked.
+    /// nearer than its best sentence speaks of the subject, but does not say what was asked. Then the models' own
+    /// numbers: a score means more for some kinds of questions than for others, and documents answer some kinds more often.
     /// </summary>
     public static ImmutableArray<double> SignalsOf(QuestionWords question, IReadOnlyList<Candidate> ranking)
     {
@@ -64,7 +66,15 @@ internal static class Confidence
             best.Meaning, best.Beside, DocumentScore(ranking),
             LacksValue(QuoteRange.Around(best, question.Value).Text, question) ? 1 : 0,
             (best.Coverage ?? Coverage.Unknown).Least, Math.Min(question.All.Count, WordsMax),
+            .. best.Reading, .. new double[(2 * SentenceModel.Width) - best.Reading.Length],
         ];
+    }
+
+    private static ImmutableArray<double> ReadWeights()
+    {
+        using var reader = new StreamReader(typeof(Confidence).Assembly.GetManifestResourceStream(WeightsFile)!);
+        var numbers = reader.ReadToEnd().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        return [.. numbers.Select(n => double.Parse(n, CultureInfo.InvariantCulture))];
     }
 
     private static bool LacksValue(string quote, QuestionWords question) =>

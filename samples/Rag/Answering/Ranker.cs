@@ -38,12 +38,21 @@ internal static class Ranker
         var best = Coverage.Measure(question, ranking[..Math.Min(MeasuredMax, ranking.Count)], meanings);
         if (crossEncoder is not null)
         {
-            var answers = crossEncoder.Score([.. best.Select(c => (InWordsOf(c, question), c.Passage.Passage, c.Unit))]);
-            best = [.. best.Zip(answers, (candidate, score) => candidate with { Answers = score })];
+            var answers = crossEncoder.Read([.. best.Select(c => (InWordsOf(c, question), c.Passage.Passage, c.Unit))]);
+            // Another model's vector says nothing to the weights of the confidence.
+            var asked = meanings is null ? [] : vector.ToArray();
+            best = [.. best.Zip(answers, (c, read) => c with { Answers = read.Score, Reading = [.. read.State, .. asked] })];
         }
         best = [.. best.Select(c => c with { IsEcho = !c.Passage.Passage.Units[c.Unit].StandsAlone && question.IsEchoedBy(c.Text) })];
-        return [.. best.OrderByDescending(c => c.Score), .. ranking.Skip(MeasuredMax)];
+        return [.. NamedRowFirst([.. best.OrderByDescending(c => c.Score)]), .. ranking.Skip(MeasuredMax)];
     }
+
+    /// <summary>The models take "blinks once" for "blinks twice": of one table, the row with all words asked for leads.</summary>
+    private static IEnumerable<Candidate> NamedRowFirst(List<Candidate> ranking) =>
+        ranking is [{ IsTableRow: true, HasAllWords: false } best, ..]
+        && ranking.Find(c => c is { IsTableRow: true, HasAllWords: true } && c.Passage.Id == best.Passage.Id) is { } named
+            ? ranking.Where(c => !ReferenceEquals(c, named)).Prepend(named)
+            : ranking;
 
     /// <summary>The question as the sentence, its headings and the sentence before it would say it.</summary>
     private static string InWordsOf(Candidate candidate, QuestionWords question)

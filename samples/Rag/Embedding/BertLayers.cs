@@ -2,7 +2,8 @@ namespace MiniMilvus.Rag.Embedding;
 
 /// <summary>The layers of the sentence model as an ONNX graph, made of its weights.</summary>
 /// <param name="isQuantized">Whether its matrix products are <see cref="QuantizedProducts"/>.</param>
-internal sealed class BertLayers(ModelWeights weights, bool isQuantized)
+/// <param name="isFirstAlone">Whether the last layer works on the first piece of each text alone, as a classifier reads no other.</param>
+internal sealed class BertLayers(ModelWeights weights, bool isQuantized, bool isFirstAlone = false)
 {
     public const string Input = "pieces";
     private const float Epsilon = 1e-12f;
@@ -15,17 +16,23 @@ internal sealed class BertLayers(ModelWeights weights, bool isQuantized)
         var states = Normed(_graph.Input(Input), "embeddings.LayerNorm");
         for (var layer = 0; layer < SentenceModel.Layers; layer++)
         {
-            states = Layer(states, $"encoder.layer.{layer}");
+            var asking = isFirstAlone && layer == SentenceModel.Layers - 1
+                ? _graph.Apply("Gather", [states, _graph.Axis(0)], "axis", 1)
+                : states;
+            states = Layer(asking, states, $"encoder.layer.{layer}");
         }
         return _graph.ToModel(states);
     }
 
-    private string Layer(string states, string name)
+    /// <param name="states">Of the pieces that get a new one, by looking at <paramref name="all"/>.</param>
+    private string Layer(string states, string all, string name)
     {
         string[] parts = [$"{name}.attention.self.query", $"{name}.attention.self.key", $"{name}.attention.self.value"];
         var biases = _graph.Constant([.. parts.SelectMany(p => weights.Of($"{p}.bias").ToArray())], parts.Length * SentenceModel.Width);
+        var ofAll = Products(all);
+        var query = (states == all ? ofAll : Products(states))(parts[0]);
         var attended = _graph.Apply(
-            $"{OnnxGraph.Runtime}MultiHeadAttention", [.. parts.Select(Products(states)), biases], "num_heads", SentenceModel.Heads);
+            $"{OnnxGraph.Runtime}MultiHeadAttention", [query, ofAll(parts[1]), ofAll(parts[2]), biases], "num_heads", SentenceModel.Heads);
         states = Output(Products(attended), states, $"{name}.attention.output");
         var wide = $"{name}.intermediate.dense";
         var inner = _graph.Apply($"{OnnxGraph.Runtime}BiasGelu", Products(states)(wide), Vector($"{wide}.bias"));

@@ -1,5 +1,4 @@
 using System.Numerics.Tensors;
-using Microsoft.ML.Tokenizers;
 using MiniMilvus.Rag.Passages;
 
 namespace MiniMilvus.Rag.Embedding;
@@ -14,39 +13,47 @@ internal sealed class CrossEncoder : IDisposable
     public const string Kinds = "kinds";
     private const int Width = SentenceModel.Width;
 
-    private readonly BertTokenizer _tokenizer;
-    private readonly ModelSession _session;
-    private readonly float[] _head;
+    private readonly Lazy<(ModelSession Session, float[] Head)> _model;
 
-    private CrossEncoder(Stream changes, int cores)
+    private CrossEncoder(int cores) => _model = new(() => Open(cores));
+
+    /// <summary>Returns at once: the work is done when the model is first asked.</summary>
+    public static CrossEncoder Load(int cores) => new(cores);
+
+    /// <returns>One for each sentence: the logarithm of its odds against "none of them answers".</returns>
+    public float[] Score(string question, IReadOnlyList<(Passage Passage, int Unit)> sentences) =>
+        [.. Read([.. sentences.Select(s => (question, s.Passage, s.Unit))]).Select(r => r.Score)];
+
+    /// <returns>The same, where each sentence is asked in words of its own; and the model's state, of which the score is made.</returns>
+    public (float Score, float[] State)[] Read(IReadOnlyList<(string Question, Passage Passage, int Unit)> sentences)
     {
-        _tokenizer = SentenceModel.Tokenizer();
+        var (tokenizer, (session, head)) = (SentenceModel.Tokenizer(), _model.Value);
+        var asked = sentences.Select(s => s.Question).Distinct().ToDictionary(q => q, q => SentencePair.Question(tokenizer, q));
+        var pairs = sentences.Select(s => SentencePair.Of(tokenizer, asked[s.Question], s.Passage, s.Unit)).ToArray();
+        return session.Run(
+            [.. pairs.Select(p => p.Tokens)], first => (TensorPrimitives.Dot(first, head.AsSpan(0, Width)) + head[Width], first.ToArray()),
+            row => pairs[row].Kinds(), CancellationToken.None);
+    }
+
+    public void Dispose()
+    {
+        if (_model.IsValueCreated)
+        {
+            _model.Value.Session.Dispose();
+        }
+    }
+
+    private static (ModelSession Session, float[] Head) Open(int cores)
+    {
+        using var file = typeof(CrossEncoder).Assembly.GetManifestResourceStream("cross-encoder.bin")!;
         var weights = new ModelWeights(SentenceModel.Read());
-        var all = ModelChange.Read(changes);
+        var all = ModelChange.Read(file);
         foreach (var change in all.Where(c => c.Name is not (Head or Kinds)))
         {
             change.AddTo(weights.Of(change.Name));
         }
-        _head = all.Single(c => c.Name == Head).Right;
         // In floats: it reads few sentences, and quantized it refuses fewer near misses.
-        _session = new ModelSession(weights, isQuantized: false, cores, all.Single(c => c.Name == Kinds).Right);
+        var session = new ModelSession(weights, isQuantized: false, cores, all.Single(c => c.Name == Kinds).Right, isFirstAlone: true);
+        return (session, all.Single(c => c.Name == Head).Right);
     }
-
-    public static CrossEncoder Load(int cores) => new(typeof(CrossEncoder).Assembly.GetManifestResourceStream("cross-encoder.bin")!, cores);
-
-    /// <returns>One for each sentence: the logarithm of its odds against "none of them answers".</returns>
-    public float[] Score(string question, IReadOnlyList<(Passage Passage, int Unit)> sentences) =>
-        Score([.. sentences.Select(s => (question, s.Passage, s.Unit))]);
-
-    /// <returns>The same, where each sentence is asked in words of its own.</returns>
-    public float[] Score(IReadOnlyList<(string Question, Passage Passage, int Unit)> sentences)
-    {
-        var asked = sentences.Select(s => s.Question).Distinct().ToDictionary(q => q, q => SentencePair.Question(_tokenizer, q));
-        var pairs = sentences.Select(s => SentencePair.Of(_tokenizer, asked[s.Question], s.Passage, s.Unit)).ToArray();
-        return _session.Run(
-            [.. pairs.Select(p => p.Tokens)], first => TensorPrimitives.Dot(first[..Width], _head.AsSpan(0, Width)) + _head[Width],
-            row => pairs[row].Kinds(), CancellationToken.None);
-    }
-
-    public void Dispose() => _session.Dispose();
 }

@@ -22,14 +22,15 @@ internal sealed class ModelSession : IDisposable
     private readonly int _cores;
 
     /// <param name="kinds">A vector for each kind of piece, in place of the model's own two.</param>
-    public ModelSession(ModelWeights weights, bool isQuantized, int cores, float[]? kinds = null)
+    /// <param name="isFirstAlone">Whether only the state of a text's first piece is read.</param>
+    public ModelSession(ModelWeights weights, bool isQuantized, int cores, float[]? kinds = null, bool isFirstAlone = false)
     {
         _cores = cores;
         _words = weights.Of("embeddings.word_embeddings.weight").ToArray();
         _places = weights.Of("embeddings.position_embeddings.weight").ToArray();
         _kinds = kinds ?? weights.Of("embeddings.token_type_embeddings.weight").ToArray();
         using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
-        _session = new InferenceSession(new BertLayers(weights, isQuantized).Write(), options);
+        _session = new InferenceSession(new BertLayers(weights, isQuantized, isFirstAlone).Write(), options);
     }
 
     /// <param name="texts">As word pieces.</param>
@@ -52,9 +53,11 @@ internal sealed class ModelSession : IDisposable
             using var input = OrtValue.CreateTensorValueFromMemory(pieces, [batch.Length, floats / Width, Width]);
             using var run = new RunOptions();
             using var outputs = _session.Run(run, [BertLayers.Input], [input], _session.OutputNames);
+            var states = outputs[0].GetTensorDataAsSpan<float>();
+            var each = states.Length / batch.Length;
             for (var row = 0; row < batch.Length; row++)
             {
-                results[batch[row]] = read(outputs[0].GetTensorDataAsSpan<float>().Slice(row * floats, floats));
+                results[batch[row]] = read(states.Slice(row * each, each));
             }
         });
         return results;

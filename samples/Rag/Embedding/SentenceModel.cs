@@ -12,23 +12,26 @@ internal static class SentenceModel
     public const int Layers = 6;
 
     private static readonly Lazy<FrozenSet<string>> Vocabulary = new(ReadWords);
+    private static readonly Lazy<BertTokenizer> Pieces = new(ReadTokenizer);
 
     /// <summary>The 20,000 or so English words that the model knows as a whole, in small letters without accents.</summary>
     public static FrozenSet<string> Words => Vocabulary.Value;
 
-    public static BertTokenizer Tokenizer()
-    {
-        using var vocabulary = Open("vocab.txt");
-        return BertTokenizer.Create(vocabulary);
-    }
+    public static BertTokenizer Tokenizer() => Pieces.Value;
 
     /// <summary>The model as ONNX, in memory of its own.</summary>
     public static byte[] Read()
     {
         using var resource = Open("model.onnx");
-        var model = new byte[resource.Length];
+        var model = GC.AllocateUninitializedArray<byte>((int)resource.Length);
         resource.ReadExactly(model);
         return model;
+    }
+
+    private static BertTokenizer ReadTokenizer()
+    {
+        using var vocabulary = Open("vocab.txt");
+        return BertTokenizer.Create(vocabulary);
     }
 
     private static FrozenSet<string> ReadWords()

@@ -18,6 +18,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
     [InlineData("What does a bath towel cost?", "Artikel: Badetuch; Preis in €: 14,50")]
     [InlineData("Wann wird der Sperrmüll abgeholt?", "Sperrmüll holen wir am 4. Juni ab.")]
     [InlineData("When is bulky waste collected?", "Sperrmüll holen wir am 4. Juni ab.")]
+    [InlineData("When is the boiler serviced?", "The boiler is serviced every October.")]
     [InlineData("How long does the apple cake bake?", "bakes for fifty minutes")]
     [InlineData("How do I make the apple cake?", "Peel four apples")]
     [InlineData("apple cake recipe", "Peel four apples")]
@@ -43,6 +44,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
 
     [Theory]
     [InlineData("Who repairs the heater?")]
+    [InlineData("When is the lift serviced?")]
     [InlineData("Wie viele Zimmer hat das Gästehaus?")]
     public async Task A_fact_that_is_missing_is_refused_though_its_subject_is_there(string question)
     {
@@ -68,6 +70,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
             ("abfall.txt", "Abfallkalender\n\nSperrmüll holen wir am 4. Juni ab.\nDie graue Tonne wird donnerstags geleert.\n"),
             ("gast.txt", "Gästehaus Möwe\n\nDas WLAN-Passwort lautet Seestern77.\nHunde kosten 8 € pro Nacht.\n"),
             ("garden.txt", "Garden shop\n\nWe sell a wooden bench. It costs 340 euros. Delivery is free within the town.\n"),
+            ("house.txt", "The boiler is serviced every October.\n"),
             ("cake.txt", "Recipe: Apple cake\nPeel four apples and cut them into slices. The cake bakes for fifty minutes.\n"),
         ];
 

@@ -39,11 +39,12 @@ public sealed class CrossEncoderTests
     [Theory]
     [InlineData("How wide is the kitchen window?", "The kitchen window is 212 cm wide.", "The bedroom window is 212 cm wide.")]
     [InlineData("When is the boiler serviced?", "The boiler is serviced every October.", "The lift is serviced every October.")]
-    public void The_same_fact_of_another_thing_scores_below_no_answer(string question, string answer, string nearMiss)
+    public void The_same_fact_of_another_thing_scores_below_no_answer_and_far_below_the_answer(
+        string question, string answer, string nearMiss)
     {
         using var model = CrossEncoder.Load(cores: 2);
         var scores = model.Score(question, [(Passage(answer), 0), (Passage(nearMiss), 0)]);
-        Assert.True(scores[0] > 0 && scores[1] < 0, $"the answer scores {scores[0]}, the near miss {scores[1]}");
+        Assert.True(scores[1] < Math.Min(0, scores[0] - 3), $"the answer scores {scores[0]}, the near miss {scores[1]}");
     }
 
     private static int Best(float[] scores) => Array.IndexOf(scores, scores.Max());

@@ -38,6 +38,17 @@ public sealed class ModelSessionTests
         Assert.Equal(texts.Select(t => session.Run([t], Sum, null, default)[0]), session.Run(texts, Sum, null, default));
     }
 
+    [Fact]
+    public void State_of_the_first_piece_is_the_same_when_the_last_layer_leaves_out_the_others()
+    {
+        var (weights, texts) = (new ModelWeights(SentenceModel.Read()), Pieces());
+        using var whole = new ModelSession(weights, isQuantized: false, cores: 2);
+        using var first = new ModelSession(weights, isQuantized: false, cores: 2, isFirstAlone: true);
+        var expected = whole.Run(texts, states => states[..SentenceModel.Width].ToArray(), null, default);
+        var found = first.Run(texts, states => states.ToArray(), null, default);
+        Assert.All(expected.Zip(found), pair => Assert.InRange(TensorPrimitives.Distance(pair.First, pair.Second), 0, 1e-3));
+    }
+
     private static IReadOnlyList<int>[] Pieces()
     {
         var tokenizer = SentenceModel.Tokenizer();
