@@ -18,11 +18,17 @@ internal sealed record Candidate(StoredPassage Passage, int Unit, double Meaning
     /// </summary>
     private static readonly ImmutableArray<double> Weights = [6.41, 3.77, 1.90, 3.50, 0.43, -1.12, 2.14, 0.80];
 
+    /// <summary>Not fitted: the collections have too few such questions.</summary>
+    private const double DefinitionLead = 6;
+
     /// <summary>Measured of the best candidates alone.</summary>
     public Coverage? Coverage { get; init; }
 
     /// <summary>It has no word that the question does not have: "New fridge." is no answer to "How much is the new fridge?".</summary>
     public bool IsEcho { get; init; }
+
+    /// <summary>It is the <see cref="Definition"/> that was asked for.</summary>
+    public bool Defines { get; init; }
 
     /// <summary>How likely it answers the question, by the model that reads both together. Of the best candidates alone.</summary>
     public double? Answers { get; init; }
@@ -34,7 +40,7 @@ internal sealed record Candidate(StoredPassage Passage, int Unit, double Meaning
         [Meaning, Beside, Passage.Score, Wording, HasValue == true ? 1 : 0, HasValue == false ? 1 : 0, Coverage?.Mean ?? 0, Answers ?? 0];
 
     /// <summary>A sentence that leads by 1 is 2.7 times as likely the right one.</summary>
-    public double Score => TensorPrimitives.Dot<double>(Signals.AsSpan(), Weights.AsSpan());
+    public double Score => TensorPrimitives.Dot<double>(Signals.AsSpan(), Weights.AsSpan()) + (Defines ? DefinitionLead : 0);
 
     public bool HasAllWords => Wording > 0.95;
 

@@ -24,6 +24,7 @@ internal static class Ranker
         var found = passages
             .SelectMany(p => p.Passage.Units.Select((u, i) => new Found(p, i, GermanGlossary.ToEnglish(p.Passage.TextOf(u))))).ToList();
         var wording = Wording(question, found);
+        var definition = Definition.For(question.English);
         var candidates = new List<Candidate>(found.Count);
         for (var i = 0; i < found.Count; i++)
         {
@@ -32,7 +33,10 @@ internal static class Ranker
             // "Where do I park?" comes with its answer.
             var said = english.EndsWith('?') && i + 1 < found.Count && found[i + 1].Passage == passage ? $"{english} {found[i + 1].English}"
                 : english;
-            candidates.Add(new Candidate(passage, unit, Meaning(vector, passage, unit), beside, wording[i], question.Value?.IsIn(said)));
+            candidates.Add(new Candidate(passage, unit, Meaning(vector, passage, unit), beside, wording[i], question.Value?.IsIn(said))
+            {
+                Defines = definition?.IsMatch(english) == true,
+            });
         }
         var ranking = candidates.OrderByDescending(c => c.Score).ToList();
         var best = Coverage.Measure(question, ranking[..Math.Min(MeasuredMax, ranking.Count)], meanings);

@@ -53,6 +53,16 @@ public sealed class LanguageTests
         Assert.Equal(expected, Spelling.Correct(question, [text]));
 
     [Theory]
+    [InlineData("What is a timetick?", "A timetick is the timestamp of a message.", "A timetick signal asks the owner.")]
+    [InlineData("what's Woodpecker", "word: Woodpecker; meaning: the log", "setting: Woodpecker:Retries; default: 4")]
+    [InlineData("What is the deposit?", "Item: Deposit; Price: 100", "The deposit is refundable.")]
+    public void A_definition_begins_with_the_word_that_was_asked_for(string question, string definition, string other)
+    {
+        Assert.Matches(Definition.For(question)!, definition);
+        Assert.DoesNotMatch(Definition.For(question)!, other);
+    }
+
+    [Theory]
     [InlineData("What does part RK-4821-C cost?", "part RK-4821-C cost")]
     [InlineData("Wo ist der Schlüssel von Frau Brückner?", "Schlüssel Frau Brückner key woman")]
     [InlineData("And what is it?", "")]

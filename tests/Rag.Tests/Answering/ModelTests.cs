@@ -19,6 +19,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
     [InlineData("Wann wird der Sperrmüll abgeholt?", "Sperrmüll holen wir am 4. Juni ab.")]
     [InlineData("When is bulky waste collected?", "Sperrmüll holen wir am 4. Juni ab.")]
     [InlineData("When is the boiler serviced?", "The boiler is serviced every October.")]
+    [InlineData("What is Tessera?", "Tessera is a program")]
     [InlineData("How long does the apple cake bake?", "bakes for fifty minutes")]
     [InlineData("How do I make the apple cake?", "Peel four apples")]
     [InlineData("apple cake recipe", "Peel four apples")]
@@ -71,6 +72,8 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
             ("gast.txt", "Gästehaus Möwe\n\nDas WLAN-Passwort lautet Seestern77.\nHunde kosten 8 € pro Nacht.\n"),
             ("garden.txt", "Garden shop\n\nWe sell a wooden bench. It costs 340 euros. Delivery is free within the town.\n"),
             ("house.txt", "The boiler is serviced every October.\n"),
+            ("tessera.md", "# Settings\n\n|setting|meaning|\n|-|-|\n|Tessera:Name|what Tessera is called|\n\n"
+                + "# Other matters\n\nTessera is a program that was written in the winter of 2019 for laying out tiles on floors.\n"),
             ("cake.txt", "Recipe: Apple cake\nPeel four apples and cut them into slices. The cake bakes for fifty minutes.\n"),
         ];
 
