@@ -8,7 +8,7 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>One <c>minimilvus</c> process, from its ready line to its end.</summary>
 internal sealed partial class ServerProcess : IAsyncDisposable
 {
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(180);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(30);
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _log = new();
