@@ -48,6 +48,14 @@ public sealed record CollectionRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<string>? ResourceGroups { get; init; }
 
+    /// <summary>The fields that the last load left out (<see cref="LoadFields"/>); null = none. Never the primary key.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<FieldId>? SkippedFields { get; init; }
+
+    /// <summary>The latest prewarm request since the collection was loaded; null = none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PrewarmRecord? Prewarm { get; init; }
+
     /// <summary>When the collection was last truncated or a partition was dropped. It cannot be forked at an earlier time (F5).</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Timestamp RowsDroppedAt { get; init; }

@@ -106,6 +106,16 @@ public sealed record LoadCollection(string Database, string Name) : DdlCommand(D
     /// <summary>See <see cref="LoadFields"/>.</summary>
     public ImmutableArray<string> Fields { get; init => field = value.IsDefault ? [] : value; } = [];
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool SkipsDynamicField { get; init; }
+
+    /// <summary>
+    /// If set, a <see cref="PrewarmRecord"/> is recorded too. A loaded collection then keeps its loaded partitions, and also its loaded
+    /// fields unless <see cref="Fields"/> names some.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public TimeSpan? PrewarmTimeToLive { get; init; }
+
     /// <summary>One for all replicas, or one for each; none = as it was.</summary>
     public ImmutableArray<string> ResourceGroups { get; init => field = value.IsDefault ? [] : value; } = [];
 }

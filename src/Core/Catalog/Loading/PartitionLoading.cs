@@ -2,10 +2,7 @@ using System.Collections.Immutable;
 
 namespace MiniMilvus.Core.Catalog;
 
-/// <summary>
-/// What loading and releasing make of a collection's record, whole or by partitions. Query nodes hold all of a loaded collection; which
-/// partitions reads see is said here.
-/// </summary>
+/// <summary>Applies a load or a release, of all partitions or of some, to a collection's record.</summary>
 public static class PartitionLoading
 {
     /// <param name="partitions">Names; none = every partition, also those that will be made.</param>
@@ -31,7 +28,7 @@ public static class PartitionLoading
         var isWhole = partitions.IsDefaultOrEmpty
             || collection.Partitions.All(p => p.State != DdlState.Created || p.IsReleased || partitions.Contains(p.Name));
         return isWhole
-            ? With(collection, isLoaded: false, byPartition: false, _ => false)
+            ? With(collection, isLoaded: false, byPartition: false, _ => false) with { SkippedFields = null, Prewarm = null }
             : With(collection, isLoaded: true, collection.IsLoadedByPartition, p => p.IsReleased || partitions.Contains(p.Name));
     }
 
