@@ -61,6 +61,10 @@ internal static class SealedFile
         return file;
     }
 
+    /// <summary>The CRC-32C of an intact file, derived from its footer without another pass over the content.</summary>
+    public static uint WholeChecksum(ReadOnlySpan<byte> footer) =>
+        Crc32C.Finish(Crc32C.Append(~Crc32C.Unmask(BinaryPrimitives.ReadUInt32LittleEndian(footer)), footer));
+
     /// <summary>The next column of a content, with the file's name in its errors.</summary>
     public static Column Column(ref ReadOnlyMemory<byte> content, string name)
     {
@@ -91,7 +95,7 @@ internal static class SealedFile
         var footer = bytes[^FooterBytes..];
         var expected = BinaryPrimitives.ReadUInt32LittleEndian(footer);
         // Appending fixed bytes to a CRC is a bijection, so only the correct stored checksum extends to that of the whole file.
-        var isIntact = checksum == Crc32C.Finish(Crc32C.Append(~Crc32C.Unmask(expected), footer));
+        var isIntact = checksum == WholeChecksum(footer);
         var found = isIntact ? expected : Crc32C.Mask(Crc32C.Of(bytes[..^FooterBytes]));
         if (expected != found || footer[4..8].ContainsAnyExcept((byte)0) || !footer[8..].SequenceEqual(EndMagic))
         {

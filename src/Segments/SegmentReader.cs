@@ -87,10 +87,13 @@ public sealed class SegmentReader
     /// <summary>Every column but the ticks.</summary>
     /// <param name="views">When given, float vectors are left where they lie, and the views of their files are added here, also when this
     /// throws.</param>
-    public async ValueTask<RowBatch> ReadRowsAsync(CancellationToken ct, List<FileView>? views = null)
+    public ValueTask<RowBatch> ReadRowsAsync(CancellationToken ct, List<FileView>? views = null) => ReadFieldsAsync(_ => true, views, ct);
+
+    /// <summary>The same for the wanted fields and the primary key.</summary>
+    public async ValueTask<RowBatch> ReadFieldsAsync(Func<FieldId, bool> wanted, List<FileView>? views, CancellationToken ct)
     {
         var columns = ImmutableArray.CreateBuilder<Column>();
-        foreach (var file in Manifest.Files.Where(f => f.Field != FieldId.Timestamp))
+        foreach (var file in Manifest.Files.Where(f => f.Field != FieldId.Timestamp && (f.Field == Manifest.PrimaryKey || wanted(f.Field))))
         {
             if (views is null || ColumnTypes.KeptAs(file.Type) != DataType.FloatVector)
             {
@@ -106,6 +109,35 @@ public sealed class SegmentReader
         return columns.Any(c => c.Field == Manifest.PrimaryKey)
             ? new RowBatch(Manifest.PrimaryKey, columns.ToImmutable())
             : throw MiniMilvusException.Corrupted($"{Path}: no column of the primary key {Manifest.PrimaryKey}");
+    }
+
+    /// <summary>Whether the segment has a column of this field whose rows can be read by range.</summary>
+    public bool HasBlocks(FieldId field) => Manifest.Files.Any(f => f.Field == field && BlockTable.Exists(f));
+
+    /// <summary>
+    /// Selected rows of a column, in memory of their own. Takes one round trip for each 4 MiB of blocks, or reads the whole file if it
+    /// has no block table.
+    /// </summary>
+    /// <param name="rows">Ascending, distinct and not empty.</param>
+    public async ValueTask<Column> ReadRowsAsync(FieldId field, ReadOnlyMemory<int> rows, CancellationToken ct)
+    {
+        var (file, previous) = (FileOf(field), -1);
+        foreach (var row in rows.Span)
+        {
+            previous = row > previous && row < Manifest.Rows
+                ? row
+                : throw MiniMilvusException.Internal($"{Path}: expected a row above {previous} and below {Manifest.Rows}, found {row}");
+        }
+
+        if (BlockTable.Exists(file))
+        {
+            return await new BlockReader(_store, file, BlockTable.Open(file, Manifest.Rows), rows).ReadAsync(ct);
+        }
+
+        using var view = await _store.ViewAsync(file.Path, ct);
+        var taken = Decode(file, view.Bytes, view.Checksum).Take(rows.Span);
+        // Take leaves variable-length values pointing into the view.
+        return taken is BytesColumn ? ColumnFile.Decode(ColumnFile.Encode(taken), field, file.Path) : taken;
     }
 
     private SegmentFile FileOf(FieldId field) => Manifest.Files.FirstOrDefault(f => f.Field == field)

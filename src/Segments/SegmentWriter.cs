@@ -5,7 +5,6 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Segments;
@@ -91,7 +90,8 @@ public static class SegmentWriter
 
         // Always, not IfAbsent: the attempt is ours alone, and a put whose reply was lost must be repeatable (W14).
         await store.PutAsync(path, file, PutCondition.Always, ct);
-        return new SegmentFile(column.Field, column.Type, path, file.Length, Crc32C.Of(file));
+        var checksum = SealedFile.WholeChecksum(file.Slice(file.Length - SealedFile.FooterBytes).ToArray());
+        return new SegmentFile(column.Field, column.Type, path, file.Length, checksum) { Blocks = BlockTable.Encode(column) };
     }
 
     private static (Timestamp Min, Timestamp Max) Bounds(ReadOnlySpan<long> ticks)

@@ -101,6 +101,9 @@ public sealed class GoldenTests
             new LogPosition(1, 2), new LogPosition(3, 4));
         var (manifest, _) = await SegmentWriter.WriteAsync(
             new MemoryObjectStore(), origin, Sample.Rows(), new long[] { 30, 10, 20 }, CancellationToken.None);
+        var withBlocks = await GoldenAsync("manifest-2-blocks-1.json", manifest.Encode());
+        Assert.Equal(manifest.Files.ToArray(), SegmentManifest.Decode(withBlocks, "golden").Files.ToArray());
+        manifest = manifest with { Files = [.. manifest.Files.Select(f => f with { Blocks = default })] };
         var golden = await GoldenAsync("manifest-2.json", manifest.Encode());
         Assert.Equal(manifest.Encode(), SegmentManifest.Decode(golden, "golden").Encode());
         var old = SegmentManifest.Decode(await File.ReadAllBytesAsync(Path.Combine(Folder, "manifest.json")), "golden");
