@@ -12,6 +12,7 @@ public static class ObjectPaths
     public const string SegmentsRoot = "segments/";
     public const string DeletesRoot = "deletes/";
     private const string GrowingGraphSuffix = ".graph";
+    private const string ColdIndexSuffix = ".cold";
 
     /// <summary>segments/{collection}/: everything of a collection.</summary>
     public static string CollectionPrefix(CollectionId collection) => Text($"segments/{collection.Value}/");
@@ -28,6 +29,13 @@ public static class ObjectPaths
 
     public static string IndexFile(CollectionId collection, PartitionId partition, SegmentId segment, long indexId, long attempt) =>
         Text($"{SegmentPrefix(collection, partition, segment)}index/{indexId}-{attempt}.idx");
+
+    /// <summary>The cold index that accompanies an index file. Builds that do not know the suffix never collect it.</summary>
+    public static string ColdIndexOf(string indexPath) => indexPath + ColdIndexSuffix;
+
+    /// <summary>The index file that a cold index accompanies. Any other path is returned unchanged.</summary>
+    public static string IndexFileOf(string path) =>
+        path.EndsWith(ColdIndexSuffix, StringComparison.Ordinal) ? path[..^ColdIndexSuffix.Length] : path;
 
     /// <summary>The graph that a query node saves of a growing segment. No record names it, and each save replaces the last.</summary>
     public static string GrowingGraph(CollectionId collection, PartitionId partition, SegmentId segment, FieldId field) =>

@@ -1,0 +1,109 @@
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Index.Ivf;
+using MiniMilvus.Index.Vectors;
+
+namespace MiniMilvus.Index.Cold;
+
+/// <summary>Builds the file of a <see cref="ColdIndex"/>: clusters the non-null vectors and encodes each cluster as one list.</summary>
+public static class ColdIndexBuilder
+{
+    private const int DimensionMin = 64;
+    private const int SmallColumnBytes = 1024 * 1024;
+    private const double ListsPerRoot = 0.5;
+    private const int SampleRowsPerList = 64;
+    private const int OutlierFactor = 4;
+    private const ulong Seed = 1;
+
+    /// <summary>False if the column is small enough to read whole, or its dimension is too low for 1-bit codes.</summary>
+    public static bool Serves(VectorSource s) =>
+        s.Space.Dimension >= DimensionMin && s.Count > 0 && (long)s.Count * s.Stored(0).Length > SmallColumnBytes;
+
+    /// <summary>The file and the length of its head. The bytes do not depend on the number of workers.</summary>
+    public static async Task<(ReadOnlyMemory<byte> File, int HeadBytes)> BuildAsync(
+        VectorSource s, uint columnChecksum, IComputePool pool, int workers, CancellationToken ct)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(workers, 1);
+        int[][] lists = await ClusterAsync(s, pool, workers, ct);
+        var layout = new ColdLayout(s.Space, s.Count, lists.Length, columnChecksum);
+        return (await pool.RunAsync(() => Write(s, layout, lists, ct), ct), layout.HeadBytes);
+    }
+
+    /// <returns>The rows of each non-empty list, in file order.</returns>
+    private static async Task<int[][]> ClusterAsync(VectorSource source, IComputePool pool, int workers, CancellationToken ct)
+    {
+        int[] rows = await pool.RunAsync(() => Enumerable.Range(0, source.Count).Where(row => !source.IsAbsent(row)).ToArray(), ct);
+        if (rows.Length == 0) return [];
+        int lists = Math.Clamp((int)(ListsPerRoot * Math.Sqrt(rows.Length)), 1, ColdLayout.ListsMax);
+        ContiguousVectors sample = await pool.RunAsync(() => Sample(source, rows, Math.Min(rows.Length, lists * SampleRowsPerList)), ct);
+        float[] centroids = await KMeans.TrainAsync(sample, lists, Seed, pool, workers, ct);
+        var nearest = new NearestCentre(source, source.Count);
+        await nearest.FindAsync(centroids, pool, workers, ct);
+        return await pool.RunAsync(Group, ct);
+
+        int[][] Group()
+        {
+            ILookup<int, int> rowsOf = rows.ToLookup(row => nearest.CentreOf[row]);
+            int[] tour = CentroidTour.Of(new ContiguousVectors(source.Space, centroids));
+            return [.. tour.Where(rowsOf.Contains).Select(list => rowsOf[list].ToArray())];
+        }
+    }
+
+    // KMeans samples too, but it would train on the zeros that stand for null vectors.
+    private static ContiguousVectors Sample(VectorSource source, int[] rows, int count)
+    {
+        int[] shuffled = [.. rows];
+        new Random((int)Seed).Shuffle(shuffled);
+        float[] values = new float[count * source.Space.Dimension];
+        for (int i = 0; i < count; i++) source.Row(shuffled[i]).CopyTo(values.AsSpan(i * source.Space.Dimension));
+        return new ContiguousVectors(source.Space, values);
+    }
+
+    private static byte[] Write(VectorSource source, ColdLayout layout, int[][] lists, CancellationToken ct)
+    {
+        byte[] file = new byte[checked(layout.HeadBytes + (lists.Sum(rows => rows.Length) * layout.RecordBytes) + sizeof(uint))];
+        var directory = new ColdLayout.Entry[lists.Length];
+        var code = new ResidualCode(layout);
+        float[] centroid = new float[layout.Bits], residual = new float[layout.Bits], buffer = new float[source.Space.Dimension];
+        if (lists.MaxBy(rows => rows.Length) is { } largest)
+            code.Rotate(Mean(source, largest).Vector, 1, MemoryMarshal.Cast<byte, float>(file.AsSpan(layout.OriginAt)));
+        for (int list = 0, at = layout.HeadBytes; list < lists.Length; list++, Thread.Yield()) // Searches go first.
+        {
+            ct.ThrowIfCancellationRequested();
+            (float[] mean, float norm) = Mean(source, lists[list]);
+            code.Rotate(mean, 1, centroid);
+            layout.WriteCentroid(file, list, centroid);
+            layout.ReadCentroid(file, list, centroid); // Residuals are relative to the rounded centroid that a reader sees.
+            int start = at;
+            foreach (int row in lists[list])
+            {
+                code.Rotate(source.Row(row, buffer), Normalizer(source, row), residual);
+                TensorPrimitives.Subtract(residual, centroid, residual);
+                code.Encode(row, residual, centroid, file.AsSpan(at));
+                at += layout.RecordBytes;
+            }
+
+            directory[list] = new(lists[list].Length, ColdLayout.Checksum(file.AsSpan(start..at)), norm);
+        }
+
+        layout.Seal(file, directory);
+        return file;
+    }
+
+    /// <summary>The mean vector and mean norm. The vector excludes outliers, since one would lengthen every residual of the list.</summary>
+    private static (float[] Vector, float Norm) Mean(VectorSource source, int[] rows)
+    {
+        float[] mean = new float[source.Space.Dimension], buffer = new float[mean.Length];
+        float[] norms = Array.ConvertAll(rows, row => ResidualCode.Norm(source.Row(row, buffer)) * Normalizer(source, row));
+        float normMax = OutlierFactor * norms.Order().ElementAt(rows.Length / 2);
+        int[] typical = [.. rows.Where((_, i) => norms[i] <= normMax)];
+        foreach (int row in typical)
+            TensorPrimitives.MultiplyAdd(source.Row(row, buffer), Normalizer(source, row) / typical.Length, mean, mean);
+        return (mean, norms.Average());
+    }
+
+    private static float Normalizer(VectorSource source, int row) =>
+        source.Space.Metric == MetricType.Cosine ? source.InverseNorms[row] : 1;
+}

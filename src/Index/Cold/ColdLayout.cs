@@ -1,0 +1,92 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Runtime.InteropServices;
+using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Sealed;
+
+namespace MiniMilvus.Index.Cold;
+
+/// <summary>The header and section offsets of a cold index (docs/formats/cold-index.md).</summary>
+internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int Lists, uint ColumnChecksum)
+{
+    public const int ListsMax = 256;
+    public const int HeaderBytes = 36;
+    private const int Version = 1;
+    private const int ChecksumAt = 12;
+    private const int EntryBytes = 12;
+
+    private static ReadOnlySpan<byte> Magic => "MMCOLDIX"u8;
+
+    /// <summary>The dimension, padded to whole 64-bit words.</summary>
+    public int Bits => (Space.Dimension + 63) / 64 * 64;
+
+    public int RecordBytes => ResidualCode.PrefixBytes + (Bits / 8);
+
+    public int OriginAt => HeaderBytes + (Lists * EntryBytes);
+
+    public int HeadBytes => CentroidAt(Lists);
+
+    public int CentroidAt(int list) => OriginAt + (Bits * sizeof(float)) + (list * Bits * sizeof(ushort));
+
+    /// <summary>Centroids are bfloat16 offsets from an origin, so they stay precise when all vectors are far from zero.</summary>
+    public void WriteCentroid(Span<byte> head, int list, ReadOnlySpan<float> centroid)
+    {
+        ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
+        Span<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidAt(list)..]);
+        for (int i = 0; i < centroid.Length; i++) offsets[i] = (ushort)(BitConverter.SingleToUInt32Bits(centroid[i] - origin[i]) >> 16);
+    }
+
+    public void ReadCentroid(ReadOnlySpan<byte> head, int list, Span<float> centroid)
+    {
+        ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
+        ReadOnlySpan<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidAt(list)..]);
+        for (int i = 0; i < centroid.Length; i++) centroid[i] = origin[i] + BitConverter.Int32BitsToSingle(offsets[i] << 16);
+    }
+
+    /// <summary>Writes the header, the directory, the checksum of the head, and the trailing checksum that a scrub verifies.</summary>
+    public void Seal(Span<byte> file, ReadOnlySpan<Entry> directory)
+    {
+        ReadOnlySpan<int> header = [Version, 0, Layouts.NumberOf(Space.Metric), Space.Dimension, Rows, Lists, (int)ColumnChecksum];
+        Magic.CopyTo(file);
+        MemoryMarshal.AsBytes(header).CopyTo(file[Magic.Length..]);
+        MemoryMarshal.AsBytes(directory).CopyTo(file[HeaderBytes..]);
+        BinaryPrimitives.WriteUInt32LittleEndian(file[ChecksumAt..], Checksum(file[(ChecksumAt + sizeof(uint))..HeadBytes]));
+        BinaryPrimitives.WriteUInt32LittleEndian(file[^sizeof(uint)..], Checksum(file[..^sizeof(uint)]));
+    }
+
+    /// <summary>Parses and verifies the head at the start of the bytes.</summary>
+    public static ColdLayout Parse(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < HeaderBytes || !bytes.StartsWith(Magic))
+            throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMCOLDIX", $"{bytes.Length} other bytes");
+        Layouts.Within("version", Version, Version, Layouts.Number(bytes, 8));
+        int dimension = Layouts.Within("dimension", 1, VectorSpace.DimensionMax, Layouts.Number(bytes, 20));
+        var layout = new ColdLayout(
+            new VectorSpace(Layouts.MetricOf(Layouts.Number(bytes, 16)), dimension),
+            Layouts.Number(bytes, 24),
+            Layouts.Within("lists", 0, ListsMax, Layouts.Number(bytes, 28)),
+            (uint)Layouts.Number(bytes, 32));
+        if (bytes.Length < layout.HeadBytes) throw Layouts.Malformed("head bytes", layout.HeadBytes, bytes.Length);
+        Verify("the head", bytes[(ChecksumAt + sizeof(uint))..layout.HeadBytes], (uint)Layouts.Number(bytes, ChecksumAt));
+        return layout;
+    }
+
+    public static void Verify(string what, ReadOnlySpan<byte> bytes, uint expected)
+    {
+        uint found = Checksum(bytes);
+        if (found != expected) throw Layouts.Malformed($"checksum of {what}", $"{expected:x8}", $"{found:x8}");
+    }
+
+    /// <summary>CRC-32C. This project does not reference Storage, which has the general implementation.</summary>
+    public static uint Checksum(ReadOnlySpan<byte> bytes)
+    {
+        uint state = uint.MaxValue;
+        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes)) state = BitOperations.Crc32C(state, word);
+        foreach (byte tail in bytes[(bytes.Length & ~7)..]) state = BitOperations.Crc32C(state, tail);
+        return ~state;
+    }
+
+    /// <summary>A list's directory entry. Norm is the mean norm of its vectors.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    public readonly record struct Entry(int Rows, uint Checksum, float Norm);
+}

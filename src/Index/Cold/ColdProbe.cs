@@ -1,0 +1,88 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Sealed;
+
+namespace MiniMilvus.Index.Cold;
+
+/// <summary>The lists chosen for a batch of queries. Each query scans only its own, so batching does not change its result.</summary>
+public sealed class ColdProbe
+{
+    private readonly ColdIndex _index;
+    private readonly (float[] Query, int[] Lists)[] _plans;
+    private readonly List<(int From, int To)> _runs;
+
+    internal ColdProbe(ColdIndex index, (float[] Query, int[] Lists)[] plans)
+    {
+        bool[] chosen = new bool[index.Layout.Lists];
+        foreach (int list in plans.SelectMany(plan => plan.Lists)) chosen[list] = true;
+        (_index, _plans, _runs) = (index, plans, ColdIndex.Runs(chosen));
+        Ranges = _runs.ConvertAll(run => ((long)index.OffsetOf(run.From), index.OffsetOf(run.To) - index.OffsetOf(run.From)));
+        IsExhaustive = plans.All(plan => plan.Lists.Length == chosen.Length);
+    }
+
+    /// <summary>The byte ranges of the file to fetch, ascending and coalesced. Empty if every vector is null.</summary>
+    public IReadOnlyList<(long Offset, int Bytes)> Ranges { get; }
+
+    /// <summary>Whether every query scans every list.</summary>
+    public bool IsExhaustive { get; }
+
+    /// <summary>Verifies all ranges, then offers their rows. Damage throws <see cref="InvalidDataException"/>.</summary>
+    /// <param name="ranges">The bytes of <see cref="Ranges"/>.</param>
+    /// <param name="allowed">One bit per row of the segment; null allows all.</param>
+    /// <param name="keyBase">Added to a row number to form its key.</param>
+    /// <param name="perQuery">One collector per query.</param>
+    /// <returns>The smallest number of allowed rows that any query saw.</returns>
+    public int Scan(IReadOnlyList<ReadOnlyMemory<byte>> ranges, BitSet? allowed, long keyBase, IReadOnlyList<ColdCandidates> perQuery)
+    {
+        ArgumentOutOfRangeException.ThrowIfNotEqual(perQuery.Count, _plans.Length);
+        if (allowed is not null) ArgumentOutOfRangeException.ThrowIfNotEqual(allowed.Length, _index.Layout.Rows);
+        ReadOnlyMemory<byte>[] lists = VerifiedLists(ranges);
+        var query = new ResidualQuery(_index.Layout);
+        int[] seen = new int[_plans.Length];
+        for (int i = 0; i < _plans.Length; i++)
+        {
+            foreach (int list in _plans[i].Lists)
+            {
+                query.Prepare(_plans[i].Query, _index.Centroid(list));
+                seen[i] += ScanList(lists[list].Span, query, allowed, keyBase, perQuery[i]);
+            }
+        }
+
+        return seen.Min();
+    }
+
+    private ReadOnlyMemory<byte>[] VerifiedLists(IReadOnlyList<ReadOnlyMemory<byte>> ranges)
+    {
+        Layouts.Within("ranges", Ranges.Count, Ranges.Count, ranges.Count);
+        var lists = new ReadOnlyMemory<byte>[_index.Layout.Lists];
+        for (int i = 0; i < ranges.Count; i++)
+        {
+            Layouts.Within("bytes of range", i, Ranges[i].Bytes, Ranges[i].Bytes, ranges[i].Length);
+            for (int list = _runs[i].From, start = _index.OffsetOf(list); list < _runs[i].To; list++)
+            {
+                lists[list] = ranges[i][(_index.OffsetOf(list) - start)..(_index.OffsetOf(list + 1) - start)];
+                _index.VerifyList(list, lists[list].Span);
+            }
+        }
+
+        return lists;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private int ScanList(ReadOnlySpan<byte> records, ResidualQuery query, BitSet? allowed, long keyBase, ColdCandidates candidates)
+    {
+        int seen = 0, recordBytes = _index.Layout.RecordBytes, rows = _index.Layout.Rows;
+        for (; !records.IsEmpty; records = records[recordBytes..])
+        {
+            var prefix = MemoryMarshal.Read<ResidualCode.Prefix>(records);
+            if ((uint)prefix.Row >= (uint)rows) throw Layouts.Malformed("row", $"0..{rows - 1}", prefix.Row);
+            if (allowed is not null && !allowed[prefix.Row]) continue;
+            (float distance, float deviation) = query.Estimate(prefix, records[ResidualCode.PrefixBytes..recordBytes]);
+            candidates.Offer(keyBase + prefix.Row, distance, deviation);
+            seen++;
+        }
+
+        return seen;
+    }
+}
