@@ -202,14 +202,15 @@ public sealed class SnapshotTests
         using var world = await StartAsync();
         var (segment, defined) = (await world.FlushAsync(), await world.Role.AllocateIdsAsync(1, default));
         await world.SnapshotAsync();
-        foreach (var id in new[] { defined, await world.Role.AllocateIdsAsync(1, default) })
+        var match = MatchIndexes.IdOf(new FieldId(101));
+        foreach (var id in new[] { defined, match, await world.Role.AllocateIdsAsync(1, default) })
         {
             var index = new SegmentIndexRecord(id, new FieldId(101), $"{id}.idx", 1);
             await world.Role.CommitAsync(new CommitIndex(world.Shard, world.Term, segment.Id, index), default);
         }
 
         await world.ForkAsync("f", "s");
-        Assert.Equal([defined], Assert.Single(await world.SegmentsAsync("f")).Indexes.Select(i => i.IndexId));
+        Assert.Equal([defined, match], Assert.Single(await world.SegmentsAsync("f")).Indexes.Select(i => i.IndexId));
     }
 
     /// <summary>F6: an ordinary collection would move.</summary>

@@ -273,11 +273,11 @@ public sealed class GarbageTests
         return (shard, segment);
     }
 
-    private static async Task<ChannelLease> LeaseAsync(World world) =>
+    internal static async Task<ChannelLease> LeaseAsync(World world) =>
         new(World.PChannel, await world.Coordinator.AcquireDataChannelAsync(1, World.PChannel, default), world.Coordinator,
             new Retry(world.Time, world.Options.RetryDelayMin, world.Options.RetryDelayMax));
 
-    private static GarbageCollector Collector(World world, ChannelLease lease, LiveAttempts live, IObjectStore? files = null) =>
+    internal static GarbageCollector Collector(World world, ChannelLease lease, LiveAttempts live, IObjectStore? files = null) =>
         new(world.View, [lease], files ?? world.Objects, live, world.Time, new Metrics(new BufferBudget(1)), NullLogger.Instance,
             world.Options);
 

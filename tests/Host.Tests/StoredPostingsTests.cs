@@ -7,13 +7,13 @@ namespace MiniMilvus.Host.Tests;
 public sealed class StoredPostingsTests(RestServer server) : IClassFixture<RestServer>
 {
     [Fact]
-    public async Task Flushed_text_gets_an_index_file_and_is_forked_verified_and_backed_up()
+    public async Task Flushed_text_gets_index_files_and_is_forked_verified_and_backed_up()
     {
-        await server.PostAsync("collections/create", "notes", TextRequests.Bm25Schema("'enable_match': false"));
+        await server.PostAsync("collections/create", "notes", TextRequests.Bm25Schema("'enable_match': true"));
         await server.PostAsync("entities/insert", "notes", "'data': [{'id': 1, 'text': 'red fox'}, {'id': 2, 'text': 'red hen'}]");
         await server.PostAsync("snapshots/create", "notes", "'snapshotName': 's'"); // Flushes the rows.
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(5));
-        while (Directory.GetFiles(Path.Combine(server.Folder, "objects"), "*.idx", SearchOption.AllDirectories).Length == 0)
+        while (Directory.GetFiles(Path.Combine(server.Folder, "objects"), "*.idx", SearchOption.AllDirectories).Length < 2)
         {
             await Task.Delay(20, timeout.Token);
         }
@@ -39,6 +39,8 @@ public sealed class StoredPostingsTests(RestServer server) : IClassFixture<RestS
             }
 
             Assert.Equal([2L], await server.SearchTextAsync(collection, "hen"));
+            Assert.Equal([1L], await server.MatchAsync(collection, "phrase_match(text, 'red fox')"));
+            Assert.Equal(1, (await server.PostAsync("indexes/list", collection)).GetArrayLength());
         }
     }
 }

@@ -23,7 +23,7 @@ public sealed class ReferenceTests
         ["Coordinator"] = ["Core", "Storage", "Segments"],
         ["StreamingNode"] = ["Core", "Storage", "Woodpecker"],
         ["QueryNode"] = ["Core", "Storage", "Segments", "Index", "Analysis"],
-        ["DataNode"] = ["Core", "Storage", "Segments", "Index"],
+        ["DataNode"] = ["Core", "Storage", "Segments", "Index", "Analysis"],
         ["Proxy"] = ["Core", "Contracts", "Storage", "Analysis"],
         ["Client"] = ["Core", "Contracts"],
         ["Maintenance"] = ["Core", "Contracts", "Storage", "Segments", "Woodpecker"],

@@ -57,10 +57,10 @@ internal sealed class InheritedFiles(IMetaStore meta, TermFence fence)
             ? CatalogCodec.Encode(copy with { Path = repaired.Path, Deletes = repaired.Deletes, Keys = repaired.Keys })
             : default(ReadOnlyMemory<byte>?);
 
-    // Ids only increase, so an index with a higher id than the copy was defined after the snapshot.
+    // Ids only increase, so a declared index with a higher id than the copy was defined after the snapshot.
     private static ReadOnlyMemory<byte>? Follow(SegmentRecord copy, CommitIndex built) =>
         copy.Inherited?.Id == built.Segment.Value && copy.State == SegmentState.Flushed
-        && built.Index.IndexId < copy.Id.Value && !copy.Indexes.Contains(built.Index)
+        && (built.Index.IndexId < copy.Id.Value || MatchIndexes.IsMatchIndex(built.Index.IndexId)) && !copy.Indexes.Contains(built.Index)
             ? CatalogCodec.Encode(copy with { Indexes = copy.Indexes.RemoveAll(i => i.IndexId == built.Index.IndexId).Add(built.Index) })
             : default(ReadOnlyMemory<byte>?);
 

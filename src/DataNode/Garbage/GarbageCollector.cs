@@ -214,7 +214,7 @@ internal sealed class GarbageCollector(
 
         // Their files are deleted in the next pass, when no record references them.
         var dropped = segments.SelectMany(s =>
-            s.Indexes.Where(f => collection.Indexes.All(i => i.Id != f.IndexId)).Select(f => (s, f)));
+            s.Indexes.Where(f => collection.AllIndexes().All(i => i.Id != f.IndexId)).Select(f => (s, f)));
         foreach (var (segment, file) in dropped)
         {
             await lease.CommitAsync(new DiscardIndex(channel, lease.Term, segment.Id, collection.Id, file.IndexId, file.Path), ct);

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Microsoft.Extensions.Logging;
+using MiniMilvus.Analysis;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
@@ -8,6 +9,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Garbage;
@@ -23,7 +25,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
-/// Station 18: builds a graph or IVF index of a flushed segment on the compute pool, writes it as a checksummed file, and commits it. A
+/// Station 18: builds an index of a flushed segment on the compute pool, writes it as a checksummed file, and commits it. A
 /// graph build reuses an existing graph of the same rows where possible (<see cref="EarlierLinks"/>).
 /// </summary>
 internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute,
@@ -38,20 +40,10 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            var (vectors, view) = await reader.ViewColumnAsync(index.Field, ct);
-            ReadOnlyMemory<byte> content;
-            int reusedRows;
-            try
-            {
-                (content, reusedRows) = vectors is SparseVectorColumn sparse
-                    ? (await PostingFile.BuildAsync(sparse.Values, compute, ct), 0)
-                    : await BuildAsync(vectors, segment, index, IndexPlan.Of(owner.Schema, index), ct);
-            }
-            finally
-            {
-                // A started pool job always finishes before its task completes, so the view is no longer in use.
-                view.Dispose();
-            }
+            var (content, reusedRows) = MatchIndexes.IsMatchIndex(index.Id)
+                ? (await IndexTextAsync(reader, owner.Schema.Find(index.Field)!, ct), 0)
+                : await IndexVectorsAsync(reader, missing, ct);
+            var rows = (int)segment.Rows;
 
             using var underway = live.Begin();
             var attempt = underway.Is(await lease.AllocateIdAsync(ct));
@@ -62,12 +54,12 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             memory.Released(bytes);
             await lease.CommitAsync(
                 new CommitIndex(segment.Channel, lease.Term, segment.Id, new SegmentIndexRecord(index.Id, index.Field, path, bytes)), ct);
-            Log.IndexBuilt(log, segment.Id, index.Id, vectors.Count, reusedRows, bytes);
+            Log.IndexBuilt(log, segment.Id, index.Id, rows, reusedRows, bytes);
             metrics.IndexBuilt(time.GetElapsedTime(began));
             if (stations.IsEnabled)
             {
                 stations.Emit(new StationEvent(
-                    Station.IndexBuilt, segment.Channel.Name, segment.MaxTick, segment.End, vectors.Count) { Segment = segment.Id });
+                    Station.IndexBuilt, segment.Channel.Name, segment.MaxTick, segment.End, rows) { Segment = segment.Id });
             }
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Conflict)
@@ -84,6 +76,35 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             }
 
             Log.IndexUnwanted(log, segment.Id, index.Id, e.Message); // The segment was dropped or compacted meanwhile.
+        }
+    }
+
+    private async Task<ReadOnlyMemory<byte>> IndexTextAsync(SegmentReader reader, FieldSchema field, CancellationToken ct)
+    {
+        TextAnalyzer analyzer;
+        try
+        {
+            analyzer = FieldAnalyzers.DefaultOf(field);
+        }
+        catch (MiniMilvusException e)
+        {
+            // Older releases stored parameters that they did not support. That must fail this build, not the node.
+            throw new NotSupportedException(e.Message, e);
+        }
+
+        return await TextPostingsWriter.BuildAsync((StringColumn)await reader.ReadColumnAsync(field.Id, ct), analyzer, compute, ct);
+    }
+
+    private async Task<(ReadOnlyMemory<byte> Content, int ReusedRows)> IndexVectorsAsync(
+        SegmentReader reader, MissingIndex missing, CancellationToken ct)
+    {
+        var (_, owner, segment, index) = missing;
+        var (vectors, view) = await reader.ViewColumnAsync(index.Field, ct);
+        using (view) // A started pool job always finishes before its task completes, so none outlives the view.
+        {
+            return vectors is SparseVectorColumn sparse
+                ? (await PostingFile.BuildAsync(sparse.Values, compute, ct), 0)
+                : await BuildAsync(vectors, segment, index, IndexPlan.Of(owner.Schema, index), ct);
         }
     }
 

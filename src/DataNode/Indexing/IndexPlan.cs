@@ -15,11 +15,11 @@ internal abstract record IndexPlan
     {
     }
 
-    /// <summary>Whether a dense or sparse vector field lacks its index file. A segment that is older than the field gets none.</summary>
+    /// <summary>Whether a vector or text field lacks its index file. A segment that is older than the field gets none.</summary>
     public static bool IsMissing(CollectionSchema schema, SegmentRecord segment, IndexRecord index) =>
         segment.Indexes.All(i => i.IndexId != index.Id)
         && schema.Find(index.Field) is { } field && field.Since <= segment.SchemaVersion
-        && (field.Type == DataType.SparseFloatVector
+        && (field.Type == DataType.SparseFloatVector || MatchIndexes.IsMatchIndex(index.Id)
             || (field.Type == DataType.FloatVector && IndexKind.Of(field, index).Structure != IndexStructure.Scan));
 
     /// <summary>With the parameters as given, directly or inside <c>params</c>, else the defaults.</summary>

@@ -15,8 +15,8 @@ namespace MiniMilvus.DataNode.Indexing;
 internal sealed record MissingIndex(ChannelLease Lease, CollectionRecord Collection, SegmentRecord Segment, IndexRecord Index)
 {
     /// <summary>
-    /// Rows times dimensions, as an estimate of the build's time and memory. Sparse vectors have no dimension, so the segment's size is
-    /// used, at 8 bytes per element.
+    /// Rows times dimensions, as an estimate of the build's time and memory. Sparse vectors and text have no dimension, so the segment's
+    /// size is used, at 8 bytes per element.
     /// </summary>
     public long Values => Collection.Schema.Find(Index.Field)!.Dim is > 0 and var dim ? Segment.Rows * dim : 1 + (Segment.Bytes / 8);
 }
@@ -58,7 +58,8 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                     unwanted.Stop.Cancel(); // compacted, or its index dropped: what took its place waits
                 }
 
-                var missing = Missing(catalog.Current).ToList();
+                // Text postings come last, because query nodes can build them in memory.
+                var missing = Missing(catalog.Current).OrderBy(m => MatchIndexes.IsMatchIndex(m.Index.Id)).ToList();
                 var untilDue = _postponed.TakeOutOf(missing);
                 foreach (var one in missing)
                 {
@@ -121,7 +122,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
     }
 
     private bool IsWanted(MissingIndex missing) =>
-        catalog.Current.FindCollection(missing.Collection.Id)?.Indexes.Any(i => i.Id == missing.Index.Id) == true
+        catalog.Current.FindCollection(missing.Collection.Id)?.AllIndexes().Any(i => i.Id == missing.Index.Id) == true
         && catalog.Current.FindSegment(missing.Collection.Id, missing.Segment.Id) is { State: SegmentState.Flushed };
 
     /// <param name="own">Of this build alone.</param>
@@ -178,14 +179,15 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
     private IEnumerable<MissingIndex> Missing(CatalogSnapshot snapshot)
     {
         _dying.Keep(snapshot);
-        foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created && !c.Indexes.IsEmpty)
+        foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created && c.AllIndexes().Any())
             .OrderBy(c => c.Id))
         {
+            var indexes = collection.AllIndexes().ToList();
             foreach (var segment in snapshot.SegmentsOf(collection.Id).Values
                 .Where(s => s.State == SegmentState.Flushed && collection.Partitions.Any(p => p.Id == s.Partition)))
             {
                 var lease = leases.Find(segment.Channel.PChannel);
-                foreach (var index in collection.Indexes)
+                foreach (var index in indexes)
                 {
                     if (lease is not null && IndexPlan.IsMissing(collection.Schema, segment, index)
                         && !_refused.ContainsKey((segment.ManifestPath, index.Id))

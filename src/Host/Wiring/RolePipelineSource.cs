@@ -70,7 +70,7 @@ internal sealed class RolePipelineSource(
             SegmentState.Growing => "growing",
             SegmentState.Compacting => "compacting",
             SegmentState.Compacted => "compacted",
-            _ => record.Indexes.IsEmpty ? "sealed" : "indexed",
+            _ => record.Indexes.All(i => MatchIndexes.IsMatchIndex(i.IndexId)) ? "sealed" : "indexed",
         },
         record.Rows > 0 ? record.Rows : loaded?.Rows ?? 0, record.Bytes > 0 ? record.Bytes : loaded?.Bytes ?? 0,
         record.Start, record.End, record.CompactedFrom, record.CompactedTo);

@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Postings;
 
@@ -82,6 +84,25 @@ public sealed class PackedPostings
 
         PostingFile.Require(postings == block.Count, $"{block.Count} postings", postings);
         return block;
+    }
+
+    /// <summary>Sets the rows in which the counts of the terms that occur add up to the minimum.</summary>
+    internal void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, BitSet into)
+    {
+        int[]? sums = null;
+        uint[] buffer = ArrayPool<uint>.Shared.Rent(RangeRows * Ranges);
+        foreach ((uint term, int count) in terms)
+        {
+            int offset = Find(term);
+            if (offset < 0) continue;
+            foreach (uint posting in ListAt(offset).Decode(buffer))
+            {
+                int row = PostingBlock.RowOf(posting);
+                if (count >= minimum || ((sums ??= new int[Rows])[row] += count) >= minimum) into.Set(FirstRow + row);
+            }
+        }
+
+        ArrayPool<uint>.Shared.Return(buffer);
     }
 
     /// <summary>The offset of a term's posting list, or −1.</summary>

@@ -21,17 +21,7 @@ public static class PostingFile
         for (int first = 0; first < vectors.Length; first = blocks[^1].End)
             blocks.Add(await pool.RunAsync(() => BuildBlock(vectors.Span, first), ct));
 
-        byte[] file = new byte[checked(HeaderBytes + blocks.Sum(b => b.Bytes.Length))];
-        Magic.CopyTo(file);
-        MemoryMarshal.AsBytes<int>([FormatVersion, vectors.Length]).CopyTo(file.AsSpan(Magic.Length));
-        int offset = HeaderBytes;
-        foreach (PackedPostings block in blocks)
-        {
-            block.Bytes.CopyTo(file.AsMemory(offset));
-            offset += block.Bytes.Length;
-        }
-
-        return file;
+        return Encode([], blocks);
     }
 
     /// <summary>Returns the blocks as views of the content.</summary>
@@ -53,6 +43,23 @@ public static class PostingFile
 
         Require(end == rows, $"blocks of {rows} rows", end);
         return blocks.ToImmutable();
+    }
+
+    /// <summary>Returns the prefix followed by the file, so that an enclosing format needs no second copy.</summary>
+    internal static byte[] Encode(ReadOnlySpan<byte> prefix, List<PackedPostings> blocks)
+    {
+        int offset = prefix.Length + HeaderBytes;
+        byte[] file = new byte[checked(offset + blocks.Sum(b => b.Bytes.Length))];
+        prefix.CopyTo(file);
+        Magic.CopyTo(file.AsSpan(prefix.Length));
+        MemoryMarshal.AsBytes<int>([FormatVersion, blocks.Sum(b => b.Rows)]).CopyTo(file.AsSpan(prefix.Length + Magic.Length));
+        foreach (PackedPostings block in blocks)
+        {
+            block.Bytes.CopyTo(file.AsMemory(offset));
+            offset += block.Bytes.Length;
+        }
+
+        return file;
     }
 
     internal static void Require(bool condition, string expected, object found)

@@ -78,6 +78,35 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
         return last < rows ? HeaderBytes + size : -1;
     }
 
+    /// <summary>Decodes all postings, in the form of <see cref="PostingChunk.Decode"/>.</summary>
+    /// <param name="buffer">Has an element for each row of the block's ranges.</param>
+    public ReadOnlySpan<uint> Decode(Span<uint> buffer)
+    {
+        int found = 0;
+        if (IsDense)
+        {
+            ReadOnlySpan<byte> codes = Codes;
+            for (int row = 0; row < codes.Length; row++)
+            {
+                buffer[found] = ((uint)row << 16) | codes[row];
+                found += codes[row] != 0 ? 1 : 0; // A branch here would be unpredictable.
+            }
+
+            return buffer[..found];
+        }
+
+        ReadOnlySpan<byte> packed = Packed;
+        foreach (PostingChunk chunk in Chunks)
+        {
+            int count = Math.Min(Count - found, ChunkPostings);
+            chunk.Decode(packed, buffer.Slice(found, count));
+            packed = packed[chunk.PackedBytes(count)..];
+            found += count;
+        }
+
+        return buffer[..found];
+    }
+
     /// <param name="among">A bitmap of rows, with one word per range.</param>
     public int CountAmong(ReadOnlySpan<ulong> among)
     {

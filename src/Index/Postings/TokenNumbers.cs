@@ -18,6 +18,8 @@ public sealed class TokenNumbers
     public long Bytes => (4L * (Volatile.Read(ref _slots).Length + Volatile.Read(ref _ends).Length))
         + (2L * Volatile.Read(ref _characters).Length);
 
+    internal int Count => _count;
+
     /// <summary>The number of a token, a new one if need be.</summary>
     public uint Add(ReadOnlySpan<char> token)
     {
@@ -59,7 +61,7 @@ public sealed class TokenNumbers
         }
     }
 
-    private ReadOnlySpan<char> TokenAt(int number)
+    internal ReadOnlySpan<char> TokenAt(int number)
     {
         int[] ends = Volatile.Read(ref _ends);
         return Volatile.Read(ref _characters).AsSpan(ends[number]..ends[number + 1]);

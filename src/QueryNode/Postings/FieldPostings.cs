@@ -10,7 +10,10 @@ using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <summary>The inverted index of a text field's tokens, which serves the filters text_match and phrase_match.</summary>
+/// <summary>
+/// The in-memory index of a text field's tokens. It serves text_match and phrase_match until the segment's <see cref="TextPostings"/> are
+/// loaded.
+/// </summary>
 internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer) : FieldIndex(indexedField)
 {
     /// <summary>Limits a step to some hundredths of a second.</summary>
@@ -25,6 +28,9 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
         : 0;
 
     public override void Clear() => Volatile.Write(ref _state, new State([], new TokenNumbers()));
+
+    /// <summary>If the segment has stored postings, the only remaining work is to free the blocks in memory.</summary>
+    public override bool HasWork(Segment segment) => segment.StoredText(Field) is null ? base.HasWork(segment) : Rows > 0;
 
     /// <summary>The indexed rows whose texts have enough of the words.</summary>
     public BitSet FindWords(TextQuery query)
@@ -53,6 +59,12 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
 
     private protected override void AddNext(Segment segment, CancellationToken ct)
     {
+        if (segment.StoredText(Field) is not null)
+        {
+            Clear();
+            return;
+        }
+
         var before = _state;
         if (Next(segment, before, ct) is { } next)
         {
@@ -65,8 +77,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
         var (first, tokens) = (state.Rows, state.Tokens);
         using var builder = new PostingBlockBuilder(first, hasSums: false);
         var end = (int)Math.Min(segment.Rows, first + (long)TextsOfStep);
-        var seen = new HashSet<uint>();
-        var terms = new List<SparseElement>();
+        var terms = new TextTerms(analyzer, tokens);
         for (var row = first; row < end && !builder.IsFull;)
         {
             ct.ThrowIfCancellationRequested();
@@ -80,20 +91,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
 
             for (var runEnd = Math.Min(end, run.FirstRow + run.Rows); row < runEnd && !builder.IsFull; row++)
             {
-                seen.Clear();
-                terms.Clear();
-                if (column is StringColumn texts && !texts.IsNull(row - run.FirstRow))
-                {
-                    foreach (var token in analyzer.Tokens(texts.Values.Span[row - run.FirstRow]))
-                    {
-                        if (tokens.Add(token) is var number && seen.Add(number))
-                        {
-                            terms.Add(new SparseElement(number, 1));
-                        }
-                    }
-                }
-
-                builder.Add(CollectionsMarshal.AsSpan(terms));
+                builder.Add(column is StringColumn texts ? terms.Of(texts, row - run.FirstRow) : []);
             }
         }
 

@@ -85,7 +85,8 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Gro
         {
             Offer(segment);
             return ShouldIndex(segment) && segment.Postings.Fields.OfType<FieldPostings>().Any(
-                f => fields.Contains(f.Field) && !f.IsGivenUp && segment.Rows - f.Rows > UnindexedRowsMax);
+                f => fields.Contains(f.Field) && !f.IsGivenUp && segment.Rows - f.Rows > UnindexedRowsMax
+                    && segment.StoredText(f.Field) is null);
         }
     }
 

@@ -9,6 +9,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Index;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Channels;
@@ -120,16 +121,17 @@ internal sealed class SealedLoader(
 
         var loaded = 0;
         SegmentReader? manifest = null;
-        foreach (var file in record.Indexes)
+        foreach (var file in record.Indexes.OrderBy(f => MatchIndexes.IsMatchIndex(f.IndexId))) // Vector indexes get memory first.
         {
-            var index = collection.Indexes.FirstOrDefault(i => i.Id == file.IndexId);
+            var index = collection.AllIndexes().FirstOrDefault(i => i.Id == file.IndexId);
             if (index is null || _refused.ContainsKey(file.Path) || segment.HasIndex(file.Field, file.IndexId))
             {
                 continue;
             }
 
             var source = segment.VectorsOf(file.Field, index.Metric);
-            if (source is null && !segment.LacksPostings(file.Field))
+            var isScanned = options.SearchPath == SearchPath.Scan && MatchIndexes.IsMatchIndex(file.IndexId);
+            if (isScanned || (source is null && !segment.LacksPostings(file.Field)))
             {
                 continue;
             }
@@ -242,7 +244,7 @@ internal sealed class SealedLoader(
         }
     }
 
-    /// <param name="source">The dense vectors, or null for the postings of sparse vectors.</param>
+    /// <param name="source">The dense vectors, or null for the postings of sparse vectors or text.</param>
     private async ValueTask LoadIndexAsync(SealedSegment segment, SegmentRecord record, SegmentIndexRecord file, IndexedColumn of,
         ContiguousVectors? source, CancellationToken ct)
     {
@@ -264,7 +266,12 @@ internal sealed class SealedLoader(
         {
             (var content, view) = await IndexFile.ViewAsync(store, file.Path, file.IndexId, of, ct);
             var before = segment.MemoryBytes;
-            if (source is null)
+            if (MatchIndexes.IsMatchIndex(file.IndexId))
+            {
+                var text = await pool.RunAsync(() => TextPostings.Open(content, segment.Rows), ct);
+                segment.SetPostings(file.Field, text.Blocks, view, text);
+            }
+            else if (source is null)
             {
                 segment.SetPostings(file.Field, await pool.RunAsync(() => PostingFile.Open(content, segment.Rows), ct), view);
             }

@@ -26,7 +26,8 @@ internal sealed class SealedSegment : Segment
     private readonly Timestamp _maxTick;
     private readonly ConcurrentDictionary<(FieldId, MetricType), ContiguousVectors> _vectors = [];
     private readonly ConcurrentDictionary<FieldId, LoadedIndex> _indexes = [];
-    private readonly ConcurrentDictionary<FieldId, (ImmutableArray<PackedPostings> Blocks, FileView View)> _postings = [];
+    private readonly ConcurrentDictionary<FieldId, (ImmutableArray<PackedPostings> Blocks, FileView View, TextPostings? Text)>
+        _postings = [];
     private readonly IReadOnlyList<FileView> _views;
     private readonly ReferenceCount _viewReferences;
     private readonly ConcurrentBag<LoadedIndex> _replaced = [];
@@ -183,14 +184,16 @@ internal sealed class SealedSegment : Segment
     public override ImmutableArray<PackedPostings>? StoredPostings(FieldId field) =>
         _postings.TryGetValue(field, out var stored) ? stored.Blocks : _lender?.StoredPostings(field);
 
-    /// <summary>Whether the field has sparse vectors without stored postings. Postings do not depend on the index's parameters.</summary>
-    public bool LacksPostings(FieldId field) => _rows.Find(field) is SparseVectorColumn && StoredPostings(field) is null;
+    public override TextPostings? StoredText(FieldId field) => _postings.GetValueOrDefault(field).Text ?? _lender?.StoredText(field);
+
+    /// <summary>Whether the field has sparse vectors or text without stored postings, which depend on no index parameter.</summary>
+    public bool LacksPostings(FieldId field) => _rows.Find(field) is SparseVectorColumn or StringColumn && StoredPostings(field) is null;
 
     /// <summary>Takes ownership of the view that contains the blocks. The caller holds the segment.</summary>
-    public void SetPostings(FieldId field, ImmutableArray<PackedPostings> blocks, FileView view)
+    public void SetPostings(FieldId field, ImmutableArray<PackedPostings> blocks, FileView view, TextPostings? text = null)
     {
         MemoryBytes += view.IsMapped ? 0 : view.Bytes.Length;
-        _postings[field] = (blocks, view);
+        _postings[field] = (blocks, view, text);
     }
 
     /// <summary>Uses the lender's copy of an index, if it has one.</summary>

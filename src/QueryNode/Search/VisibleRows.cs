@@ -65,7 +65,7 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
     {
         if (filter.FindFew(segment.Postings.FindValues, rows) is { } few)
         {
-            var picked = new PickedRows(filter, few, seed, segment.Postings.FindWords);
+            var picked = new PickedRows(filter, few, seed, segment.FindWords);
             for (var row = few.NextSet(0); row >= 0;)
             {
                 var run = segment.RunOf(row);
@@ -76,7 +76,7 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
             return few;
         }
 
-        var bitmap = new PredicateBitmap(filter, rows, seed, segment.Postings.FindWords);
+        var bitmap = new PredicateBitmap(filter, rows, seed, segment.FindWords);
         foreach (var run in segment.Runs(rows))
         {
             bitmap.Append(run.Columns, run.Rows, ct);

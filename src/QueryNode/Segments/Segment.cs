@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
@@ -83,6 +84,12 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
 
     /// <summary>The postings of a sparse vector field from the segment's index file, or null if none are loaded.</summary>
     public virtual ImmutableArray<PackedPostings>? StoredPostings(FieldId field) => null;
+
+    /// <summary>The postings of a text field from the segment's index file, or null if none are loaded.</summary>
+    public virtual TextPostings? StoredText(FieldId field) => null;
+
+    /// <summary>For filters, see <see cref="Index.Filters.FindWords"/>. The caller holds the segment.</summary>
+    public BitSet? FindWords(FieldId field, TextQuery query) => StoredText(field)?.Find(query) ?? Postings.FindWords(field, query);
 
     public abstract void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to);
 

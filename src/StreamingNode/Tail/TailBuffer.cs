@@ -11,7 +11,7 @@ namespace MiniMilvus.StreamingNode.Tail;
 /// <summary>
 /// The recent confirmed messages of a pchannel and its newest tick: publish/subscribe without an external queue (claim 17). Holds decoded
 /// messages that all consumers share, at most <c>bytesMax</c> of them; a subscriber that falls further behind is cut off and
-/// goes on from the stored log, so it pins neither memory nor the writer (Q8). Few messages are kept once they are old or every
+/// resumes from the stored log, so it pins neither memory nor the writer (Q8). Few messages are kept once they are old or every
 /// subscriber has taken them.
 /// </summary>
 internal sealed class TailBuffer(LogPosition start, long bytesMax)

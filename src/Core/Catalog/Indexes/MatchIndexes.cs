@@ -1,0 +1,20 @@
+namespace MiniMilvus.Core.Catalog;
+
+/// <summary>
+/// The implicit index of each field with <c>enable_match</c>. Segment records list its files, but the collection record does not list the
+/// index, so clients never see it.
+/// </summary>
+public static class MatchIndexes
+{
+    /// <summary>Above every allocated id. It is not negative, because verify parses the id in a file name without a sign.</summary>
+    private const long FirstId = 1_000_000_000_000_000;
+
+    public static long IdOf(FieldId field) => FirstId + field.Value;
+
+    public static bool IsMatchIndex(long indexId) => indexId >= FirstId;
+
+    /// <summary>The declared indexes, followed by the implicit ones.</summary>
+    public static IEnumerable<IndexRecord> AllIndexes(this CollectionRecord collection) =>
+        collection.Indexes.Concat(collection.Schema.Fields.Where(f => f.IsMatched)
+            .Select(f => new IndexRecord { Id = IdOf(f.Id), Name = f.Name, Field = f.Id, IndexType = "TEXT_MATCH" }));
+}

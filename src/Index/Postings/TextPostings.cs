@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using MiniMilvus.Core.Texts;
+using MiniMilvus.Index.Bitmaps;
+using static MiniMilvus.Index.Postings.PostingFile;
+
+namespace MiniMilvus.Index.Postings;
+
+/// <summary>
+/// The stored index behind text_match and phrase_match: a sorted token dictionary followed by a <see cref="PostingFile"/>
+/// (docs/formats/text-postings.md). It stores tokens, not hashes, so it has no false matches. Immutable, and searched in place.
+/// </summary>
+public sealed class TextPostings
+{
+    public const int FormatVersion = 1;
+    internal const int HeaderBytes = 16;
+
+    private readonly ReadOnlyMemory<byte> _entries;
+    private readonly ReadOnlyMemory<byte> _characters;
+    private readonly int _rows;
+
+    private TextPostings(ReadOnlyMemory<byte> entries, ReadOnlyMemory<byte> characters, ImmutableArray<PackedPostings> blocks, int rows) =>
+        (_entries, _characters, Blocks, _rows) = (entries, characters, blocks, rows);
+
+    public ImmutableArray<PackedPostings> Blocks { get; }
+
+    internal static ReadOnlySpan<byte> Magic => "MMTEXTS1"u8;
+
+    /// <summary>Returns a view of the content.</summary>
+    /// <exception cref="InvalidDataException">The content is not a valid index of this many rows.</exception>
+    public static TextPostings Open(ReadOnlyMemory<byte> content, int rows)
+    {
+        Require(content.Length >= HeaderBytes && content.Span.StartsWith(Magic), "magic MMTEXTS1", $"{content.Length} bytes without it");
+        ReadOnlySpan<int> header = MemoryMarshal.Cast<byte, int>(content.Span[Magic.Length..HeaderBytes]);
+        (int version, int tokens, int tokensMax) = (header[0], header[1], (content.Length - HeaderBytes) / Entry.Bytes);
+        Require(version == FormatVersion, $"version {FormatVersion}", version);
+        Require(tokens >= 0 && tokens <= tokensMax, $"0 to {tokensMax} tokens", tokens);
+
+        ReadOnlyMemory<byte> entries = content.Slice(HeaderBytes, Entry.Bytes * tokens), rest = content[(HeaderBytes + entries.Length)..];
+        int end = 0;
+        foreach (Entry entry in MemoryMarshal.Cast<byte, Entry>(entries.Span))
+        {
+            if (entry.End < end) throw Invalid($"a token that ends at or after character {end}", entry.End);
+            end = entry.End;
+        }
+
+        long size = PaddedBytes(end);
+        Require(size <= rest.Length, $"{size} bytes of tokens", rest.Length);
+        return new TextPostings(entries, rest[..(int)size], PostingFile.Open(rest[(int)size..], rows), rows);
+    }
+
+    /// <summary>The rows that contain enough of the query's tokens. The caller checks the word order of a phrase.</summary>
+    public BitSet Find(TextQuery query)
+    {
+        var terms = new List<(uint Term, int Count)>();
+        foreach ((string token, int count) in query.Tokens)
+        {
+            if (TermOf(token) is { } term) terms.Add((term, count));
+        }
+
+        var found = new BitSet(_rows);
+        if (terms.Sum(t => (long)t.Count) < query.Minimum) return found;
+        foreach (PackedPostings block in Blocks) block.Match(CollectionsMarshal.AsSpan(terms), query.Minimum, found);
+        return found;
+    }
+
+    /// <summary>The characters are padded so that the postings are aligned to 4 bytes.</summary>
+    internal static long PaddedBytes(int characters) => ((2L * characters) + 3) & ~3;
+
+    private uint? TermOf(string token)
+    {
+        ReadOnlySpan<Entry> entries = MemoryMarshal.Cast<byte, Entry>(_entries.Span);
+        ReadOnlySpan<char> characters = MemoryMarshal.Cast<byte, char>(_characters.Span);
+        for (int low = 0, high = entries.Length; low < high;)
+        {
+            int middle = (low + high) >>> 1, start = middle == 0 ? 0 : entries[middle - 1].End;
+            int order = characters[start..entries[middle].End].SequenceCompareTo(token);
+            if (order == 0) return entries[middle].Term;
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle);
+        }
+
+        return null;
+    }
+
+    /// <param name="End">Where the token ends among the characters. It starts where the previous one ends.</param>
+    /// <param name="Term">The token's number in the postings.</param>
+    [StructLayout(LayoutKind.Sequential)]
+    internal readonly record struct Entry(int End, uint Term)
+    {
+        public const int Bytes = 8;
+    }
+}

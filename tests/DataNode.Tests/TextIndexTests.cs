@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using MiniMilvus.Analysis;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
+using MiniMilvus.DataNode.Garbage;
+using MiniMilvus.DataNode.Tests.Support;
+using MiniMilvus.Index.Postings;
+using MiniMilvus.Segments;
+using MiniMilvus.Storage.Catalog;
+
+namespace MiniMilvus.DataNode.Tests;
+
+public sealed class TextIndexTests
+{
+    private static readonly CollectionId s_collection = new(10);
+    private static readonly FieldSchema s_english = Field(202, "english");
+    private static readonly string[] s_texts = ["a hen", "running foxes"];
+
+    [Fact]
+    public async Task Text_is_indexed_with_the_analyzer_of_its_field_and_the_file_survives_garbage_collection()
+    {
+        await using var world = new World();
+        var segment = await FlushAsync(world, s_english);
+
+        using var lease = await GarbageTests.LeaseAsync(world);
+        await GarbageTests.Collector(world, lease, new LiveAttempts()).CollectAsync(lease, default);
+
+        var file = Assert.Single((await world.View.RefreshAsync(default)).FindSegment(s_collection, segment.Id)!.Indexes);
+        var (content, view) = await IndexFile.ViewAsync(world.Objects, file.Path, MatchIndexes.IdOf(s_english.Id), null, default);
+        using (view)
+        {
+            var query = TextQuery.AnyOf(FieldAnalyzers.DefaultOf(s_english), "run", 1);
+            Assert.Equal(0b10UL, TextPostings.Open(content, 2).Find(query).Words[0]);
+        }
+    }
+
+    [Fact]
+    public async Task Existing_segment_without_the_file_gets_one()
+    {
+        await using var world = new World();
+        var segment = await FlushAsync(world, s_english);
+        await world.Coordinator.PutAsync(CatalogKeys.Segment(s_collection, segment.Id), CatalogCodec.Encode(segment with { Indexes = [] }));
+
+        await using var node = world.Start();
+
+        await world.UntilAsync(s => s.FindSegment(s_collection, segment.Id)!.Indexes is [var file] && file.Path != segment.Indexes[0].Path);
+    }
+
+    [Fact]
+    public async Task Field_with_an_unsupported_analyzer_or_added_after_the_flush_is_skipped()
+    {
+        await using var world = new World();
+
+        var segment = await FlushAsync(world, Field(200, "unknown"), Field(201, "english") with { Since = 2 }, s_english);
+
+        Assert.Equal(s_english.Id, Assert.Single(segment.Indexes).Field);
+        Assert.False(segment.IsDamaged);
+    }
+
+    private static FieldSchema Field(long id, string analyzer) => new()
+    {
+        Id = new FieldId(id), Name = $"text{id}", Type = DataType.VarChar, AnalyzerVersion = AnalyzerVersions.Current,
+        TypeParams = ImmutableSortedDictionary<string, string>.Empty
+            .Add("enable_match", "true").Add("analyzer_params", $$"""{"type": "{{analyzer}}"}"""),
+    };
+
+    /// <summary>Runs a data node until the segment has an index file. The collection declares no index.</summary>
+    private static async Task<SegmentRecord> FlushAsync(World world, params FieldSchema[] fields)
+    {
+        var shard = await world.CreateCollectionAsync(s_collection.Value);
+        var collection = (await world.View.RefreshAsync(default)).FindCollection(s_collection)!;
+        var schema = World.Schema with { Fields = World.Schema.Fields.AddRange(fields) };
+        await world.Coordinator.PutAsync(CatalogKeys.Collection(s_collection), CatalogCodec.Encode(collection with { Schema = schema }));
+        await using var node = world.Start();
+        var id = await world.CreateSegmentAsync(shard);
+        var insert = World.Insert(shard, id, 1, 2);
+        var texts = fields.Where(f => f.Since == 0).Select(f => new StringColumn(f.Id, s_texts));
+        world.Log.Append(shard, insert with { Rows = new RowBatch(FakeLog.Key, [.. insert.Rows.Columns, .. texts]) });
+        await world.ManualFlushAsync(shard, id);
+        return (await world.UntilAsync(s => !s.FindSegment(s_collection, id)!.Indexes.IsEmpty)).FindSegment(s_collection, id)!;
+    }
+}
