@@ -27,6 +27,9 @@ internal static partial class Log
     [LoggerMessage(6006, LogLevel.Information, "{Channel}: index of segment {Segment} loaded")]
     public static partial void IndexLoaded(ILogger logger, VChannel channel, SegmentId segment);
 
+    [LoggerMessage(6021, LogLevel.Debug, "{Channel}: segment {Segment} is resident")]
+    public static partial void Promoted(ILogger logger, VChannel channel, SegmentId segment);
+
     [LoggerMessage(6007, LogLevel.Warning, "pchannel {Channel}: reader position {Position} not reported")]
     public static partial void ReportFailed(ILogger logger, Exception failure, PChannel channel, LogPosition position);
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Growing;
 
 namespace MiniMilvus.QueryNode;
@@ -17,6 +18,8 @@ internal sealed class QueryNodeMetrics : IDisposable
         Distances = _meter.CreateCounter<long>("minimilvus_querynode_distances_computed", "{distance}", "distances computed by searches");
         GraphsBuilt = _meter.CreateCounter<long>("minimilvus_querynode_growing_graph_steps", "{step}", "extensions of growing graphs");
         RowsConsumed = _meter.CreateCounter<long>("milvus_querynode_consumer_msg_count", "{row}", "rows consumed from the log");
+        ColdReads = _meter.CreateCounter<long>("minimilvus_querynode_cold_reads", "{request}", "reads that included a cold segment");
+        Evictions = _meter.CreateCounter<long>("minimilvus_querynode_evicted_segments", "{segment}", "resident segments that became cold");
         WaitTime = _meter.CreateHistogram<double>(
             "milvus_querynode_sq_wait_tsafe_latency", "ms", "how long reads waited for their guarantee");
         _meter.CreateObservableGauge(
@@ -29,6 +32,8 @@ internal sealed class QueryNodeMetrics : IDisposable
     public Counter<long> Distances { get; }
     public Counter<long> GraphsBuilt { get; }
     public Counter<long> RowsConsumed { get; }
+    public Counter<long> ColdReads { get; }
+    public Counter<long> Evictions { get; }
     public Histogram<double> WaitTime { get; }
 
     public long GrowingRows => Interlocked.Read(ref _growingRows);
@@ -41,6 +46,14 @@ internal sealed class QueryNodeMetrics : IDisposable
     public void ObserveGrowing(GrowingBudget budget) =>
         _meter.CreateObservableGauge("minimilvus_querynode_growing_bytes", () => budget.Used, "bytes",
             "growing rows and their graphs, as QueryNode:GrowingBytesMax counts them");
+
+    public void ObserveSegments(Func<IEnumerable<ShardSnapshot>> shards)
+    {
+        _meter.CreateObservableGauge("minimilvus_querynode_resident_segments", () => shards().Sum(s => (long)s.Sealed.Length),
+            "{segment}", "flushed segments that are in memory or mapped");
+        _meter.CreateObservableGauge("minimilvus_querynode_cold_segments", () => shards().Sum(s => (long)s.Cold.Length),
+            "{segment}", "flushed segments that are read on demand");
+    }
 
     /// <summary>The lag of the slowest shard behind the clock.</summary>
     public void ObserveLag(Func<double> seconds) =>

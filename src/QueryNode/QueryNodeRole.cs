@@ -14,18 +14,20 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
+using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode;
 
 /// <summary>
-/// The query node: keeps every loaded collection's shards in memory, fresh from the log, and answers searches and queries at a guaranteed
-/// timestamp. It writes nothing durable; everything here can be loaded again.
+/// The query node: keeps the shards of loaded collections current from the log, and answers searches and queries at a guarantee
+/// timestamp. It writes nothing durable. If its store is a <see cref="CachingObjectStore"/>, it loads flushed segments on demand.
 /// </summary>
 public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 {
@@ -74,10 +76,18 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             Urgent = (pool, Math.Max(1, options.SearchThreads / 2)),
             Memory = memory,
         };
-        var loader = new SealedLoader(store, coordinator, pool, memory, options, _logger);
+        var (residents, loaderOptions) = ((ResidentSet?)null, options);
+        if (store is CachingObjectStore cache)
+        {
+            cache.Invalidate(ObjectPaths.DeletesRoot); // Their records have no checksum that would reveal a stale copy.
+            residents = new ResidentSet(new ColdFiles(cache, pool, options), catalog, options, time);
+            (store, loaderOptions) = (cache.Bucket, options with { SealedBytesMax = ColdFiles.ResidentBytesMax(options) });
+        }
+
+        var loader = new SealedLoader(store, coordinator, pool, memory, loaderOptions, _logger);
         _parts = new ShardParts(options, _metrics, stations, builder, budget, loader,
             new SavedGraphs(store, building, builder, memory, time, options, _logger),
-            new PostingBuilder(pool, memory, budget, loader, time, options, _logger));
+            new PostingBuilder(pool, memory, budget, loader, time, options, _logger), residents);
         _positions = new ReaderPositions(coordinator, options, time, _logger);
         var idle = new ConcurrentDictionary<PChannel, IdleShards>();
         _shards = new ShardRunners((channel, collection) => new ShardRunner(
@@ -87,6 +97,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         _crowded = new CrowdedNode(catalog, coordinator, _shards, budget, options, time, _logger);
         _safeTimeWaiter = new SafeTimeWaiter(options, new OracleClock(coordinator, time), time, _metrics, stations);
         _metrics.ObserveGrowing(budget);
+        _metrics.ObserveSegments(() => _shards.All.Select(s => s.LoadedShard?.Snapshot ?? ShardSnapshot.Empty));
         _metrics.ObserveLag(() => _shards.All.Select(s => s.LoadedShard).OfType<LoadedShard>()
             .Select(s => Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds() - s.SafeTime.Value.UnixMilliseconds) / 1000.0)
                 .DefaultIfEmpty(0).Max());
@@ -98,7 +109,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     internal long GrowingBytes => _parts.Budget.Used;
 
     /// <summary>Bytes of memory that sealed segments take.</summary>
-    internal long SealedBytes => _parts.Loader.Bytes;
+    internal long SealedBytes =>
+        _parts.Loader.Bytes + (_parts.Residents?.Files is { } files ? files.Columns.Used + files.Ranges.Used : 0);
 
     /// <summary>Follows the catalog and keeps what is loaded there loaded here, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -161,9 +173,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             record, shards, request.Guarantee, request.IsExact, (at, known) => ReadView.Of(shards, request.Partitions,
                 request.IgnoreGrowing, at, record.Schema, request.Filter, TimeToLive.ExpiredAt(record, at), known), ct);
         await _parts.Postings.WhenIndexedAsync(view, ct);
-        var jobs = new SearchJobs(
-            request, record.Schema, WeightsOf(record, request), view, _options, _scratch, _pool, _memory.Messages);
-        var result = await jobs.RunAsync(ct);
+        var weights = WeightsOf(record, request);
+        using var cold = BeginCold(view, [request.VectorField], request.OutputFields);
+        var result = await (cold is null
+            ? JobsOf(request, view, null).RunAsync(ct)
+            : new ColdSearch(cold, request, record, weights, JobsOf, _options, _pool).RunAsync(ct));
         _metrics.Searches.Add(1);
         _metrics.Distances.Add(result.Cost.DistancesComputed);
         if (_parts.Stations.IsEnabled)
@@ -173,6 +187,27 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         return result;
+
+        SearchJobs JobsOf(SearchRequest asked, ReadView part, Bm25? statistics) =>
+            new(asked, record.Schema, weights, part, _options, _scratch, _pool, _memory.Messages) { Statistics = statistics };
+    }
+
+    /// <returns>Null if everything that the read needs is in memory.</returns>
+    private ColdRead? BeginCold(ReadView view, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
+    {
+        if (_parts.Residents is not { } residents)
+        {
+            return null;
+        }
+
+        residents.Touch(view);
+        var read = ColdRead.Of(view, searched, output, residents.Files, _memory.Messages, _options);
+        if (read is not null)
+        {
+            _metrics.ColdReads.Add(1);
+        }
+
+        return read;
     }
 
     private static Bm25Weights WeightsOf(CollectionRecord record, SearchRequest request) => request.Metric != MetricType.BM25
@@ -194,7 +229,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 TimeToLive.ExpiredAt(record, at), known), ct);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
-        return await new SegmentRetriever(view, request, _options, _pool, _memory.Messages, ct).RunAsync();
+        using var cold = BeginCold(view, [], request.OutputFields);
+        return await (cold is null
+            ? new SegmentRetriever(view, request, _options, _pool, _memory.Messages, ct).RunAsync()
+            : new ColdQuery(cold, request, _options, _pool, _memory.Messages).RunAsync(ct));
     }
 
     public async ValueTask<Timestamp> ReachAsync(
@@ -213,10 +251,14 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
         var runners = record.Channels.Select(_shards.Find).OfType<ShardRunner>().ToList();
         var progress = runners.Count == 0 ? 0 : (int)runners.Average(r => r.Progress);
-        var segments = runners.SelectMany(r => r.LoadedShard?.Snapshot.Segments ?? []).Select(s => s.Describe());
+        var segments = runners.Select(r => r.LoadedShard?.Snapshot ?? ShardSnapshot.Empty)
+            .SelectMany(shard => shard.Cold.Select(s => s.Describe()).Concat(shard.Segments.Select(s => s.Describe())));
+        var prewarms = runners.ConvertAll(r => r.Prewarm).DefaultIfEmpty(new PrewarmProgress(default, 0, null));
         return ValueTask.FromResult(new LoadStatus(progress, [.. segments])
         {
             Failure = runners.Select(r => r.LastingFailure).FirstOrDefault(f => f is not null),
+            Prewarm = _parts.Residents is null ? null : new PrewarmProgress(prewarms.Min(p => p.At), (int)prewarms.Average(p => p.Percent),
+                prewarms.Select(p => p.Failure).FirstOrDefault(f => f is not null)),
         });
     }
 

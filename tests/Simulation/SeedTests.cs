@@ -71,6 +71,11 @@ public sealed class SeedTests(ITestOutputHelper output)
     public void Query_nodes_that_come_end_and_hang_keep_every_invariant(int first, int count) =>
         WorldProcess.Run(output, "replicas", first.ToString(CultureInfo.InvariantCulture), count.ToString(CultureInfo.InvariantCulture));
 
+    [Theory]
+    [MemberData(nameof(Replicas))]
+    public void Lazy_loading_and_eviction_keep_every_invariant(int first, int count) =>
+        WorldProcess.Run(output, "bucket", first.ToString(CultureInfo.InvariantCulture), count.ToString(CultureInfo.InvariantCulture));
+
     public static TheoryData<int, int> Owners => WorldProcess.IsLong ? Replicas : new() { { 4, 2 } };
 
     [Theory]

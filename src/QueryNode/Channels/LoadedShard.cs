@@ -6,6 +6,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Values;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
@@ -41,7 +42,8 @@ namespace MiniMilvus.QueryNode.Channels;
 /// The state of one loaded vchannel. The log reader and the handoff modify it under one lock, in short steps without I/O. Reads use only
 /// the published snapshot and tSafe.
 /// </summary>
-internal sealed class LoadedShard(VChannel channel, Func<CollectionSchema> schema, Func<FieldId, GrowingSearch> searchOf, ShardParts parts)
+internal sealed partial class LoadedShard(
+    VChannel channel, Func<CollectionSchema> schema, Func<FieldId, GrowingSearch> searchOf, ShardParts parts)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<SegmentId> _settled = [];
@@ -74,16 +76,7 @@ internal sealed class LoadedShard(VChannel channel, Func<CollectionSchema> schem
     /// <summary>The values that have a scalar index in every segment.</summary>
     public ImmutableArray<IndexedValue> IndexedValues { get; private set; } = [];
 
-    public int BufferedDeletes
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _deletes.Count;
-            }
-        }
-    }
+    public int BufferedDeletes => _deletes.Count;
 
     // Estimated overhead per message and per row: objects, and the key and tick tables.
     private const long MessageBytes = 400;
@@ -191,8 +184,9 @@ internal sealed class LoadedShard(VChannel channel, Func<CollectionSchema> schem
     {
         lock (_gate)
         {
-            parts.Budget.Release(_deletes.CutBelow(checkpoint));
-            (_coveredUntil, _deletesCutUntil) = (checkpoint, checkpoint);
+            var inFiles = _snapshot.Stored.Select(s => s.Files.Checkpoint).Aggregate(checkpoint, LogPosition.Min); // Q10
+            parts.Budget.Release(_deletes.CutBelow(inFiles));
+            (_coveredUntil, _deletesCutUntil) = (checkpoint, inFiles);
         }
     }
 
@@ -337,7 +331,8 @@ internal sealed class LoadedShard(VChannel channel, Func<CollectionSchema> schem
     }
 
     // A single assignment swaps the snapshot, so every read sees each row in exactly one form.
-    private void Publish(SealedSegment? segment, SegmentId id, IReadOnlySet<SegmentId>? replaced, Timestamp purgedUntil)
+    private void Publish(
+        SealedSegment? segment, SegmentId id, IReadOnlySet<SegmentId>? replaced, Timestamp purgedUntil, StoredSegment? cold = null)
     {
         bool IsReplaced(SegmentId other) => other == id || replaced?.Contains(other) == true;
         var current = _snapshot;
@@ -347,7 +342,9 @@ internal sealed class LoadedShard(VChannel channel, Func<CollectionSchema> schem
         _snapshot = new ShardSnapshot(current.Growing.RemoveAll(g => IsReplaced(g.Id)), segment is null ? kept : kept.Add(segment))
         {
             Horizon = Timestamp.Later(current.Horizon, purgedUntil), Dropped = current.Dropped,
+            Cold = current.Cold.RemoveAll(s => IsReplaced(s.Id)) is var others && cold is null ? others : others.Add(cold),
         };
+        segment?.Residency?.IsPublished = true;
         foreach (var growing in current.Growing.Where(g => IsReplaced(g.Id)))
         {
             Retire(growing);
@@ -442,6 +439,7 @@ internal sealed class LoadedShard(VChannel channel, Func<CollectionSchema> schem
             current.Sealed.RemoveAll(s => byId(s.Id) || byPartition(s.Partition)))
         {
             Horizon = current.Horizon, Dropped = current.Dropped,
+            Cold = current.Cold.RemoveAll(s => byId(s.Id) || byPartition(s.Partition)),
         };
         _snapshot = kept;
         foreach (var growing in current.Growing.Except(kept.Growing))

@@ -4,9 +4,11 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Catalog;
@@ -36,6 +38,8 @@ internal sealed class ShardRunner(
     private static readonly TimeSpan s_idleDelay = TimeSpan.FromSeconds(1);
     private volatile LoadedShard? _shard;
     private volatile Exception? _failure;
+    private volatile LazyLoader? _lazy;
+    private readonly HashSet<SegmentId> _suspects = [];
     private long _failingSince;
     private CatchUpProgress? _catchUp;
     private readonly AsyncSignal _phaseChanged = new();
@@ -71,6 +75,8 @@ internal sealed class ShardRunner(
             && time.GetElapsedTime(Interlocked.Read(ref _failingSince)) >= s_capacityWait))
         ? failure
         : null;
+
+    public PrewarmProgress Prewarm => Ready is not null && _lazy is { } lazy ? lazy.Prewarm : new(default, 0, null);
 
     public int Progress => Phase switch
     {
@@ -141,7 +147,8 @@ internal sealed class ShardRunner(
         view = await catalog.RefreshAsync(ct);
         from = view.CheckpointOf(channel)?.Position ?? from;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var handoff = new SegmentHandoff(channel, collection, shard, parts, time, logger);
+        _lazy = parts.Residents is { } set ? new LazyLoader(shard, collection, catalog, set, parts, _suspects, time, logger) : null;
+        var handoff = new SegmentHandoff(channel, collection, shard, parts, time, logger) { Lazy = _lazy };
         var damaged = await handoff.LoadTargetAsync(
             view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
         shard.Cover(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
@@ -180,18 +187,19 @@ internal sealed class ShardRunner(
                     : view.CheckpointOf(channel)?.Tick ?? Record.CreatedAt, time));
         Volatile.Write(ref _phase, (int)ShardPhase.CatchingUp);
         _shard = shard;
-        Log.TargetLoaded(logger, channel, shard.Snapshot.Sealed.Length, from);
+        Log.TargetLoaded(logger, channel, shard.Snapshot.Sealed.Length + shard.Snapshot.Cold.Length, from);
         var tail = TailAsync(shard, from, damaged, stop.Token);
         var follow = handoff.FollowAsync(catalog, view, position => positions.Checkpointed(channel, position), stop.Token);
-        var first = await Task.WhenAny(tail, follow);
+        Task[] loops = _lazy is { } lazy ? [tail, follow, lazy.RunAsync(stop.Token)] : [tail, follow];
+        var first = await Task.WhenAny(loops);
         stop.Cancel();
         try
         {
-            await Task.WhenAll(tail, follow);
+            await Task.WhenAll(loops);
         }
         catch (OperationCanceledException)
         {
-            // The other task was cancelled above. Only the outcome of the first one matters.
+            // The other tasks were cancelled above. Only the outcome of the first one matters.
         }
 
         await first;

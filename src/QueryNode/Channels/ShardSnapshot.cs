@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Segments;
@@ -8,12 +9,18 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// What a search of a shard sees: exactly one of growing and sealed for a segment id (Q2). Immutable; a search that holds it keeps its
+/// What a search of a shard sees: each segment once, as growing, sealed or cold (Q2). Immutable; a search that holds it keeps its
 /// segments alive, whatever is handed off or released meanwhile (Q4).
 /// </summary>
 internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, ImmutableArray<SealedSegment> Sealed)
 {
     public static readonly ShardSnapshot Empty = new([], []);
+
+    /// <summary>Flushed segments that are only in the bucket and its cache.</summary>
+    public ImmutableArray<StoredSegment> Cold { get; init; } = [];
+
+    /// <summary>The segments in a bucket, cold or resident.</summary>
+    public IEnumerable<StoredSegment> Stored => Cold.Concat(Sealed.Select(s => s.Residency?.Stored).OfType<StoredSegment>());
 
     /// <summary>Rows deleted at or below this may be gone from the segments for good: no read below it may use them (Q7).</summary>
     public Timestamp Horizon { get; init; }

@@ -6,13 +6,12 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Segments;
 using MiniMilvus.Segments;
@@ -53,32 +52,31 @@ internal sealed class SealedLoader(
     /// <summary>
     /// Loads a segment's rows. The caller owns the segment until it is shown, and calls <see cref="Segment.Release"/> otherwise.
     /// </summary>
-    public async ValueTask<SealedSegment> LoadAsync(SegmentRecord record, CancellationToken ct)
+    public ValueTask<SealedSegment> LoadAsync(SegmentRecord record, CancellationToken ct) => LoadAsync(record, null, ct);
+
+    /// <param name="residency">With a bucket, selects the fields and their source. The returned segment owns it.</param>
+    public async ValueTask<SealedSegment> LoadAsync(SegmentRecord record, Residency? residency, CancellationToken ct)
     {
         // A segment with interim graphs is not lent, because the fork would keep them in memory for good.
-        if (record.Inherited is not null && _byManifest.GetValueOrDefault(record.ManifestPath) is { Interim: null } lender
-            && lender.TryAcquire())
+        if (record.Inherited is not null
+            && _byManifest.GetValueOrDefault(record.ManifestPath) is { Interim: null, HasAllFields: true } lender && lender.TryAcquire())
         {
-            var borrower = new SealedSegment(record.Id, record.Partition, lender, Forget) { RowsUntil = record.RowsUntil };
+            var borrower = new SealedSegment(record.Id, record.Partition, lender, Forget)
+            {
+                RowsUntil = record.RowsUntil, Residency = residency,
+            };
             _segments.TryAdd(borrower, true);
             return borrower;
         }
 
-        var reader = await SegmentReader.OpenAsync(store, record.ManifestPath, ct);
-        if (reader.Manifest.Segment != record.StoredId)
-        {
-            throw MiniMilvusException.Corrupted(
-                $"{record.ManifestPath}: expected the manifest of segment {record.Id}, found {reader.Manifest.Segment}");
-        }
-
-        var reserved = await ReserveAsync(
-            record,
-            reader.Manifest.Files.Where(f => !store.MapsViews || ColumnTypes.KeptAs(f.Type) != DataType.FloatVector).Sum(f => f.Bytes),
-            ct);
+        var reader = RequireOwn(await SegmentReader.OpenAsync(residency?.Store ?? store, record.ManifestPath, ct), record);
+        var (skipped, isMapped) = (residency?.Skipped ?? [], residency?.IsMapped ?? store.MapsViews);
+        var onHeap = reader.Manifest.Files.Where(f => !skipped.Contains(f.Field) && !(isMapped && ColdFiles.IsMappable(f)));
+        var reserved = await ReserveAsync(record, onHeap.Sum(f => f.Bytes), ct);
         var views = new List<FileView>();
         try
         {
-            var rows = await reader.ReadRowsAsync(ct, views);
+            var rows = await reader.ReadFieldsAsync(field => !skipped.Contains(field), views, ct);
             var ticks = await reader.ReadTicksAsync(ct);
             // Sorting the keys is the one heavy step.
             var segment = await pool.RunAsync(
@@ -87,7 +85,7 @@ internal sealed class SealedLoader(
                     _byManifest.TryRemove(KeyValuePair.Create(record.ManifestPath, released));
                     Forget(released);
                 })
-                { RowsUntil = record.RowsUntil }, ct);
+                { RowsUntil = record.RowsUntil, Residency = residency }, ct);
             // A fork's own copy must not displace the source's, or nothing could be lent after that fork is released.
             _byManifest.AddOrUpdate(record.ManifestPath, segment, (_, known) => record.Inherited is null ? segment : known);
             _segments.TryAdd(segment, true);
@@ -143,7 +141,7 @@ internal sealed class SealedLoader(
             }
 
             // Outside, so that no index file answers for a manifest that was lost.
-            manifest ??= await SegmentReader.OpenAsync(store, record.ManifestPath, ct);
+            manifest ??= await SegmentReader.OpenAsync(segment.Residency?.Store ?? store, record.ManifestPath, ct);
             try
             {
                 await LoadIndexAsync(segment, record, file, manifest.Indexed(file.Field), source, ct);
@@ -151,15 +149,25 @@ internal sealed class SealedLoader(
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
             {
-                await coordinator.CommitAsync(
-                    new DiscardIndex(record.Channel, default, record.Id, record.Collection, file.IndexId, file.Path), ct);
-                _refused.TryAdd(file.Path, true);
-                Log.IndexRefused(logger, record.Channel, record.Id, e.Message);
+                await DiscardIndexAsync(record, file, e.Message, ct);
             }
         }
 
         return loaded;
     }
+
+    /// <summary>Asks the data node to rebuild an unusable index.</summary>
+    public async ValueTask DiscardIndexAsync(SegmentRecord record, SegmentIndexRecord file, string problem, CancellationToken ct)
+    {
+        await coordinator.CommitAsync(new DiscardIndex(record.Channel, default, record.Id, record.Collection, file.IndexId, file.Path), ct);
+        _refused.TryAdd(file.Path, true);
+        Log.IndexRefused(logger, record.Channel, record.Id, problem);
+    }
+
+    public static SegmentReader RequireOwn(SegmentReader reader, SegmentRecord record) => reader.Manifest.Segment == record.StoredId
+        ? reader
+        : throw MiniMilvusException.Corrupted(
+            $"{record.ManifestPath}: expected the manifest of segment {record.Id}, found {reader.Manifest.Segment}");
 
     /// <summary>
     /// Lets the graphs of the growing form answer for the fields whose index is not here yet, where there is room: at most half of what
@@ -248,7 +256,7 @@ internal sealed class SealedLoader(
     private async ValueTask LoadIndexAsync(SealedSegment segment, SegmentRecord record, SegmentIndexRecord file, IndexedColumn of,
         ContiguousVectors? source, CancellationToken ct)
     {
-        var bytes = store.MapsViews ? 0 : file.Bytes;
+        var bytes = (segment.Residency?.IsMapped ?? store.MapsViews) ? 0 : file.Bytes;
         long reserved;
         try
         {
@@ -264,7 +272,7 @@ internal sealed class SealedLoader(
         FileView? view = null;
         try
         {
-            (var content, view) = await IndexFile.ViewAsync(store, file.Path, file.IndexId, of, ct);
+            (var content, view) = await IndexFile.ViewAsync(segment.Residency?.Store ?? store, file.Path, file.IndexId, of, ct);
             var before = segment.MemoryBytes;
             if (MatchIndexes.IsMatchIndex(file.IndexId))
             {

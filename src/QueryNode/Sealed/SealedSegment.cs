@@ -7,6 +7,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Segments;
 using MiniMilvus.Storage.Disk;
@@ -74,6 +75,12 @@ internal sealed class SealedSegment : Segment
 
     /// <summary>Rows above this timestamp belong to the source of a fork. No read or delete finds them (F1).</summary>
     public Timestamp RowsUntil { get; init; } = Timestamp.Max;
+
+    /// <summary>Null unless this is the resident copy of a segment in a bucket.</summary>
+    public Residency? Residency { get; init; }
+
+    /// <summary>If false, its rows and postings must not be shared with a segment whose reads expect every field.</summary>
+    public bool HasAllFields => Residency is null or { Skipped.IsEmpty: true };
 
     public override bool IsGrowing => false;
     public override bool IsIndexed => !_indexes.IsEmpty;
@@ -145,7 +152,7 @@ internal sealed class SealedSegment : Segment
     /// <summary>After the handoff, makes the interim index read the rows of this segment. The caller holds the segment.</summary>
     public void ShareRowsWithInterim()
     {
-        if (_interim is { } interim && _lender is null && _viewReferences.TryAcquire())
+        if (_interim is { } interim && _lender is null && HasAllFields && _viewReferences.TryAcquire())
         {
             interim.MoveRowsTo(_rows, _viewReferences.Release);
         }
@@ -310,6 +317,7 @@ internal sealed class SealedSegment : Segment
 
         // Its bytes go with the segment's.
         _interim?.End();
+        Residency?.Dispose();
         _onReleased?.Invoke(this);
         _lender?.Release();
     }

@@ -18,7 +18,7 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// <see cref="LoadedShard.HandOff"/> publishes each one atomically (Q2, Q3). New segments are loaded sequentially, so the delete files and
 /// the buffered deletes together never leave a gap.
 /// </summary>
-internal sealed class SegmentHandoff(
+internal sealed partial class SegmentHandoff(
     VChannel channel, CollectionId collection, LoadedShard shard, ShardParts parts, TimeProvider time, ILogger logger)
 {
     /// <summary>Delete files found damaged when the target was loaded. The log is retained for them until they are repaired.</summary>
@@ -41,13 +41,18 @@ internal sealed class SegmentHandoff(
         }
 
         shard.IndexValues(ValueIndexes.Of(record));
+        if (Lazy is not null)
+        {
+            return await PublishColdTargetAsync(Lazy, view, record, ct);
+        }
+
         var wanted = Flushed(view, record).ToList();
         total(wanted.Count);
         var segments = new ConcurrentBag<SealedSegment>();
         var damaged = new ConcurrentBag<DamagedSegment>();
         try
         {
-            await ForEachAsync(wanted, async (next, token) =>
+            await Concurrently.ForEachAsync(wanted, parts.Options.LoadConcurrency, async (next, token) =>
             {
                 if (await TryLoadAsync(next, damaged, token) is { } segment)
                 {
@@ -60,7 +65,7 @@ internal sealed class SegmentHandoff(
             }, ct);
             // Load indexes after all rows, so that they cannot take memory that the rows need. Rows can be searched without an index.
             var records = wanted.ToDictionary(r => r.Id);
-            await ForEachAsync(segments, async (segment, token) =>
+            await Concurrently.ForEachAsync(segments, parts.Options.LoadConcurrency, async (segment, token) =>
             {
                 await TryLoadIndexesAsync(segment, records[segment.Id], record, parts.Options.RetryDelay, token);
                 loaded();
@@ -85,6 +90,11 @@ internal sealed class SegmentHandoff(
             shard.HandOff(segment, 0, lineage.AncestorsOf(of), of.PurgedUntil);
         }
 
+        return FinishTarget(view, record, lineage, damaged);
+    }
+
+    private TargetDamage FinishTarget(CatalogSnapshot view, CollectionRecord record, Lineage lineage, IEnumerable<DamagedSegment> damaged)
+    {
         foreach (var empty in Outputs(view, record).Where(s => s.State == SegmentState.Dropped))
         {
             shard.Purge(empty.Id, lineage.AncestorsOf(empty), empty.PurgedUntil);
@@ -92,29 +102,6 @@ internal sealed class SegmentHandoff(
 
         ReleaseGone(view, record, lineage);
         return new TargetDamage([.. damaged], [.. _damagedDeletes]);
-    }
-
-    private async Task ForEachAsync<T>(IEnumerable<T> all, Func<T, CancellationToken, Task> step, CancellationToken ct)
-    {
-        var left = new ConcurrentQueue<T>(all);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await Task.WhenAll(Enumerable.Range(0, parts.Options.LoadConcurrency).Select(_ => RunAsync()));
-
-        async Task RunAsync()
-        {
-            try
-            {
-                while (left.TryDequeue(out var next))
-                {
-                    await step(next, stop.Token);
-                }
-            }
-            catch
-            {
-                stop.Cancel(); // Stop the other workers so that the failure is reported promptly.
-                throw;
-            }
-        }
     }
 
     private async ValueTask<SealedSegment?> TryLoadAsync(
@@ -148,6 +135,7 @@ internal sealed class SegmentHandoff(
                 checkpointed(checkpoint.Position);
             }
 
+            Lazy?.Changed.Pulse();
             if (hasRows && hasIndexes)
             {
                 backoff.Reset();
@@ -183,6 +171,11 @@ internal sealed class SegmentHandoff(
             }
 
             _damagedDeletes.Remove(file);
+        }
+
+        if (Lazy is not null)
+        {
+            UpdateStored(Lazy, view, lineage);
         }
 
         foreach (var segment in Flushed(view, record).Concat(Outputs(view, record).Where(s => s.State == SegmentState.Dropped)))
@@ -225,14 +218,23 @@ internal sealed class SegmentHandoff(
         // Wait until tSafe passes the purge, unless replay is itself waiting for the memory that the replacement frees. In that case
         // replace now, and reads fail with a retriable error until tSafe catches up.
         isLate = shard.SafeTime.Value < output.PurgedUntil && !parts.Budget.IsWaitedFor;
-        if (isLate || output.State == SegmentState.Dropped)
+        // Stored inputs hold back the delete buffer (Q10), so they cannot wait for an index while replay waits for memory.
+        if (isLate || output.State == SegmentState.Dropped || (Lazy is not null && parts.Budget.IsWaitedFor))
         {
             return !isLate;
         }
 
         var ancestors = lineage.AncestorsOf(output);
         var shown = shard.Snapshot.Sealed.Where(s => ancestors.Contains(s.Id)).ToList();
-        return !record.Indexes.Any(i => output.Indexes.All(has => has.IndexId != i.Id) && shown.Exists(s => s.HasGraph(i.Field, i.Id)));
+        var cold = shard.Snapshot.Cold.Where(s => ancestors.Contains(s.Id)).ToList();
+        if (cold.Exists(s => s.Files.Deletes.Any()))
+        {
+            return true; // Their delete files may be garbage-collected before the index is built.
+        }
+
+        var coldIndexes = cold.SelectMany(s => s.Record.Indexes).Where(i => i.ColdBytes > 0);
+        return !record.Indexes.Any(i => output.Indexes.All(has => has.IndexId != i.Id)
+            && (shown.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(has => has.IndexId == i.Id)));
     }
 
     private async ValueTask<bool> HandOffAsync(SegmentRecord record, CollectionRecord collectionRecord, CatalogSnapshot view,
@@ -246,7 +248,15 @@ internal sealed class SegmentHandoff(
             return true;
         }
 
-        var segment = await parts.Loader.LoadAsync(record, ct);
+        var segment = Lazy is null
+            ? await parts.Loader.LoadAsync(record, ct)
+            : await LoadOrPublishColdAsync(Lazy, record, collectionRecord, view, lineage, ct);
+        if (segment is null)
+        {
+            ReportHandoff(record, (int)record.Rows);
+            return true;
+        }
+
         bool hasIndexes;
         try
         {
@@ -264,7 +274,7 @@ internal sealed class SegmentHandoff(
             }
 
             var deletes = view.DeleteFilesOf(channel).Values.Where(f => CompactionPlanner.Concerns(f, record)).ToList();
-            var hasAllDeletes = hasSameRows && deletes.TrueForAll(f => f.From >= shard.ReadsFrom);
+            var hasAllDeletes = hasSameRows && segment.HasAllFields && deletes.TrueForAll(f => f.From >= shard.ReadsFrom);
             if (!hasAllDeletes || !shard.TryHandOff(segment, growing!, lineage.AncestorsOf(record), record.PurgedUntil))
             {
                 await parts.Loader.ApplyDeletesAsync([segment], deletes.Where(f => !_damagedDeletes.Exists(d => d.Record.Id == f.Id)), ct);
@@ -285,14 +295,18 @@ internal sealed class SegmentHandoff(
             parts.Loader.ReleaseRows(segment, growing);
         }
 
-        Log.HandedOff(logger, channel, record.Id, segment.Rows);
+        ReportHandoff(record, segment.Rows);
+        return hasIndexes;
+    }
+
+    private void ReportHandoff(SegmentRecord record, int rows)
+    {
+        Log.HandedOff(logger, channel, record.Id, rows);
         if (parts.Stations.IsEnabled)
         {
             parts.Stations.Emit(
-                new StationEvent(Station.Handoff, channel.Name, record.MaxTick, record.End, segment.Rows) { Segment = record.Id });
+                new StationEvent(Station.Handoff, channel.Name, record.MaxTick, record.End, rows) { Segment = record.Id });
         }
-
-        return hasIndexes;
     }
 
     /// <returns>The number of indexes loaded, or null on failure. The rows are then scanned, and the load is retried later.</returns>
@@ -301,6 +315,12 @@ internal sealed class SegmentHandoff(
     {
         try
         {
+            if (segment.Residency is { } residency && !await parts.Residents!.TryAddIndexesAsync(residency, record, ct))
+            {
+                shard.Evict(residency); // Its cold index serves searches until there is space.
+                return 0;
+            }
+
             return await parts.Loader.LoadIndexesAsync(segment, record, collectionRecord, ct);
         }
         catch (MiniMilvusException e)
@@ -379,7 +399,9 @@ internal sealed class SegmentHandoff(
         }
 
         var replaced = Outputs(view, record).SelectMany(lineage.AncestorsOf).ToHashSet();
-        foreach (var segment in shard.Snapshot.Sealed.Where(
+        var snapshot = shard.Snapshot;
+        var flushed = snapshot.Sealed.Select(s => (s.Id, s.Partition)).Concat(snapshot.Cold.Select(s => (s.Id, s.Partition)));
+        foreach (var segment in flushed.Where(
             s => !known.TryGetValue(s.Id, out var r) || r.State != SegmentState.Flushed || !IsPresent(record, s.Partition)))
         {
             if (!IsPresent(record, segment.Partition) || (known.TryGetValue(segment.Id, out var now) && now.State == SegmentState.Dropped))

@@ -35,7 +35,7 @@ internal sealed class AnswerSize(ImmutableArray<FieldId> fields, CollectionSchem
         }
     }
 
-    public long Of(IEnumerable<(Segment Segment, int Row)> found)
+    public long Of(IEnumerable<(SegmentRows Segment, int Row)> found)
     {
         var (rows, texts) = (0L, 0L);
         foreach (var (segment, row) in found)
@@ -51,9 +51,11 @@ internal sealed class AnswerSize(ImmutableArray<FieldId> fields, CollectionSchem
             }
         }
 
-        var bytes = OfVectors(rows) + texts;
-        return bytes <= QueryNodeOptions.MessageBytesMax ? bytes : throw TooLarge(QueryNodeOptions.MessageBytesMax, rows, bytes);
+        return CheckMessage(rows, OfVectors(rows) + texts);
     }
+
+    public static long CheckMessage(long rows, long bytes) =>
+        bytes <= QueryNodeOptions.MessageBytesMax ? bytes : throw TooLarge(QueryNodeOptions.MessageBytesMax, rows, bytes);
 
     private long OfVectors(long rows) => rows * (HitBytes + _vectorBytes);
 

@@ -14,7 +14,7 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class Bm25
 {
     private readonly Bm25Weights _weights;
-    private readonly uint[] _tokens; // Of all queries, ascending.
+    private readonly uint[] _tokens; // The distinct terms of all queries, ascending.
     private readonly int[] _documentFrequency; // Parallel to _tokens.
     private readonly Lock _counting = new();
     private double[]? _idf; // Parallel to _tokens.
@@ -114,7 +114,7 @@ internal sealed class Bm25
     /// <summary>Corpus statistics for a subset of the documents.</summary>
     internal sealed class Part(uint[] tokens)
     {
-        public int Texts { get; private set; }
+        public int Texts { get; set; }
 
         public double Length { get; private set; }
 

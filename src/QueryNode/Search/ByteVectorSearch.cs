@@ -53,8 +53,9 @@ internal sealed class ByteVectorSearch
     /// <param name="at">The read timestamp.</param>
     /// <param name="options">Determines whether indexes are used, and the size of a part.</param>
     /// <param name="listDim">The dimension of the vectors in a list, or 0 if the field is not a vector list.</param>
+    /// <param name="statistics">BM25 statistics that are shared with searches of other segments.</param>
     public ByteVectorSearch(SearchRequest request, ImmutableArray<VisibleRows> visibleRows, ImmutableArray<VisibleRows> texts,
-        Bm25Weights weights, Timestamp at, QueryNodeOptions options, int listDim = 0)
+        Bm25Weights weights, Timestamp at, QueryNodeOptions options, int listDim = 0, Bm25? statistics = null)
     {
         (_request, _visibleRows, _texts, _at, _listDim) = (request, visibleRows, texts, at, listDim);
         if (listDim > 0)
@@ -65,7 +66,7 @@ internal sealed class ByteVectorSearch
         }
 
         _order = new HitOrder(new VectorSpace(request.Metric.IsDistance() ? MetricType.L2 : MetricType.IP, 1));
-        _bm25 = new Bm25(weights, request.ByteQueries);
+        _bm25 = statistics ?? new Bm25(weights, request.ByteQueries);
         _parts = SplitIntoParts(visibleRows, options);
         _textParts = texts == visibleRows ? _parts : SplitIntoParts(texts, options);
         _queries = [.. request.ByteQueries.Select(_ => new QueryHits(new BestHits(request.TopK, _order), _parts.Count))];
@@ -104,6 +105,9 @@ internal sealed class ByteVectorSearch
                 counted.Count(vector.Span);
                 cost += FloatsPerRow;
             }
+
+            // Rows that are older than the field count as empty texts, as they do in an inverted index.
+            counted.Texts = _texts[segment].Allowed?.Count(first, end - first) ?? end - first;
         }
 
         _bm25.Add(counted);

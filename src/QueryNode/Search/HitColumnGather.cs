@@ -14,10 +14,10 @@ namespace MiniMilvus.QueryNode.Search;
 internal static class HitColumnGather
 {
     public static ImmutableArray<Column> Fields(
-        ImmutableArray<FieldId> fields, CollectionSchema schema, IReadOnlyList<(Segment Segment, int Row)> rows) =>
+        ImmutableArray<FieldId> fields, CollectionSchema schema, IReadOnlyList<(SegmentRows Segment, int Row)> rows) =>
         [.. fields.Select(f => Field(f, schema, rows))];
 
-    public static Column Field(FieldId id, CollectionSchema schema, IReadOnlyList<(Segment Segment, int Row)> rows)
+    public static Column Field(FieldId id, CollectionSchema schema, IReadOnlyList<(SegmentRows Segment, int Row)> rows)
     {
         if (id == FieldId.Timestamp)
         {

@@ -22,7 +22,7 @@ internal sealed class HitList
             total += counts[query] = queries[query].Count;
         }
 
-        Rows = new (Segment, int)[total];
+        Rows = new (SegmentRows, int)[total];
         var (scores, elements, next) = (new float[total], new int[hasElements ? total : 0], 0);
         foreach (var hits in queries)
         {
@@ -38,15 +38,18 @@ internal sealed class HitList
             }
         }
 
+        Queries = queries;
         Counts = ImmutableCollectionsMarshal.AsImmutableArray(counts);
         Scores = ImmutableCollectionsMarshal.AsImmutableArray(scores);
         Elements = ImmutableCollectionsMarshal.AsImmutableArray(elements);
     }
 
+    public IReadOnlyList<List<Hit>> Queries { get; }
+
     /// <summary>The number of hits of each query.</summary>
     public ImmutableArray<int> Counts { get; }
 
-    public (Segment Segment, int Row)[] Rows { get; }
+    public (SegmentRows Segment, int Row)[] Rows { get; }
 
     public ImmutableArray<float> Scores { get; }
 

@@ -3,10 +3,12 @@ using MiniMilvus.Analysis;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Filters;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
@@ -33,6 +35,9 @@ internal sealed class ReadView : IDisposable
 
     public ImmutableArray<Segment> Segments { get; }
 
+    /// <summary>The segments that are cold, or are in <see cref="Segments"/> without some of their fields.</summary>
+    public ImmutableArray<ColdPart> Cold { get; private init; } = [];
+
     public Timestamp At { get; }
 
     /// <summary>Rows committed at or below this have outlived the collection's time to live; zero = none has.</summary>
@@ -58,7 +63,8 @@ internal sealed class ReadView : IDisposable
         CollectionSchema schema, string filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default)
     {
         var parsed = FilterExpression.ParseWritten(filter, schema);
-        var predicate = parsed is null ? null : ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf));
+        var predicate = parsed is null ? null : Compile(parsed);
+        var cold = new List<ColdPart>();
         var acquired = ImmutableArray.CreateBuilder<Segment>();
         var gone = new GonePartitions(known);
         var horizon = Timestamp.Zero;
@@ -66,7 +72,7 @@ internal sealed class ReadView : IDisposable
         {
             foreach (var shard in shards)
             {
-                horizon = Timestamp.Later(horizon, Acquire(shard, partitions, ignoreGrowing, acquired, gone));
+                horizon = Timestamp.Later(horizon, Acquire(shard, partitions, ignoreGrowing, acquired, cold, gone));
             }
         }
         catch
@@ -77,7 +83,22 @@ internal sealed class ReadView : IDisposable
 
         var left = acquired.Where(s => !gone.Has(s.Partition)).ToImmutableArray();
         ReleaseAll(acquired.Except(left));
-        return new ReadView(left, at, expired, horizon, schema, parsed, predicate) { IsCatalogOlder = gone.IsCatalogOlder };
+        return new ReadView(left, at, expired, horizon, schema, parsed, predicate)
+        {
+            IsCatalogOlder = gone.IsCatalogOlder, Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition))],
+        };
+    }
+
+    /// <summary>The same read over other segments, which the caller holds. The new view takes its own references.</summary>
+    public ReadView Over(ImmutableArray<Segment> held) => Over(held, Filter, _predicate);
+
+    /// <summary>The same read, restricted to some keys.</summary>
+    public ReadView OnlyKeys(ImmutableArray<PrimaryKey> keys)
+    {
+        FilterExpression filter = new InFilter(
+            new FieldOperand(Schema.PrimaryKey), [.. keys.Select(k => k.Text is null ? FilterValue.Of(k.Number) : FilterValue.Of(k.Text))]);
+        filter = Filter is null ? filter : new AndFilter([.. Filter is AndFilter all ? all.Parts : [Filter], filter]);
+        return Over(Segments, filter, Compile(filter));
     }
 
     /// <summary>
@@ -121,17 +142,27 @@ internal sealed class ReadView : IDisposable
 
     public void Dispose() => _jobs.Release();
 
+    private static ColumnPredicate Compile(FilterExpression filter) =>
+        ColumnPredicate.Compile(TextFilter.WithAnalyzers(filter, FieldAnalyzers.DefaultOf));
+
+    private ReadView Over(ImmutableArray<Segment> held, FilterExpression? filter, ColumnPredicate? predicate) =>
+        held.All(s => s.TryAcquire())
+            ? new ReadView(held, At, Expired, Horizon, Schema, filter, predicate)
+            : throw new InvalidOperationException("expected segments that the caller holds");
+
     // A segment that was freed before it could be acquired is in no newer snapshot: the next try takes that one.
     private static Timestamp Acquire(
         LoadedShard shard, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ImmutableArray<Segment>.Builder acquired,
-        GonePartitions gone)
+        List<ColdPart> cold, GonePartitions gone)
     {
         var before = acquired.Count;
         while (true)
         {
+            var buffered = shard.Buffered; // Before the snapshot (Q10).
             var snapshot = shard.GetSnapshot();
             if (TryAcquire(snapshot.Sealed, partitions, acquired) && (ignoreGrowing || TryAcquire(snapshot.Growing, partitions, acquired)))
             {
+                AddCold(snapshot, buffered, partitions, cold);
                 gone.Add(snapshot);
                 return snapshot.Horizon;
             }
@@ -145,11 +176,9 @@ internal sealed class ReadView : IDisposable
         ImmutableArray<T> segments, ImmutableArray<PartitionId> partitions, ImmutableArray<Segment>.Builder acquired)
         where T : Segment
     {
-        var isAll = partitions.IsDefaultOrEmpty || partitions.Contains(PartitionId.All);
         foreach (var segment in segments)
         {
-            // An imported part is seen by reads that name it: who names none may not know yet whether it is complete (S12).
-            if ((segment.Partition.IsPart || !isAll) && (partitions.IsDefaultOrEmpty || !partitions.Contains(segment.Partition)))
+            if (!IsRead(segment.Partition, partitions))
             {
                 continue;
             }
@@ -164,6 +193,31 @@ internal sealed class ReadView : IDisposable
 
         return true;
     }
+
+    private static void AddCold(
+        ShardSnapshot snapshot, ReadOnlyMemory<LoggedDelete> buffered, ImmutableArray<PartitionId> partitions, List<ColdPart> cold)
+    {
+        foreach (var stored in snapshot.Cold)
+        {
+            if (IsRead(stored.Partition, partitions))
+            {
+                cold.Add(new ColdPart(stored, buffered, null));
+            }
+        }
+
+        foreach (var segment in snapshot.Sealed)
+        {
+            if (segment.Residency is { Skipped.IsEmpty: false } residency && IsRead(segment.Partition, partitions))
+            {
+                cold.Add(new ColdPart(residency.Stored, buffered, segment));
+            }
+        }
+    }
+
+    // Only a read that names an imported part sees it. Other reads may not know yet whether the import is complete (S12).
+    private static bool IsRead(PartitionId partition, ImmutableArray<PartitionId> named) =>
+        (!partition.IsPart && (named.IsDefaultOrEmpty || named.Contains(PartitionId.All)))
+        || (!named.IsDefaultOrEmpty && named.Contains(partition));
 
     private static void ReleaseAll(IEnumerable<Segment> acquired)
     {

@@ -19,19 +19,41 @@ internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema,
 
     private int ListDim => schema.Find(request.VectorField) is { IsVectorList: true } lists ? lists.Dim : 0;
 
+    /// <summary>The BM25 statistics, if the view is only a part of the search.</summary>
+    public Bm25? Statistics { get; init; }
+
     public async Task<SearchResult> RunAsync(CancellationToken ct)
     {
-        var found = !request.ByteQueries.IsEmpty ? await BytesAsync(ct)
-            : request.IsPage ? await view.RunAsync(pool, () => Page(ct), ct)
-            : await SearchAsync(ct);
-        if (found.Whole is not null)
-        {
-            return found.Whole;
-        }
-
-        await room.EnterAsync(found.Bytes, ct);
-        return await view.RunAsync(pool, () => Assemble(found.Hits, found.Cost), ct);
+        var found = await FindAsync(ct);
+        return found.Whole ?? await AssembleAsync(found.Hits, found.Cost, found.Bytes, ct);
     }
+
+    /// <summary>Adds the view's texts to <see cref="Statistics"/>.</summary>
+    public async Task CountTextsAsync(CancellationToken ct)
+    {
+        var search = await view.RunAsync(
+            pool, () => new ByteVectorSearch(request, [], view.FindLiveRows(ct), weights, view.At, options, ListDim, Statistics), ct);
+        await ShareAsync(new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)), ct);
+    }
+
+    public async Task<(IReadOnlyList<List<Hit>> Queries, SearchCost Cost)> FindHitsAsync(CancellationToken ct)
+    {
+        var found = await FindAsync(ct);
+        return (found.Hits.Queries, found.Cost);
+    }
+
+    public Task<SearchResult> AssembleAsync(HitList hits, SearchCost cost, CancellationToken ct) =>
+        AssembleAsync(hits, cost, _size.Of(hits.Rows), ct);
+
+    private async Task<SearchResult> AssembleAsync(HitList hits, SearchCost cost, long bytes, CancellationToken ct)
+    {
+        await room.EnterAsync(bytes, ct);
+        return await view.RunAsync(pool, () => Assemble(hits, cost), ct);
+    }
+
+    private Task<Found> FindAsync(CancellationToken ct) => !request.ByteQueries.IsEmpty ? BytesAsync(ct)
+        : request.IsPage ? view.RunAsync(pool, () => Page(ct), ct)
+        : SearchAsync(ct);
 
     private async Task<Found> SearchAsync(CancellationToken ct)
     {
@@ -83,8 +105,9 @@ internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema,
     private ((ByteVectorSearch Search, TimeSlicedWork Texts, TimeSlicedWork Parts) Search, Found? Found) BeginBytes(CancellationToken ct)
     {
         var visible = view.FindVisibleRows(request.VectorField, ct);
-        var texts = request.Metric != MetricType.BM25 ? [] : view.Filter is null ? visible : view.FindLiveRows(ct);
-        var search = new ByteVectorSearch(request, visible, texts, weights, view.At, options, ListDim);
+        var texts = request.Metric != MetricType.BM25 || Statistics is not null ? []
+            : view.Filter is null ? visible : view.FindLiveRows(ct);
+        var search = new ByteVectorSearch(request, visible, texts, weights, view.At, options, ListDim, Statistics);
         var (counts, parts) = (new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)),
             new TimeSlicedWork(search.Parts, options.SliceFloats, part =>
             {

@@ -10,6 +10,8 @@ using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
 
+internal readonly record struct FoundRow(SegmentRows Segment, int Row, PrimaryKey Key);
+
 /// <summary>
 /// A scalar query over the segments of a read: rows in key order, each key once (the newest row), then offset and limit. Filters that name
 /// their keys look rows up; a sealed segment gives its rows in key order and stops when it has enough; of growing ones no more are kept
@@ -29,53 +31,60 @@ internal sealed class SegmentRetriever(
 
     private readonly AnswerSize _size = new(request.OutputFields, view.Schema, options);
 
+    /// <summary>The number of keys to find. The newest row of a key may be in any segment, so the offset applies after merging.</summary>
+    public long End =>
+        request.Limit is { } limit ? Math.Min(request.Offset + limit, options.RetrieveRowsMax) : options.RetrieveRowsMax + 1L;
+
     public async Task<RetrieveResult> RunAsync()
     {
         var keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
         var isShort = keys is { Length: <= FewKeys } || (view.Filter is not null && view.IsShort);
         var (rows, bytes, whole) = await (isShort ? view.RunShortAsync(pool, () => Find(keys), ct)
             : view.RunAsync(pool, () => Find(keys), ct));
-        if (whole is not null)
-        {
-            return whole;
-        }
+        return whole ?? await GatherAsync(rows, bytes);
+    }
 
-        await room.EnterAsync(bytes, ct);
+    public long Count(ImmutableArray<PrimaryKey>? keys) =>
+        keys is { } named ? LookUp(named).Count : view.FindVisibleRows(ct).Sum(c => (long)c.Count);
+
+    public List<FoundRow> FindFirst(ImmutableArray<PrimaryKey>? keys) => KeepFirst(keys is { } some ? LookUp(some) : Scan(End));
+
+    public List<FoundRow> KeepFirst(List<FoundRow> found)
+    {
+        KeepFirst(found, End);
+        return found.Count <= options.RetrieveRowsMax ? found : throw MiniMilvusException.Invalid(
+            ErrorReason.CapacityExceeded, $"query: expected at most {options.RetrieveRowsMax} rows, found more; add a limit or a filter");
+    }
+
+    public List<(SegmentRows Segment, int Row)> Page(List<FoundRow> first) =>
+        [.. first.Skip((int)Math.Min(request.Offset, first.Count)).Select(f => (f.Segment, f.Row))];
+
+    public async Task<RetrieveResult> GatherAsync(List<(SegmentRows Segment, int Row)> rows, long? bytes = null)
+    {
+        await room.EnterAsync(bytes ?? _size.Of(rows), ct);
         return await view.RunAsync(pool, () => Gather(rows), ct);
     }
 
     /// <returns>The rows, the answer's size, and all of it when it is small.</returns>
-    private (List<(Segment Segment, int Row)> Rows, long Bytes, RetrieveResult? Whole) Find(ImmutableArray<PrimaryKey>? keys)
+    private (List<(SegmentRows Segment, int Row)> Rows, long Bytes, RetrieveResult? Whole) Find(ImmutableArray<PrimaryKey>? keys)
     {
         if (request.CountOnly)
         {
-            var count = keys is { } named ? LookUp(named).Count : view.FindVisibleRows(ct).Sum(c => (long)c.Count);
-            return ([], 0, new RetrieveResult([], count, view.At));
+            return ([], 0, new RetrieveResult([], Count(keys), view.At));
         }
 
-        // The newest row of a key may lie in any segment, so offset and limit come after all are merged.
-        var rowsMax = options.RetrieveRowsMax;
-        var end = request.Limit is { } limit ? Math.Min(request.Offset + limit, rowsMax) : (long)rowsMax + 1;
-        var found = keys is { } some ? LookUp(some) : Scan(end);
-        KeepFirst(found, end);
-        if (found.Count > rowsMax)
-        {
-            throw MiniMilvusException.Invalid(
-                ErrorReason.CapacityExceeded, $"query: expected at most {rowsMax} rows, found more; add a limit or a filter");
-        }
-
-        var rows = found.Skip((int)Math.Min(request.Offset, found.Count)).Select(f => (f.Segment, f.Row)).ToList();
+        var rows = Page(FindFirst(keys));
         _size.Check(rows.Count);
         var bytes = _size.Of(rows);
         return (rows, bytes, bytes <= MessageRoom.SmallBytes ? Gather(rows) : null);
     }
 
-    private RetrieveResult Gather(List<(Segment Segment, int Row)> rows) =>
+    private RetrieveResult Gather(List<(SegmentRows Segment, int Row)> rows) =>
         new(HitColumnGather.Fields(request.OutputFields, view.Schema, rows), rows.Count, view.At);
 
-    private List<Found> LookUp(ImmutableArray<PrimaryKey> keys)
+    private List<FoundRow> LookUp(ImmutableArray<PrimaryKey> keys)
     {
-        var found = new List<Found>();
+        var found = new List<FoundRow>();
         var rows = new List<int>();
         foreach (var segment in view.Segments)
         {
@@ -83,7 +92,7 @@ internal sealed class SegmentRetriever(
             {
                 rows.Clear();
                 segment.FindKey(key, view.At.Plus(1), view.At, rows);
-                found.AddRange(rows.Where(row => segment.TickOf(row) > view.Expired).Select(row => new Found(segment, row, key)));
+                found.AddRange(rows.Where(row => segment.TickOf(row) > view.Expired).Select(row => new FoundRow(segment, row, key)));
             }
         }
 
@@ -91,9 +100,9 @@ internal sealed class SegmentRetriever(
     }
 
     /// <summary>At least the first <paramref name="end"/> keys of each segment.</summary>
-    private List<Found> Scan(long end)
+    private List<FoundRow> Scan(long end)
     {
-        var found = new List<Found>();
+        var found = new List<FoundRow>();
         var rowsMax = Math.Max(KeptRowsMin, 4 * end);
         PrimaryKey? last = null; // of those kept, once there are enough: whatever lies behind is not among the first
         foreach (var visible in view.FindVisibleRows(ct))
@@ -110,7 +119,7 @@ internal sealed class SegmentRetriever(
             {
                 if (visible.Segment.KeyOf(row) is var key && !(last is { } worst && key.CompareTo(worst) > 0))
                 {
-                    found.Add(new Found(visible.Segment, row, key));
+                    found.Add(new FoundRow(visible.Segment, row, key));
                     Reduce();
                 }
             }
@@ -133,7 +142,7 @@ internal sealed class SegmentRetriever(
         rows * Math.Min(end, visible) < RowsPerSorted * visible * visible;
 
     /// <summary>In key order, the newest row of each key, and no more than so many.</summary>
-    private static void KeepFirst(List<Found> found, long end)
+    private static void KeepFirst(List<FoundRow> found, long end)
     {
         found.Sort(static (a, b) =>
         {
@@ -152,10 +161,10 @@ internal sealed class SegmentRetriever(
         found.RemoveRange(kept, found.Count - kept);
 
         // Rows of one insert share a tick, and a restore puts rows of many inserts into one.
-        static (Timestamp, long, int) LogOrder(Found row) => (row.Segment.TickOf(row.Row), row.Segment.Id.Value, row.Row);
+        static (Timestamp, long, int) LogOrder(FoundRow row) => (row.Segment.TickOf(row.Row), row.Segment.Id.Value, row.Row);
     }
 
-    private static void AddOrdered(VisibleRows visible, SealedSegment segment, long end, PrimaryKey? until, List<Found> found)
+    private static void AddOrdered(VisibleRows visible, SealedSegment segment, long end, PrimaryKey? until, List<FoundRow> found)
     {
         long keys = 0;
         PrimaryKey? last = null;
@@ -174,9 +183,7 @@ internal sealed class SegmentRetriever(
                 return;
             }
 
-            found.Add(new Found(segment, row, key));
+            found.Add(new FoundRow(segment, row, key));
         }
     }
-
-    private readonly record struct Found(Segment Segment, int Row, PrimaryKey Key);
 }

@@ -15,7 +15,7 @@ namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>A found row: which segment of the read, which row, and its score as users see it.</summary>
 /// <param name="Place">Among the rows of the read; the last to decide between equals.</param>
-internal readonly record struct Hit(Segment Segment, int Row, PrimaryKey Key, float Score, long Place)
+internal readonly record struct Hit(SegmentRows Segment, int Row, PrimaryKey Key, float Score, long Place)
 {
     /// <summary>As <see cref="Element"/>: the row itself was found.</summary>
     public const int Whole = -1;

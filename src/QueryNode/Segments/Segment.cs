@@ -28,12 +28,11 @@ internal readonly record struct RowRun(ImmutableArray<Column> Columns, int First
 /// A segment in memory as reads see it, growing or sealed: rows in tick order with a delete mask. A row is visible at T iff
 /// insert tick ≤ T &lt; delete tick. Reads never block; changes come from the shard, under its lock.
 /// </summary>
-internal abstract class Segment(SegmentId id, PartitionId partition)
+internal abstract class Segment(SegmentId id, PartitionId partition) : SegmentRows(id)
 {
     private const int DeletesPerCheck = 4096;
     private readonly ConcurrentDictionary<FieldId, PresentRows> _present = [];
 
-    public SegmentId Id { get; } = id;
     public PartitionId Partition { get; } = partition;
     public DeleteMask Deletes { get; private protected set; } = new();
 
@@ -61,10 +60,6 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     /// <summary>Of the rows below RowsAt(T), those inserted at or before T; null = all of them.</summary>
     public virtual BitSet? InsertedAt(Timestamp at) => null;
 
-    public abstract Timestamp TickOf(int row);
-
-    public abstract PrimaryKey KeyOf(int row);
-
     /// <summary>
     /// Adds the rows of a key that were inserted before one timestamp and are not deleted at another, the newest first. A delete takes
     /// every older row of its key along, so the look ends at the first row that is gone: it costs what it finds, however many versions the
@@ -74,8 +69,6 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
 
     /// <summary>The first rows as runs of columns, in row order.</summary>
     public abstract IEnumerable<RowRun> Runs(int rows);
-
-    public abstract RowRun RunOf(int row);
 
     /// <summary>
     /// The first rows that have a vector in a field that may be null; null = all. Changes of it would reach other searches.

@@ -66,6 +66,9 @@ internal sealed class Verbs
             case ["replicas", var first, var count]:
                 Replicas(Number(first), Number(count));
                 break;
+            case ["bucket", var first, var count]:
+                Bucket(Number(first), Number(count));
+                break;
             case ["owners", var first, var count]:
                 Owners(Number(first), Number(count));
                 break;
@@ -184,8 +187,8 @@ internal sealed class Verbs
         var path = Path.Combine(Path.GetTempPath(), $"minimilvus-sim-{name}.log");
         File.WriteAllLines(path, report.Tail);
         Out.WriteLine($"{string.Join('\n', report.Violations.Take(5))}\nlog: {path}");
-        Out.WriteLine(name.StartsWith("coordinators", StringComparison.Ordinal)
-            ? $"replay: dotnet run -c Release --project tests/Simulation -- coordinators {report.Seed} 1"
+        Out.WriteLine(name.Split('-')[0] is ("coordinators" or "bucket") and var verb
+            ? $"replay: dotnet run -c Release --project tests/Simulation -- {verb} {report.Seed} 1"
             : $"replay: MINIMILVUS_SIM_SEED={report.Seed} dotnet test tests/Simulation");
         return false;
     }
@@ -202,6 +205,27 @@ internal sealed class Verbs
 
         Out.WriteLine(Happened.Shared);
         if (Happened.Shared.Missing(s_ofReplicas) is { Count: > 0 } missing)
+        {
+            Out.WriteLine($"never happened: {string.Join(", ", missing)}");
+            _failed = true;
+        }
+    }
+
+    private void Bucket(int first, int count)
+    {
+        for (var seed = first; seed < first + count; seed++)
+        {
+            var options = new SimOptions().WithBucket(seed);
+            Report((seed % 7) switch
+            {
+                2 or 5 => ForkRun.Run(seed, options),
+                0 => SeedRun.Run(seed, s_replicated, options: options with { QueryNodes = 2 }),
+                _ => SeedRun.Run(seed, options: options),
+            }, $"bucket-{seed}");
+        }
+
+        Out.WriteLine(Happened.Shared);
+        if (Happened.Shared.Missing([Happened.ColdRead, Happened.SegmentPromoted, Happened.SegmentEvicted]) is { Count: > 0 } missing)
         {
             Out.WriteLine($"never happened: {string.Join(", ", missing)}");
             _failed = true;

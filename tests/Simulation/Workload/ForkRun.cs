@@ -49,9 +49,9 @@ internal sealed class ForkRun
     private enum Step { Write, Snapshot, Restore, ForkAtPast, Compact, Wait, Reload, DropSnapshot, DropOldest }
 
     /// <summary>Forty random steps with a concurrent writer, disk faults and crashes.</summary>
-    public static SeedReport Run(int seed)
+    public static SeedReport Run(int seed, SimOptions? options = null)
     {
-        var world = new SimWorld(seed, new SimOptions { StepsClock = false });
+        var world = new SimWorld(seed, (options ?? new SimOptions()) with { StepsClock = false });
         var random = new Random((seed * 17) + 3);
         world.Faults = new SeededFaults(random, Stations.All, 8, () => world.Scheduler.Now) { IsOn = true };
         return Run(world, [Step.Write, .. Enumerable.Range(0, 40).Select(_ => (Step)random.Next(9))], isDisturbed: true);

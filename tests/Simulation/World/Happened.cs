@@ -20,6 +20,9 @@ internal sealed class Happened : IDisposable
     public const string StandbyTookOver = "a standby coordinator took over";
     public const string DeposedLeaderAsked = "a deposed coordinator was asked for a timestamp";
     public const string DeposedLeaderWrote = "a coordinator without the lease tried to write";
+    public const string ColdRead = "a read included a cold segment";
+    public const string SegmentPromoted = "a cold segment became resident";
+    public const string SegmentEvicted = "a resident segment was evicted";
     public const string FilteredRead = "a filtered read was answered";
 
     public const string ImportBegunAnew = "an import that was interrupted was begun anew";
@@ -31,6 +34,7 @@ internal sealed class Happened : IDisposable
         ["DeletesCommitted"] = "a delete file was committed",
         ["DeletesMerged"] = "delete files were merged",
         ["ShardFailed"] = "a query node's shard failed and started over",
+        ["Promoted"] = SegmentPromoted,
         ["HandedOff"] = "a handoff",
         ["Compacted"] = "segments were compacted",
         ["IndexLoaded"] = "a sealed segment got its index",
@@ -50,6 +54,8 @@ internal sealed class Happened : IDisposable
         ["minimilvus_woodpecker_gc_segments"] = "a truncated log segment was collected",
         ["minimilvus_woodpecker_slowed_appends"] = "an append was slowed",
         ["minimilvus_woodpecker_refused_appends"] = "an append was refused for want of room",
+        ["minimilvus_querynode_cold_reads"] = ColdRead,
+        ["minimilvus_querynode_evicted_segments"] = SegmentEvicted,
         ["woodpecker_reader_demotions"] = "a reader fell behind the tail of its writer and went to the segments",
         ["woodpecker_compaction_segments"] = "a log segment was sealed",
         ["woodpecker_compaction_swept_segments"] = "a sealed log segment's small blocks were deleted",

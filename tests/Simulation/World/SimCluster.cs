@@ -25,6 +25,7 @@ using MiniMilvus.QueryNode;
 using MiniMilvus.Simulation.Coordinators;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Storage;
+using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
@@ -152,8 +153,8 @@ internal sealed class SimCluster(int generation, SimProcess process, IDisk disk,
         else
         {
             QueryNode = new QueryNodeRole(
-                seams.QueryNodeLog(Reader), Catalog, seams.QueryNodeObjects(Objects), coordinator, seams.Searches(compute), compute, memory,
-                time, stations, logs, options.QueryNode);
+                seams.QueryNodeLog(Reader), Catalog, await CachedAsync(seams.QueryNodeObjects(Objects), time), coordinator,
+                seams.Searches(compute), compute, memory, time, stations, logs, options.QueryNode);
             _owned.Push(QueryNode);
             Start("query node", QueryNode.RunAsync);
             router = new SingleQueryNode(seams.Queries(QueryNode));
@@ -199,12 +200,18 @@ internal sealed class SimCluster(int generation, SimProcess process, IDisk disk,
                 new LocalWoodpecker(disk, Meta, options.Woodpecker, apart.Time, stations, $"{writerId}-{address}"),
                 new Resolver(catalog, apart.Time) { Local = resolver.Local, Connect = resolver.Connect }, apart.Time, stations);
             var compute = new SimComputePool(apart, random);
+            var objects = await CachedAsync(await LocalObjectStore.OpenAsync(disk, "objects", CancellationToken.None), apart.Time);
             var node = new QueryNodeRole(
-                reader, catalog, await LocalObjectStore.OpenAsync(disk, "objects", CancellationToken.None), remote, compute, compute,
+                reader, catalog, objects, remote, compute, compute,
                 memory, apart.Time, stations, logs, options.QueryNode with { Address = address });
             _owned.Push(node);
             return node;
         }
+
+        async ValueTask<IObjectStore> CachedAsync(IObjectStore objects, TimeProvider clock) => options.Cache is { } cache
+            ? await CachingObjectStore.OpenAsync(
+                objects, new SimulatedDisk(clock, generation).Mount(), cache, clock, logs.CreateLogger("cache"), default)
+            : objects;
 
         CoordinatorRole CreateLeader(IMetaStore owned, CatalogView catalog, IOwnership lease)
         {

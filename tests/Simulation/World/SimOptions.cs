@@ -6,6 +6,7 @@ using MiniMilvus.Index;
 using MiniMilvus.Proxy;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Segments.Compaction;
+using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Imports;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.StreamingNode;
@@ -90,6 +91,19 @@ internal sealed record SimOptions
 
     /// <summary>What may be imported; null = imports are refused.</summary>
     public IImportFiles? ImportFiles { get; init; }
+
+    /// <summary>If set, query nodes read the objects as a bucket: lazily, through this cache.</summary>
+    public CacheOptions? Cache { get; init; }
+
+    /// <summary>By the seed, no segment, a few or all of them can be resident.</summary>
+    public SimOptions WithBucket(int seed) => this with
+    {
+        Cache = new CacheOptions { DiskBytesMax = seed % 2 * 256 * 1024, MemoryBytesMax = 16 * 1024 },
+        QueryNode = QueryNode with
+        {
+            SegmentIdleTimeout = TimeSpan.FromMilliseconds(seed % 3 * 300), SealedBytesMax = seed % 5 == 0 ? 1 << 20 : 48 * 1024,
+        },
+    };
 
     public SimSeams Seams { get; init; } = SimSeams.None;
 

@@ -1,0 +1,205 @@
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Index;
+using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Cold;
+using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Ivf;
+using MiniMilvus.Index.Scan;
+using MiniMilvus.Index.Vectors;
+using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.QueryNode.Search;
+using MiniMilvus.Segments;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.QueryNode.Cold;
+
+// A top-k search of cold segments in four round trips to the bucket (decision 24):
+//
+//   trip  reads                                        and, if some rows may be invisible
+//   1     each manifest and the centroids              the delete files
+//   2     the nearest lists of 1-bit codes             the keys, the ticks and the filter's columns
+//   3     the vectors of the best candidates overall
+//   4     the keys and output fields of the top k
+
+/// <summary>Searches the cold segments that have a cold index. Scores are exact, but a neighbor may be missed, as with a graph.</summary>
+internal sealed class ColdIndexSearch
+{
+    /// <summary>The approximate bytes of range reads for each hit. A search that would read more than all vectors scans them.</summary>
+    private const long BytesPerHit = 64 << 10;
+
+    /// <summary>If deletes leave fewer rows per hit in the probed lists, all lists are read.</summary>
+    private const int RowsPerHitMin = 8;
+
+    private readonly ColdRead _read;
+    private readonly SearchRequest _request;
+    private readonly IComputePool _pool;
+    private readonly VectorSpace _space;
+    private readonly double _effort;
+    private readonly Target[] _targets = [];
+
+    public ColdIndexSearch(ColdRead read, SearchRequest request, CollectionRecord collection, QueryNodeOptions options, IComputePool pool)
+    {
+        (_read, _request, _pool) = (read, request, pool);
+        if (request is not { ByteQueries.IsEmpty: true, IsPage: false, Radius: null, RangeFilter: null }
+            || options.SearchPath == SearchPath.Scan
+            || collection.Indexes.FirstOrDefault(i => i.Field == request.VectorField && i.Metric == request.Metric) is not { } index)
+        {
+            return;
+        }
+
+        var field = collection.Schema.Find(request.VectorField)!;
+        var kind = IndexKind.Of(field, index);
+        var probed = kind.Structure == IndexStructure.Lists ? (double)request.Probes / IvfOptions.Of(kind).Lists : 0;
+        _space = new VectorSpace(request.Metric, field.Dim);
+        // A request for more than the default ef, or for more than an eighth of the IVF lists, gets proportionally more here too.
+        _effort = Math.Max(1, Math.Max(8 * probed, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
+        var targets = read.Parts.SelectMany(
+            p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (p, i) => new Target(p, i)).ToArray();
+        var vectorBytes = targets.Sum(t => t.Part.Stored.Record.Rows) * field.Dim * sizeof(float);
+        _targets = probed < 1 && BytesPerHit * request.TopK * request.QueryCount < vectorBytes ? targets : [];
+    }
+
+    /// <summary>The segments that this search covers.</summary>
+    public IEnumerable<ColdPart> Parts => _targets.Select(t => t.Part);
+
+    /// <returns>Null if the segments must be scanned instead: an index is damaged, or the candidates have too few distinct keys.</returns>
+    public async Task<MergedHits?> TryRunAsync(CancellationToken ct)
+    {
+        if (_targets.Length == 0)
+        {
+            return new MergedHits(_request);
+        }
+
+        ColdCandidates[] best = [.. Enumerable.Range(0, _request.QueryCount).Select(_ => new ColdCandidates(_request.TopK, _effort))];
+        await Concurrently.ForEachAsync(
+            _targets.Index(), ColdRead.SegmentsAtOnce, (t, token) => ProbeAsync(t.Item, (long)t.Index << 32, best, token), ct);
+        if (_targets.Any(t => t.IsDamaged))
+        {
+            return null;
+        }
+
+        var queries = best.Select((found, query) =>
+            found.Select().Select(key => new Candidate(_targets[key >> 32], (int)key, query)).ToList()).ToList();
+        await Concurrently.ForEachAsync(queries.SelectMany(c => c).GroupBy(c => c.Target), ColdRead.SegmentsAtOnce, RerankAsync, ct);
+        var cost = new SearchCost(queries.Sum(c => c.Count), _targets.Sum(t => t.Visible), 0, _targets.Length);
+        return await TryFetchAsync([.. queries.Select(Nearest)], cost, ct) ?? await TryFetchAsync(queries, cost, ct);
+    }
+
+    private async Task ProbeAsync(Target target, long keyBase, ColdCandidates[] best, CancellationToken ct)
+    {
+        var stored = target.Part.Stored;
+        var opening = _read.OpenAsync(stored, ct);
+        var filtering = FindVisibleAsync(target.Part, ct);
+        await Task.WhenAll(opening, filtering, TryScanAsync());
+        (target.Reader, target.Visible) = (await opening, (await filtering)?.Count() ?? stored.Record.Rows);
+
+        async Task TryScanAsync()
+        {
+            try
+            {
+                await _read.Files.RefetchingAsync(stored.Record, ScanAsync);
+            }
+            catch (MiniMilvusException e) when (ColdFiles.IsDamage(e))
+            {
+                target.IsDamaged = true;
+                stored.ReportDamage(new DamagedIndex(target.File, e.Message));
+            }
+        }
+
+        async Task<int> ScanAsync()
+        {
+            try
+            {
+                var head = await _read.Files.Cache.GetRangeAsync(target.Path, 0, target.File.ColdHeadBytes, ct);
+                var reader = await opening;
+                var index = ColdIndex.Open(head, _space, reader.Manifest.Rows, reader.Indexed(_request.VectorField).Checksum);
+                // The nearest rows that pass a filter may be in any list.
+                var (seen, isAll) = await ScanListsAsync(index, _read.Resident.Filter is null ? _effort : double.PositiveInfinity);
+                var isSparse = await filtering is { } allowed
+                    && (2 * allowed.Count() < allowed.Length || seen < RowsPerHitMin * _request.TopK);
+                return isSparse && !isAll ? (await ScanListsAsync(index, double.PositiveInfinity)).Seen : seen;
+            }
+            catch (InvalidDataException e)
+            {
+                throw MiniMilvusException.Corrupted($"{target.Path}: {e.Message}", e);
+            }
+        }
+
+        async Task<(int Seen, bool IsAll)> ScanListsAsync(ColdIndex index, double effort)
+        {
+            var probe = await _pool.RunAsync(() => index.Probe(_request.Queries, _request.TopK, effort), ct);
+            using var lease = await _read.Files.Ranges.TakeAsync(probe.Ranges.Sum(r => (long)r.Bytes), ct);
+            var lists = await Task.WhenAll(
+                probe.Ranges.Select(r => _read.Files.Cache.GetRangeAsync(target.Path, r.Offset, r.Bytes, ct).AsTask()));
+            var allowed = await filtering;
+            return (await _pool.RunAsync(() => probe.Scan(lists, allowed, keyBase, best), ct), probe.IsExhaustive);
+        }
+    }
+
+    /// <returns>Null if all rows are visible.</returns>
+    private async Task<BitSet?> FindVisibleAsync(ColdPart part, CancellationToken ct)
+    {
+        if (_read.SeesAllOf(part))
+        {
+            return null;
+        }
+
+        using var view = await _read.LoadAsync(part, FilterFields.Of(_read.Resident.Filter), ct);
+        var rows = view.Segments[0].Rows;
+        return await view.RunAsync(_pool, () => view.FindVisibleRows(ct), ct) is [var visible]
+            ? visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false)
+            : new BitSet(rows);
+    }
+
+    private async Task RerankAsync(IGrouping<Target, Candidate> candidates, CancellationToken ct)
+    {
+        int[] rows = [.. candidates.Select(c => c.Row).Distinct().Order()];
+        var columns = await _read.Files.ReadAsync(
+            candidates.Key.Part.Stored, () => _read.Files.ReadRowsAsync(candidates.Key.Reader!, [_request.VectorField], rows, ct));
+        var vectors = ContiguousVectors.Of(_request.Metric, columns[0]);
+        var (query, distance) = (new float[_space.Dimension], new float[1]);
+        foreach (var candidate in candidates)
+        {
+            _space.Prepare(_request.Queries.Span.Slice(candidate.Query * query.Length, query.Length), query);
+            RowDistances.Measure(vectors, Array.BinarySearch(rows, candidate.Row), query, distance);
+            candidate.Distance = distance[0];
+        }
+    }
+
+    /// <summary>The top k and any rows tied with the last, because keys break ties.</summary>
+    private List<Candidate> Nearest(List<Candidate> candidates)
+    {
+        var last = candidates.Select(c => c.Distance).Order().Take(_request.TopK).LastOrDefault();
+        return candidates.FindAll(c => c.Distance <= last);
+    }
+
+    private async Task<MergedHits?> TryFetchAsync(List<List<Candidate>> queries, SearchCost cost, CancellationToken ct)
+    {
+        var groups = queries.SelectMany(c => c).GroupBy(c => c.Target, c => c.Row).ToList();
+        var fetched = await _read.FetchAsync([.. groups.Select(g => (g.Key.Part.Stored, g.Key.Reader, g.AsEnumerable()))], ct);
+        var excerpts = groups.Select(g => g.Key).Zip(fetched).ToDictionary();
+        var hits = new MergedHits(_request);
+        hits.Add(queries.ConvertAll(candidates => candidates.ConvertAll(
+            c => new Hit(excerpts[c.Target], c.Row, excerpts[c.Target].KeyOf(c.Row), _space.Score(c.Distance), 0))), cost);
+        return hits.Take().Zip(queries).All(q => q.First.Count == _request.TopK || q.Second.Count == cost.RowsVisible) ? hits : null;
+    }
+
+    private sealed class Target(ColdPart part, SegmentIndexRecord file)
+    {
+        public ColdPart Part => part;
+        public SegmentIndexRecord File => file;
+        public string Path { get; } = ObjectPaths.ColdIndexOf(file.Path);
+        public SegmentReader? Reader { get; set; }
+        public long Visible { get; set; }
+        public bool IsDamaged { get; set; }
+    }
+
+    private sealed record Candidate(Target Target, int Row, int Query)
+    {
+        public float Distance { get; set; }
+    }
+}

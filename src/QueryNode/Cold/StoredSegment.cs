@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
+using MiniMilvus.Segments.Compaction;
+
+namespace MiniMilvus.QueryNode.Cold;
+
+/// <summary>A segment's files at one revision of the catalog.</summary>
+/// <param name="ShardDeletes">The delete files of the whole shard.</param>
+/// <param name="Checkpoint">Deletes from this position on may be only in the shard's buffer (Q10).</param>
+internal sealed record StoredFiles(SegmentRecord Record, ImmutableArray<DeleteFileRecord> ShardDeletes, LogPosition Checkpoint)
+{
+    public IEnumerable<DeleteFileRecord> Deletes => ShardDeletes.Where(f => CompactionPlanner.Concerns(f, Record));
+}
+
+internal sealed record DamagedIndex(SegmentIndexRecord File, string Problem);
+
+/// <summary>
+/// The metadata of a flushed segment in a bucket, which is all that a node holds while the segment is cold. Its manifest never changes, so
+/// row numbers are stable. Reads leave requests here for the shard's <see cref="LazyLoader"/>.
+/// </summary>
+internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
+{
+    private volatile StoredFiles _files = files;
+
+    public StoredFiles Files { get => _files; set => _files = value; }
+
+    public SegmentRecord Record => _files.Record;
+
+    public SegmentId Id => Record.Id;
+
+    public PartitionId Partition => Record.Partition;
+
+    /// <summary>When the last read began, on the clock of <see cref="ResidentSet"/>.</summary>
+    public TimeSpan UsedAt { get; set; } = TimeSpan.MinValue;
+
+    /// <summary>The earliest time for another attempt to load it.</summary>
+    public TimeSpan RetryAt { get; set; }
+
+    public bool IsRequested { get; set; }
+
+    /// <summary>Why its column or delete files could not be read from the bucket.</summary>
+    public MiniMilvusException? Damage { get; private set; }
+
+    /// <summary>An index whose cold index is unusable and has not been reported yet.</summary>
+    public DamagedIndex? DamagedIndex { get; set; }
+
+    public void RequestLoad()
+    {
+        IsRequested = true;
+        requested.Pulse();
+    }
+
+    public void ReportDamage(MiniMilvusException damage)
+    {
+        Damage = damage;
+        requested.Pulse();
+    }
+
+    public void ReportDamage(DamagedIndex index)
+    {
+        DamagedIndex = index;
+        requested.Pulse();
+    }
+
+    public LoadedSegment Describe() => new(Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, IsIndexed: !Record.Indexes.IsEmpty);
+}
