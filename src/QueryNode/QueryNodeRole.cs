@@ -109,8 +109,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     internal long GrowingBytes => _parts.Budget.Used;
 
     /// <summary>Bytes of memory that sealed segments take.</summary>
-    internal long SealedBytes =>
-        _parts.Loader.Bytes + (_parts.Residents?.Files is { } files ? files.Columns.Used + files.Ranges.Used : 0);
+    internal long SealedBytes => _parts.Loader.Bytes + (_parts.Residents?.Files.UsedBytes ?? 0);
 
     /// <summary>Follows the catalog and keeps what is loaded there loaded here, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)

@@ -17,17 +17,26 @@ namespace MiniMilvus.QueryNode.Cold;
 internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, QueryNodeOptions options)
 {
     private const int DeleteFilesAtOnce = 8;
+    private const int BytesPerDelete = 64;
+
+    /// <summary>Smaller files are read with one request, which does not queue behind downloads.</summary>
+    private const int MappedBytesMin = 2 << 20;
 
     /// <summary>The key index and the delete mask.</summary>
     private const int IndexBytesPerRow = 16;
 
     public CachingObjectStore Cache => cache;
 
-    /// <summary>Memory for whole columns. A holder never waits for <see cref="Ranges"/>, so the two cannot deadlock.</summary>
-    public Quota Columns { get; } = new(options.SealedBytesMax / 16 * 3);
+    /// <summary>Memory for centroids. The three quotas are taken in the order of their declaration, so they cannot deadlock.</summary>
+    public Quota Centroids { get; } = new(options.SealedBytesMax / 16);
 
     /// <summary>Memory for range reads.</summary>
     public Quota Ranges { get; } = new(options.SealedBytesMax / 16);
+
+    /// <summary>Memory for whole columns and delete files.</summary>
+    public Quota Columns { get; } = new(options.SealedBytesMax / 8);
+
+    public long UsedBytes => Centroids.Used + Ranges.Used + Columns.Used;
 
     /// <summary>The memory that remains for resident segments.</summary>
     public static long ResidentBytesMax(QueryNodeOptions options) => options.SealedBytesMax / 4 * 3;
@@ -98,14 +107,11 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
         StoredFiles files, ReadOnlyMemory<LoggedDelete> buffered, Func<FieldId, bool> wanted, CancellationToken ct)
     {
         var deletes = files.Deletes.ToList();
-        var opening = OpenAsync(files.Record, ct);
-        var first = ReadDeletesAsync(deletes.Take(DeleteFilesAtOnce), ct); // In the manifest's round trip.
-        await Task.WhenAll(opening, first);
-        var segment = await LoadColumnsAsync(files.Record, await opening, wanted, ct);
+        var (segment, first) = await LoadColumnsAsync(files.Record, wanted, deletes, ct);
         try
         {
-            await ApplyAsync(segment, await first, default, ct);
-            await ApplyDeletesAsync(segment, deletes.Skip(DeleteFilesAtOnce), buffered, ct);
+            await ApplyAsync(segment, first, default, ct);
+            await ApplyDeletesAsync(segment, deletes.Skip(first.Length), buffered, ct);
             return segment;
         }
         catch
@@ -147,9 +153,11 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
         }
     }
 
-    private async Task<SealedSegment> LoadColumnsAsync(
-        SegmentRecord record, SegmentReader reader, Func<FieldId, bool> wanted, CancellationToken ct)
+    /// <summary>Also reads the first delete files, in the same round trip.</summary>
+    private async Task<(SealedSegment Segment, DeleteBatch[] First)> LoadColumnsAsync(
+        SegmentRecord record, Func<FieldId, bool> wanted, List<DeleteFileRecord> deletes, CancellationToken ct)
     {
+        var reader = await OpenAsync(record, ct);
         var manifest = reader.Manifest;
         var files = manifest.Files.Where(f => f.Field == manifest.PrimaryKey || f.Field == FieldId.Timestamp || wanted(f.Field)).ToList();
         var (heap, mappable) = (HeapBytes(files, manifest.Rows), files.Where(IsMappable).Sum(f => f.Bytes));
@@ -160,19 +168,21 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
         }
 
         // Vectors count as well, because the cache falls back to the heap.
-        var lease = await Columns.TakeAsync(heap + mappable, ct);
+        var lease = await Columns.TakeAsync(heap + mappable + (BytesPerDelete * deletes.Sum(f => f.Deletes)), ct);
         var views = new ConcurrentQueue<FileView>();
         try
         {
             var ticks = reader.ReadTicksAsync(ct).AsTask();
             var columns = Task.WhenAll(files.Where(f => f.Field != FieldId.Timestamp).Select(ReadColumnAsync));
-            await Task.WhenAll(ticks, columns);
+            var first = ReadDeletesAsync(deletes.Take(DeleteFilesAtOnce), ct);
+            await Task.WhenAll(ticks, columns, first);
             var (rows, rowTicks) = (new RowBatch(manifest.PrimaryKey, [.. await columns]), await ticks);
-            return await pool.RunAsync(
+            var segment = await pool.RunAsync(
                 () => new SealedSegment(record.Id, record.Partition, rows, rowTicks, [.. views], _ => lease.Dispose())
                 {
                     RowsUntil = record.RowsUntil,
                 }, ct);
+            return (segment, await first);
         }
         catch
         {
@@ -183,7 +193,7 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
 
         async Task<Column> ReadColumnAsync(SegmentFile file)
         {
-            if (!IsMappable(file))
+            if (!IsMappable(file) || file.Bytes < MappedBytesMin)
             {
                 return await reader.ReadColumnAsync(file.Field, ct);
             }

@@ -20,8 +20,8 @@ namespace MiniMilvus.QueryNode.Cold;
 // A top-k search of cold segments in four round trips to the bucket (decision 24):
 //
 //   trip  reads                                        and, if some rows may be invisible
-//   1     each manifest and the centroids              the delete files
-//   2     the nearest lists of 1-bit codes             the keys, the ticks and the filter's columns
+//   1     each manifest and the centroids
+//   2     the nearest lists of 1-bit codes             the keys, the ticks, the delete files and the filter's columns
 //   3     the vectors of the best candidates overall
 //   4     the keys and output fields of the top k
 
@@ -92,6 +92,7 @@ internal sealed class ColdIndexSearch
     private async Task ProbeAsync(Target target, long keyBase, ColdCandidates[] best, CancellationToken ct)
     {
         var stored = target.Part.Stored;
+        using var centroids = await _read.Files.Centroids.TakeAsync(3L * target.File.ColdHeadBytes, ct); // As stored, and as floats.
         var opening = _read.OpenAsync(stored, ct);
         var filtering = FindVisibleAsync(target.Part, ct);
         await Task.WhenAll(opening, filtering, TryScanAsync());

@@ -21,6 +21,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     /// <summary>A prewarm request stays in the catalog. A node that loads the shard later than this does not repeat it.</summary>
     private static readonly TimeSpan s_prewarmLife = TimeSpan.FromMinutes(5);
 
+    private readonly PrewarmRecord? _prewarmAtLoad = catalog.Current.FindCollection(collection)?.Prewarm;
     private volatile PrewarmProgress _prewarm = new(default, 100, null);
 
     /// <summary>Pulsed when the catalog changes or a read leaves a request.</summary>
@@ -99,8 +100,8 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         var now = residents.Now;
         if (record.Prewarm is { } prewarm && prewarm.At != _prewarm.At)
         {
-            var isCurrent = residents.IsPinned(record) || residents.AgeOf(prewarm) < s_prewarmLife;
-            _prewarm = new PrewarmProgress(prewarm.At, isCurrent ? 0 : 100, null);
+            var isCurrent = prewarm != _prewarmAtLoad || residents.IsPinned(record) || residents.AgeOf(prewarm) < s_prewarmLife;
+            _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} was reloaded later; prewarm it again");
             shard.Snapshot.Cold.ToList().ForEach(s => s.RetryAt = now);
         }
 

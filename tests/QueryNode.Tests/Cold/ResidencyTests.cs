@@ -108,7 +108,7 @@ public sealed class ResidencyTests
         Assert.Equal(0, lazy.Node.SealedBytes);
     }
 
-    /// <summary>Q10.</summary>
+    /// <summary>Q10: the load must notice the new delete file.</summary>
     [Fact]
     public async Task Deletes_that_leave_the_buffer_during_a_load_are_applied()
     {
