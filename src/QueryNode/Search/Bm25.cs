@@ -114,7 +114,7 @@ internal sealed class Bm25
     /// <summary>Corpus statistics for a subset of the documents.</summary>
     internal sealed class Part(uint[] tokens)
     {
-        public int Texts { get; set; }
+        public int Texts { get; private set; }
 
         public double Length { get; private set; }
 

@@ -105,9 +105,6 @@ internal sealed class ByteVectorSearch
                 counted.Count(vector.Span);
                 cost += FloatsPerRow;
             }
-
-            // Rows that are older than the field count as empty texts, as they do in an inverted index.
-            counted.Texts = _texts[segment].Allowed?.Count(first, end - first) ?? end - first;
         }
 
         _bm25.Add(counted);

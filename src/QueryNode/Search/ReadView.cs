@@ -131,11 +131,13 @@ internal sealed class ReadView : IDisposable
         FindRows(_predicate, ct);
 
     /// <summary>The visible rows that a search in a field may find: those with a vector.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(FieldId searched, CancellationToken ct) =>
-        Schema.Find(searched) is { IsNullable: true } ? [.. FindVisibleRows(ct).Select(v => v.With(searched))] : FindVisibleRows(ct);
+    public ImmutableArray<VisibleRows> FindVisibleRows(FieldId searched, CancellationToken ct) => WithVectors(searched, FindVisibleRows(ct));
 
     /// <summary>The same whatever the filter.</summary>
-    public ImmutableArray<VisibleRows> FindLiveRows(CancellationToken ct) => FindRows(null, ct);
+    public ImmutableArray<VisibleRows> FindLiveRows(FieldId searched, CancellationToken ct) => WithVectors(searched, FindRows(null, ct));
+
+    private ImmutableArray<VisibleRows> WithVectors(FieldId searched, ImmutableArray<VisibleRows> rows) =>
+        Schema.Find(searched) is { IsNullable: true } ? [.. rows.Select(v => v.With(searched))] : rows;
 
     private ImmutableArray<VisibleRows> FindRows(ColumnPredicate? predicate, CancellationToken ct) =>
         [.. Segments.Select(s => VisibleRows.At(s, At, predicate, Expired, ct)).Where(c => c.Rows > 0)];

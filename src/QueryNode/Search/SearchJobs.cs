@@ -31,8 +31,8 @@ internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema,
     /// <summary>Adds the view's texts to <see cref="Statistics"/>.</summary>
     public async Task CountTextsAsync(CancellationToken ct)
     {
-        var search = await view.RunAsync(
-            pool, () => new ByteVectorSearch(request, [], view.FindLiveRows(ct), weights, view.At, options, ListDim, Statistics), ct);
+        var search = await view.RunAsync(pool, () => new ByteVectorSearch(
+            request, [], view.FindLiveRows(request.VectorField, ct), weights, view.At, options, ListDim, Statistics), ct);
         await ShareAsync(new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)), ct);
     }
 
@@ -106,7 +106,7 @@ internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema,
     {
         var visible = view.FindVisibleRows(request.VectorField, ct);
         var texts = request.Metric != MetricType.BM25 || Statistics is not null ? []
-            : view.Filter is null ? visible : view.FindLiveRows(ct);
+            : view.Filter is null ? visible : view.FindLiveRows(request.VectorField, ct);
         var search = new ByteVectorSearch(request, visible, texts, weights, view.At, options, ListDim, Statistics);
         var (counts, parts) = (new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)),
             new TimeSlicedWork(search.Parts, options.SliceFloats, part =>
