@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Postings;
 
@@ -87,7 +86,8 @@ public sealed class PackedPostings
     }
 
     /// <summary>Sets the rows in which the counts of the terms that occur add up to the minimum.</summary>
-    internal void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, BitSet into)
+    /// <param name="into">A bitmap of the segment's rows.</param>
+    internal void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, Span<ulong> into)
     {
         int[]? sums = null;
         uint[] buffer = ArrayPool<uint>.Shared.Rent(RangeRows * Ranges);
@@ -95,14 +95,17 @@ public sealed class PackedPostings
         {
             int offset = Find(term);
             if (offset < 0) continue;
+            if (count < minimum && sums is null) Array.Clear(sums = ArrayPool<int>.Shared.Rent(Rows));
             foreach (uint posting in ListAt(offset).Decode(buffer))
             {
-                int row = PostingBlock.RowOf(posting);
-                if (count >= minimum || ((sums ??= new int[Rows])[row] += count) >= minimum) into.Set(FirstRow + row);
+                int row = PostingBlock.RowOf(posting), bit = FirstRow + row;
+                int sum = sums is null ? count : sums[row] += count;
+                into[bit >> 6] |= (sum >= minimum ? 1UL : 0) << bit;
             }
         }
 
         ArrayPool<uint>.Shared.Return(buffer);
+        if (sums is not null) ArrayPool<int>.Shared.Return(sums);
     }
 
     /// <summary>The offset of a term's posting list, or −1.</summary>

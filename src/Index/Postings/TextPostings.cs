@@ -58,10 +58,10 @@ public sealed class TextPostings
             if (TermOf(token) is { } term) terms.Add((term, count));
         }
 
-        var found = new BitSet(_rows);
-        if (terms.Sum(t => (long)t.Count) < query.Minimum) return found;
+        if (terms.Sum(t => (long)t.Count) < query.Minimum) return new BitSet(_rows);
+        ulong[] found = new ulong[PackedPostings.RangesOf(_rows)];
         foreach (PackedPostings block in Blocks) block.Match(CollectionsMarshal.AsSpan(terms), query.Minimum, found);
-        return found;
+        return BitSet.FromWords(found, _rows);
     }
 
     /// <summary>The characters are padded so that the postings are aligned to 4 bytes.</summary>
