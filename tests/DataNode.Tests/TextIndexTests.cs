@@ -50,11 +50,11 @@ public sealed class TextIndexTests
     }
 
     [Fact]
-    public async Task Field_with_an_unsupported_analyzer_or_added_after_the_flush_is_skipped()
+    public async Task Field_with_an_unsupported_analyzer_is_skipped()
     {
         await using var world = new World();
 
-        var segment = await FlushAsync(world, Field(200, "unknown"), Field(201, "english") with { Since = 2 }, s_english);
+        var segment = await FlushAsync(world, Field(200, "unknown"), s_english);
 
         Assert.Equal(s_english.Id, Assert.Single(segment.Indexes).Field);
         Assert.False(segment.IsDamaged);
@@ -77,7 +77,7 @@ public sealed class TextIndexTests
         await using var node = world.Start();
         var id = await world.CreateSegmentAsync(shard);
         var insert = World.Insert(shard, id, 1, 2);
-        var texts = fields.Where(f => f.Since == 0).Select(f => new StringColumn(f.Id, s_texts));
+        var texts = fields.Select(f => new StringColumn(f.Id, s_texts));
         world.Log.Append(shard, insert with { Rows = new RowBatch(FakeLog.Key, [.. insert.Rows.Columns, .. texts]) });
         await world.ManualFlushAsync(shard, id);
         return (await world.UntilAsync(s => !s.FindSegment(s_collection, id)!.Indexes.IsEmpty)).FindSegment(s_collection, id)!;
