@@ -7,7 +7,7 @@ namespace MiniMilvus.Index.Cold;
 public sealed class ColdCandidates
 {
     /// <summary>The half-width of an estimate's confidence interval at effort 1, in standard deviations.</summary>
-    private const double Deviations = 1.2;
+    private const double Deviations = 1.1;
     private const int RowsPerHit = 4;
     private const int ExtraRows = 60;
     private const double EffortMax = 8;

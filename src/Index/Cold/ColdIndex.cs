@@ -12,8 +12,8 @@ namespace MiniMilvus.Index.Cold;
 /// </summary>
 public sealed class ColdIndex
 {
-    private const int RangesMax = 8;
-    private const double ProbedShareMax = 0.5;
+    private const int RangesMax = 4;
+    private const double ProbedShareMax = 0.4;
     private const double ProbedRowsPerRoot = 100;
     private const double ProbedRowsPerHit = 10;
 
