@@ -48,6 +48,9 @@ public sealed record DataNodeOptions
     /// <summary>Parts of one index's build that are queued on the compute pool at the same time. The index does not depend on it.</summary>
     public int IndexThreads { get; init; } = Environment.ProcessorCount;
 
+    /// <summary>Whether dense indexes get a cold index. The server sets it when objects are stored in a bucket.</summary>
+    public bool WritesColdIndexes { get; init; }
+
     /// <summary>A shard's deletes become a file at this many keys …</summary>
     public int DeleteCountMax { get; init; } = 100_000;
 

@@ -1,9 +1,11 @@
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
@@ -127,6 +129,8 @@ public sealed class ObjectCheck
             case ".idx" when Leading(parts[^1]) is { } index:
                 IndexFile.Decode(content, index, key);
                 break;
+            case ".cold" when !EndsWithChecksum(content.Span):
+                throw MiniMilvusException.Corrupted($"{key}: expected a valid checksum at the end of {content.Length} bytes, found none");
             case ".del" when parts.Length > 1 && Leading(parts[1]) is { } collection:
                 DeleteFile.Decode(content, new CollectionId(collection), key);
                 break;
@@ -134,6 +138,9 @@ public sealed class ObjectCheck
 
         return 0;
     }
+
+    private static bool EndsWithChecksum(ReadOnlySpan<byte> file) =>
+        file.Length > sizeof(uint) && Crc32C.Of(file[..^sizeof(uint)]) == BinaryPrimitives.ReadUInt32LittleEndian(file[^sizeof(uint)..]);
 
     /// <summary>The number before the first '-' or '.', as <see cref="ObjectPaths"/> writes it.</summary>
     private static long? Leading(string name) =>
@@ -153,6 +160,7 @@ public sealed class ObjectCheck
                 case CatalogKeyKind.Segment when CatalogCodec.Segment(entry) is { State: SegmentState.Flushed } segment:
                     named.Add(segment.ManifestPath);
                     named.UnionWith(segment.Indexes.Select(i => i.Path));
+                    named.UnionWith(segment.Indexes.Where(i => i.ColdBytes > 0).Select(i => ObjectPaths.ColdIndexOf(i.Path)));
                     break;
                 case CatalogKeyKind.DeleteFile:
                     named.Add(CatalogCodec.DeleteFile(entry).Path);

@@ -205,12 +205,15 @@ public sealed class SnapshotTests
         var match = MatchIndexes.IdOf(new FieldId(101));
         foreach (var id in new[] { defined, match, await world.Role.AllocateIdsAsync(1, default) })
         {
-            var index = new SegmentIndexRecord(id, new FieldId(101), $"{id}.idx", 1);
+            var index = new SegmentIndexRecord(id, new FieldId(101), $"{id}.idx", 1) { ColdHeadBytes = 2, ColdBytes = 3 };
             await world.Role.CommitAsync(new CommitIndex(world.Shard, world.Term, segment.Id, index), default);
         }
 
         await world.ForkAsync("f", "s");
         Assert.Equal([defined, match], Assert.Single(await world.SegmentsAsync("f")).Indexes.Select(i => i.IndexId));
+        var copies = await world.SegmentsAsync("f");
+        Assert.All(Assert.Single(copies).Indexes, i => Assert.Equal((2, 3L), (i.ColdHeadBytes, i.ColdBytes)));
+        Assert.True(new SharedFiles(copies, []).Contains($"{defined}.idx.cold"));
     }
 
     /// <summary>F6: an ordinary collection would move.</summary>

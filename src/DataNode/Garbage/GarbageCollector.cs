@@ -148,7 +148,8 @@ internal sealed class GarbageCollector(
             }
 
             filled.Add(segment.Id);
-            if (ObjectPaths.ParseAttempt(key) is { } number && isPast(number) && !IsNamed(segment, key, number, settled))
+            var file = ObjectPaths.IndexFileOf(key); // A cold index lives as long as its index file.
+            if (ObjectPaths.ParseAttempt(file) is { } number && isPast(number) && !IsNamed(segment, file, number, settled))
             {
                 garbage.Add(key);
             }

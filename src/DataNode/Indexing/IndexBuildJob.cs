@@ -13,6 +13,7 @@ using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Garbage;
+using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Postings;
@@ -40,8 +41,8 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            var (content, reusedRows) = MatchIndexes.IsMatchIndex(index.Id)
-                ? (await IndexTextAsync(reader, owner.Schema.Find(index.Field)!, ct), 0)
+            var (content, reusedRows, cold) = MatchIndexes.IsMatchIndex(index.Id)
+                ? (await IndexTextAsync(reader, owner.Schema.Find(index.Field)!, ct), 0, default)
                 : await IndexVectorsAsync(reader, missing, ct);
             var rows = (int)segment.Rows;
 
@@ -52,8 +53,14 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
                 objects, path, index.Id, reader.Indexed(index.Field), content, ct);
             content = default; // Frees the index before a query node maps its file.
             memory.Released(bytes);
-            await lease.CommitAsync(
-                new CommitIndex(segment.Channel, lease.Term, segment.Id, new SegmentIndexRecord(index.Id, index.Field, path, bytes)), ct);
+            var record = new SegmentIndexRecord(index.Id, index.Field, path, bytes);
+            if (!cold.File.IsEmpty)
+            {
+                await objects.PutAsync(ObjectPaths.ColdIndexOf(path), new ReadOnlySequence<byte>(cold.File), PutCondition.Always, ct);
+                record = record with { ColdHeadBytes = cold.HeadBytes, ColdBytes = cold.File.Length };
+            }
+
+            await lease.CommitAsync(new CommitIndex(segment.Channel, lease.Term, segment.Id, record), ct);
             Log.IndexBuilt(log, segment.Id, index.Id, rows, reusedRows, bytes);
             metrics.IndexBuilt(time.GetElapsedTime(began));
             if (stations.IsEnabled)
@@ -95,24 +102,32 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         return await TextPostingsWriter.BuildAsync((StringColumn)await reader.ReadColumnAsync(field.Id, ct), analyzer, compute, ct);
     }
 
-    private async Task<(ReadOnlyMemory<byte> Content, int ReusedRows)> IndexVectorsAsync(
+    private async Task<(ReadOnlyMemory<byte> Content, int ReusedRows, (ReadOnlyMemory<byte> File, int HeadBytes) Cold)> IndexVectorsAsync(
         SegmentReader reader, MissingIndex missing, CancellationToken ct)
     {
         var (_, owner, segment, index) = missing;
         var (vectors, view) = await reader.ViewColumnAsync(index.Field, ct);
         using (view) // A started pool job always finishes before its task completes, so none outlives the view.
         {
-            return vectors is SparseVectorColumn sparse
-                ? (await PostingFile.BuildAsync(sparse.Values, compute, ct), 0)
-                : await BuildAsync(vectors, segment, index, IndexPlan.Of(owner.Schema, index), ct);
+            if (vectors is SparseVectorColumn sparse)
+            {
+                return (await PostingFile.BuildAsync(sparse.Values, compute, ct), 0, default);
+            }
+
+            var source = ContiguousVectors.Of(index.Metric, vectors);
+            // The cold index comes first, so that its training sample is not in memory together with the graph.
+            var cold = options.WritesColdIndexes && ColdIndexBuilder.Serves(source)
+                ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
+                : default;
+            var (content, reusedRows) = await BuildAsync(source, segment, index, IndexPlan.Of(owner.Schema, index), ct);
+            return (content, reusedRows, cold);
         }
     }
 
     /// <returns>The serialized index and the number of rows reused from an existing graph.</returns>
     private async Task<(ReadOnlyMemory<byte> Content, int ReusedRows)> BuildAsync(
-        Column vectors, SegmentRecord segment, IndexRecord index, IndexPlan plan, CancellationToken ct)
+        ContiguousVectors source, SegmentRecord segment, IndexRecord index, IndexPlan plan, CancellationToken ct)
     {
-        var source = ContiguousVectors.Of(index.Metric, vectors);
         switch (plan)
         {
             case IndexPlan.Lists lists:

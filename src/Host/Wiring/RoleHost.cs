@@ -292,6 +292,7 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
                 {
                     Address = address,
                     PChannels = [.. _coordinatorRole?.PChannels ?? []], // elsewhere the settings of the coordinator are not known
+                    WritesColdIndexes = options.StorageType == StorageType.Remote,
                     Compaction = options.DataCoord,
                     Retention = options.Common,
                 }));

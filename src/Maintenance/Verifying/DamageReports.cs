@@ -34,6 +34,7 @@ public sealed class DamageReports(CatalogView catalog, ICoordinator coordinator)
             return null;
         }
 
+        key = ObjectPaths.IndexFileOf(key); // Rebuilding an index also rebuilds its cold index.
         if (ObjectPaths.IsIndexFile(key))
         {
             var index = segment.Indexes.FirstOrDefault(i => i.Path == key);

@@ -26,5 +26,5 @@ public sealed class SharedFiles
 
     public static SharedFiles Of(CatalogSnapshot catalog) => new(catalog.AllSegments, catalog.AllDeleteFiles);
 
-    public bool Contains(string key) => _paths.Contains(ObjectPaths.ManifestOf(key));
+    public bool Contains(string key) => _paths.Contains(ObjectPaths.ManifestOf(ObjectPaths.IndexFileOf(key)));
 }
