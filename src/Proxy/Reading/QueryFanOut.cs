@@ -55,7 +55,7 @@ internal sealed class QueryFanOut(
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw MiniMilvusException.Unavailable(
-                $"collection '{collection.Name}': no answer at timestamp {guarantee} within {options.ReadTimeout}", e);
+                $"collection '{collection.Name}': no answer at timestamp {guarantee} within {options.ReadTimeout} (Proxy:ReadTimeout)", e);
         }
         finally
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -104,10 +105,10 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
 
     /// <summary>Loads a private copy with keys, ticks, the wanted fields and deletes, but no index. The caller releases it.</summary>
     public async Task<SealedSegment> LoadAsync(
-        StoredFiles files, ReadOnlyMemory<LoggedDelete> buffered, Func<FieldId, bool> wanted, CancellationToken ct)
+        StoredFiles files, ReadOnlyMemory<LoggedDelete> buffered, Func<FieldId, bool> wanted, AsyncGate queue, CancellationToken ct)
     {
         var deletes = files.Deletes.ToList();
-        var (segment, first) = await LoadColumnsAsync(files.Record, wanted, deletes, ct);
+        var (segment, first) = await LoadColumnsAsync(files.Record, wanted, deletes, queue, ct);
         try
         {
             await ApplyAsync(segment, first, default, ct);
@@ -155,7 +156,7 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
 
     /// <summary>Also reads the first delete files, in the same round trip.</summary>
     private async Task<(SealedSegment Segment, DeleteBatch[] First)> LoadColumnsAsync(
-        SegmentRecord record, Func<FieldId, bool> wanted, List<DeleteFileRecord> deletes, CancellationToken ct)
+        SegmentRecord record, Func<FieldId, bool> wanted, List<DeleteFileRecord> deletes, AsyncGate queue, CancellationToken ct)
     {
         var reader = await OpenAsync(record, ct);
         var manifest = reader.Manifest;
@@ -168,7 +169,7 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
         }
 
         // Vectors count as well, because the cache falls back to the heap.
-        var lease = await Columns.TakeAsync(heap + mappable + (BytesPerDelete * deletes.Sum(f => f.Deletes)), ct);
+        var lease = await Columns.TakeAsync(heap + mappable + (BytesPerDelete * deletes.Sum(f => f.Deletes)), queue, ct);
         var views = new ConcurrentQueue<FileView>();
         try
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
@@ -37,6 +38,7 @@ internal sealed class ColdRead : IDisposable
     private readonly MessageRoom _room;
     private readonly AnswerSize _size;
     private readonly ConcurrentQueue<StoredSegment> _used = [];
+    private readonly AsyncGate _queue = new();
 
     private ColdRead(
         ReadView view, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output, ColdFiles files, MessageRoom room, AnswerSize size)
@@ -88,7 +90,8 @@ internal sealed class ColdRead : IDisposable
     public async Task<ReadView> LoadAsync(ColdPart part, ImmutableArray<FieldId> fields, CancellationToken ct)
     {
         _used.Enqueue(part.Stored);
-        var segment = await Files.ReadAsync(part.Stored, () => Files.LoadAsync(part.Stored.Files, part.Buffered, fields.Contains, ct));
+        var segment = await Files.ReadAsync(
+            part.Stored, () => Files.LoadAsync(part.Stored.Files, part.Buffered, fields.Contains, _queue, ct));
         var view = Resident.Over([segment]);
         segment.Release();
         return view;

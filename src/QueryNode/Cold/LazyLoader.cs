@@ -18,6 +18,9 @@ namespace MiniMilvus.QueryNode.Cold;
 internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, CatalogView catalog, ResidentSet residents, ShardParts parts,
     HashSet<SegmentId> suspects, TimeProvider time, ILogger logger)
 {
+    /// <summary>Interim indexes, and evicted segments that are still being read, occupy reserved memory for a while.</summary>
+    private const int ShortagesMax = 3;
+
     /// <summary>A prewarm request stays in the catalog. A node that loads the shard later than this does not repeat it.</summary>
     private static readonly TimeSpan s_prewarmLife = TimeSpan.FromMinutes(5);
 
@@ -67,6 +70,14 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         }
     }
 
+    public void ClearSuspects()
+    {
+        lock (suspects)
+        {
+            suspects.Clear();
+        }
+    }
+
     /// <summary>Loads a segment's rows if there is space for them and its indexes. The caller publishes or releases it.</summary>
     public async Task<SealedSegment?> TryLoadAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
     {
@@ -76,18 +87,14 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             return null;
         }
 
-        SealedSegment? segment = null;
         try
         {
-            return segment = await parts.Loader.LoadAsync(stored.Record, residency, ct);
+            return await parts.Loader.LoadAsync(stored.Record, residency, ct);
         }
-        catch (MiniMilvusException e) when (e.Reason == ErrorReason.CapacityExceeded)
+        catch
         {
-            return null; // Interim indexes, or evicted segments that are still being read, occupy the memory.
-        }
-        finally
-        {
-            (segment is null ? residency : null)?.Dispose();
+            residency.Dispose();
+            throw;
         }
     }
 
@@ -102,7 +109,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         {
             var isCurrent = prewarm != _prewarmAtLoad || residents.IsPinned(record) || residents.AgeOf(prewarm) < s_prewarmLife;
             _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} was reloaded later; prewarm it again");
-            shard.Snapshot.Cold.ToList().ForEach(s => s.RetryAt = now);
+            shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));
         }
 
         var wantsAll = IsPrewarming || residents.IsPinned(record);
@@ -131,25 +138,27 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     private async Task PromoteAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
     {
         using var slot = await residents.Loads.TakeAsync(1, ct);
+        var isTooLarge = true;
         try
         {
             if (await residents.Files.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct)))
             {
                 return;
             }
-
-            if (IsPrewarming)
-            {
-                _prewarm = _prewarm with
-                {
-                    Failure = $"segment {stored.Id} cannot be held within Cache:DiskBytesMax, QueryNode:SealedBytesMax and "
-                        + "QueryNode:SegmentIdleTimeout; it is read from the bucket on demand",
-                };
-            }
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
             Log.LoadFailed(logger, e, shard.Channel, stored.Id, ResidentSet.Hysteresis);
+            isTooLarge = e is MiniMilvusException { Reason: ErrorReason.CapacityExceeded } && ++stored.Shortages >= ShortagesMax;
+        }
+
+        if (isTooLarge && IsPrewarming)
+        {
+            _prewarm = _prewarm with
+            {
+                Failure = $"segment {stored.Id} cannot be held within Cache:DiskBytesMax, QueryNode:SealedBytesMax and "
+                    + "QueryNode:SegmentIdleTimeout; it is read from the bucket on demand",
+            };
         }
 
         (stored.IsRequested, stored.RetryAt) = (false, residents.Now + ResidentSet.Hysteresis);

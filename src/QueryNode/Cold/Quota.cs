@@ -18,6 +18,13 @@ internal sealed class Quota(long max)
         return new Lease(_budget, amount);
     }
 
+    /// <param name="reader">Lets one request of a read queue at a time, so that other reads do not wait for a whole scan.</param>
+    public async ValueTask<Lease> TakeAsync(long amount, AsyncGate reader, CancellationToken ct)
+    {
+        using var turn = await reader.EnterAsync(ct);
+        return await TakeAsync(amount, ct);
+    }
+
     internal readonly struct Lease(GrowingBudget budget, long amount) : IDisposable
     {
         public void Dispose() => budget.Release(amount);

@@ -40,6 +40,9 @@ internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
     /// <summary>The earliest time for another attempt to load it.</summary>
     public TimeSpan RetryAt { get; set; }
 
+    /// <summary>How often a load has run out of memory since the last prewarm request.</summary>
+    public int Shortages { get; set; }
+
     public bool IsRequested { get; set; }
 
     /// <summary>Why its column or delete files could not be read from the bucket.</summary>
@@ -66,5 +69,6 @@ internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
         requested.Pulse();
     }
 
-    public LoadedSegment Describe() => new(Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, IsIndexed: !Record.Indexes.IsEmpty);
+    public LoadedSegment Describe() =>
+        new(Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, IsIndexed: Record.Indexes.Any(i => !MatchIndexes.IsMatchIndex(i.IndexId)));
 }

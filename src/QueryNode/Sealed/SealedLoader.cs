@@ -177,7 +177,7 @@ internal sealed class SealedLoader(
     public void KeepGraphs(SealedSegment segment, GrowingSegment growing, CollectionRecord collection, QueryNodeMetrics metrics)
     {
         var fields = collection.Indexes.Where(
-            i => !segment.HasIndex(i.Field, i.Id)
+            i => !segment.HasIndex(i.Field, i.Id) && segment.Residency?.Skipped.Contains(i.Field) != true
                 && growing.Vectors.Any(v => v.Field == i.Field && v.IndexBytes > 0)).Select(i => i.Field).ToImmutableArray();
         if (fields.IsEmpty || memory.Pressure > 0 || IsMostlyDeleted(growing))
         {

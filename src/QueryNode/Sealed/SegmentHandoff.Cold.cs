@@ -40,6 +40,11 @@ internal sealed partial class SegmentHandoff
             }
         }
 
+        if (damaged.Count + _damagedDeletes.Count == 0)
+        {
+            lazy.ClearSuspects();
+        }
+
         var (lineage, filesOf) = (LineageOf(view), FilesIn(view));
         foreach (var intact in Flushed(view, record).Where(s => !damaged.Exists(d => d.Record.Id == s.Id)).OrderBy(s => s.Id.Value))
         {
@@ -66,14 +71,25 @@ internal sealed partial class SegmentHandoff
         {
             UsedAt = snapshot.Stored.Select(s => s.UsedAt).Append(TimeSpan.MinValue).Max(),
         };
-        if (snapshot.Segments.Any(s => s.Id == record.Id || ancestors.Contains(s.Id))
-            && await Files.RefetchingAsync(record, () => lazy.TryLoadAsync(stored, owner, ct)) is { } segment)
+        if (snapshot.Segments.Any(s => s.Id == record.Id || ancestors.Contains(s.Id)) && await TryLoadAsync() is { } segment)
         {
             return segment;
         }
 
         shard.HandOff(stored, ancestors, record.PurgedUntil);
         return null;
+
+        async Task<SealedSegment?> TryLoadAsync()
+        {
+            try
+            {
+                return await Files.RefetchingAsync(record, () => lazy.TryLoadAsync(stored, owner, ct));
+            }
+            catch (MiniMilvusException e) when (e.Reason == ErrorReason.CapacityExceeded)
+            {
+                return null;
+            }
+        }
     }
 
     /// <summary>Gives the stored segments that are still flushed their current index and delete files (Q10).</summary>
@@ -103,7 +119,9 @@ internal sealed partial class SegmentHandoff
     private Func<SegmentRecord, StoredFiles> FilesIn(CatalogSnapshot view)
     {
         var deletes = view.DeleteFilesOf(channel).Values.Where(f => !_damagedDeletes.Exists(d => d.Record.Id == f.Id)).ToImmutableArray();
-        return record => new StoredFiles(record, deletes, view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning);
+        var checkpoint = _damagedDeletes.Select(d => d.Record.From)
+            .Aggregate(view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning, LogPosition.Min);
+        return record => new StoredFiles(record, deletes, checkpoint);
     }
 
     private static async Task<MiniMilvusException?> FindDamageAsync(Task read)

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests.Cold;
@@ -117,6 +119,17 @@ public sealed class ColdReadTests
 
         lazy.Bucket.BeforeRead = _ => Task.CompletedTask;
         AssertSame(expected, await world.SearchAsync(50, World.VectorOf(7), node: lazy.Node));
+    }
+
+    [Fact]
+    public async Task Small_read_does_not_wait_for_all_segments_of_a_scan()
+    {
+        var (quota, scan) = (new Quota(10), new AsyncGate());
+        var segments = Enumerable.Range(0, 5).Select(_ => quota.TakeAsync(10, scan, default).AsTask()).ToList();
+        var lookup = quota.TakeAsync(1, new AsyncGate(), default).AsTask();
+        (await segments[0]).Dispose();
+        (await segments[1]).Dispose();
+        Assert.Same(lookup, await Task.WhenAny(lookup, segments[2]));
     }
 
     [Fact]
