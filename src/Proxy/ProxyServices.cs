@@ -47,6 +47,7 @@ internal static class ProxyServices
             new DatabaseHandler(catalog, schemas),
             new IndexHandler(catalog, options),
             new LoadHandler(catalog, given.QueryNodes),
+            new PrewarmHandler(catalog, given.QueryNodes),
             new ReplicaHandler(catalog),
             counter,
             new SegmentHandler(catalog, given.QueryNodes),

@@ -103,6 +103,7 @@ internal sealed record IsolationProbe(ProbedObjects Target, string Database, str
         (_, "partition_name" or "partition_names") => Partition,
         (_, "channel" or "channel_names") => Target.Channel,
         (_, "files") => $"{Target.Database}/rows.json",
+        (_, "taskID") => $"{Target.CollectionId}-1",
         (_, "expr") => "id > 0",
         (_, "field_name") => "vector",
         (_, "resource_group") => "__default_resource_group",

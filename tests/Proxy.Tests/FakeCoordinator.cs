@@ -20,6 +20,8 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
     /// <summary>Thrown by the next call, once.</summary>
     public Exception? FailNext { get; set; }
 
+    public bool IgnoresPrewarm { get; set; }
+
     public Timestamp LastGranted { get; private set; }
 
     /// <summary>The oracle's time, where that is not the clock's.</summary>
@@ -149,6 +151,8 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
             case AwaitImports c:
                 var importing = CatalogCodec.Collection((await meta.GetAsync(CatalogKeys.Collection(c.Collection), ct))!);
                 return await SaveAsync(ImportsEnd(importing));
+            case LoadCollection { PrewarmTimeToLive: { } ttl } c when !IgnoresPrewarm:
+                return await SaveAsync(await FindAsync(c.Database, c.Name) with { Prewarm = new PrewarmRecord(Now(), ttl) });
             case LoadCollection c:
                 return await SaveAsync(PartitionLoading.Load(await FindAsync(c.Database, c.Name), c.Partitions) with
                 {

@@ -22,6 +22,8 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
 
     public int Progress { get; set; } = 100;
 
+    public PrewarmProgress? Prewarm { get; set; }
+
     public Func<CancellationToken, Task> BeforeAnswer { get; set; } = _ => Task.CompletedTask;
 
     public async ValueTask<SearchResult> SearchAsync(SearchRequest request, CancellationToken ct)
@@ -89,6 +91,7 @@ internal sealed class FakeQueryNode(FakeLog log, Func<CollectionId, CollectionRe
         return new LoadStatus(Progress, [new LoadedSegment(new SegmentId(5), new PartitionId(6), true, 10, 400, false)])
         {
             Failure = LoadFailure,
+            Prewarm = Prewarm,
         };
     }
 

@@ -128,9 +128,9 @@ public sealed class GrantTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("Collection", "books", "Load", "GetLoadState GetLoadingProgress", "GetFlushState")]
+    [InlineData("Collection", "books", "Load", "Prewarm GetLoadState GetLoadingProgress", "GetFlushState")]
     [InlineData("Collection", "books", "Flush", "GetFlushState", "GetLoadState")]
-    [InlineData("Collection", "books", "GetLoadingProgress", "GetLoadingProgress", "LoadCollection")]
+    [InlineData("Collection", "books", "GetLoadingProgress", "GetLoadingProgress", "LoadCollection Prewarm")]
     [InlineData("Collection", "books", "ReadOnly", "Search Query", "Insert")]
     [InlineData("Collection", "*", "ReadWrite", "Search Insert CreateAlias", "DropCollection")]
     [InlineData("Global", "*", "All", "Insert DropCollection CreateCredential", "DropDatabase OperatePrivilegeV2 BackupRBAC")]
@@ -156,6 +156,7 @@ public sealed class GrantTests : IAsyncLifetime
             Assert.Equal(name == "books", await MayAsync("Query", new QueryRequest { CollectionName = "current" }));
             var id = _world.Catalog.Current.FindCollection("default", name)!.Id.Value;
             Assert.Equal(name == "books", await MayAsync("ManualCompaction", new ManualCompactionRequest { CollectionID = id }, "b"));
+            Assert.Equal(name == "books", await MayAsync("DescribePrewarmTask", new DescribePrewarmTaskRequest { TaskID = $"{id}-1" }));
         }
     }
 

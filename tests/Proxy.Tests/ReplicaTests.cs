@@ -16,7 +16,7 @@ namespace MiniMilvus.Proxy.Tests;
 /// <summary>Reads where several query nodes have a collection, together or each.</summary>
 public sealed class ReplicaTests
 {
-    private sealed class Nodes : IAsyncDisposable
+    internal sealed class Nodes : IAsyncDisposable
     {
         private readonly Dictionary<string, FakeQueryNode> _nodes = [];
 

@@ -122,7 +122,7 @@ public sealed class ServiceTests
             }
         }
 
-        Assert.True(refused > 40, $"only {refused} RPCs were refused");
+        Assert.True(refused > 38, $"only {refused} RPCs were refused");
     }
 
     [Fact]

@@ -73,6 +73,20 @@ public sealed partial class MilvusCollection
             new LoadCollectionRequest { CollectionName = Name, ReplicaNumber = replicaNumber }, _client.Options(cancellationToken))
             .ResponseAsync;
 
+    /// <summary>Loads the collection if necessary, and starts to fetch its loaded partitions from object storage.</summary>
+    /// <param name="timeToLive">How long the data is protected from eviction, rounded up to whole seconds.</param>
+    /// <param name="loadFields">The fields to hold. By default a loaded collection keeps its loaded fields.</param>
+    /// <param name="cancellationToken">Cancels the request, but not a task that has started.</param>
+    /// <returns>The id for <see cref="MilvusClient.WaitForPrewarmAsync"/>.</returns>
+    public async Task<string> PrewarmAsync(
+        TimeSpan timeToLive = default, IEnumerable<string>? loadFields = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeToLive, TimeSpan.Zero);
+        var request = new PrewarmRequest { CollectionName = Name, TtlSeconds = (long)Math.Ceiling(timeToLive.TotalSeconds) };
+        request.LoadFields.AddRange(loadFields ?? []);
+        return (await _client.Service.PrewarmAsync(request, _client.Options(cancellationToken))).TaskID;
+    }
+
     /// <summary>Unloads the collection from the query nodes.</summary>
     public Task ReleaseAsync(CancellationToken cancellationToken = default) =>
         _client.Service.ReleaseCollectionAsync(

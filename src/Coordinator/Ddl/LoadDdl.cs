@@ -14,8 +14,18 @@ internal sealed class LoadDdl(DdlContext context)
     public async ValueTask<long> LoadAsync(LoadCollection command, CancellationToken ct)
     {
         var (record, entry) = await context.RequireAsync(command.Database, command.Name, ct);
-        LoadFields.RequireIndexes(record, command.Fields);
-        var loaded = PartitionLoading.Load(record, command.Partitions);
+        if (!LoadFields.AreKept(record, command))
+        {
+            LoadFields.RequireIndexes(record, command.Fields);
+        }
+
+        var loaded = record.IsLoaded && command.PrewarmTimeToLive is not null ? record : PartitionLoading.Load(record, command.Partitions);
+        loaded = loaded with
+        {
+            SkippedFields = LoadFields.Skipped(record, command),
+            Prewarm = command.PrewarmTimeToLive is { } ttl ? new PrewarmRecord(await context.NowAsync(ct), ttl) : record.Prewarm,
+        };
+
         // Older clients send 1 by default. It is recorded only if it changes the count, so that it does not hide a later property.
         if (command.Replicas > 1 || (command.Replicas == 1 && (await PlacesAsync(loaded, await _groups.ReadAsync(ct), ct)).Length > 1))
         {
@@ -120,7 +130,8 @@ internal sealed class LoadDdl(DdlContext context)
     /// Writes nothing where nothing changes: every worker of a client may load its collection when it starts, all at once.
     /// </summary>
     private async ValueTask<long> SetAsync(CollectionRecord before, CollectionRecord after, MetaEntry entry, CancellationToken ct) =>
-        (before.IsLoaded, before.IsLoadedByPartition) == (after.IsLoaded, after.IsLoadedByPartition)
+        (before.IsLoaded, before.IsLoadedByPartition, before.Prewarm) == (after.IsLoaded, after.IsLoadedByPartition, after.Prewarm)
+            && (before.SkippedFields ?? []).SequenceEqual(after.SkippedFields ?? [])
             && HaveSamePlaces(before, after) && before.Partitions.SequenceEqual(after.Partitions)
             ? entry.ModRevision
             : await context.UpdateAsync(after, entry, ct);

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Snapshots;
 using MiniMilvus.Storage.Catalog;
 
@@ -24,6 +25,7 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
             RenameCollectionRequest r => [new(database), new(r.NewDBName.Length > 0 ? r.NewDBName : database)],
             RestoreSnapshotRequest r => [new(database, r.CollectionName), TargetOf(r, database)],
             GetRestoreSnapshotStateRequest r => ById(new CollectionId(r.JobId), snapshot),
+            DescribePrewarmTaskRequest r => PrewarmTaskId.TryParse(r.TaskID) is { } task ? ById(task.Collection, snapshot) : null,
             UnpinSnapshotDataRequest r => SnapshotHandler.PinnedBy(snapshot, r.PinId) is { } pinned
                 ? ById(pinned.Collection, snapshot)
                 : null,
@@ -40,7 +42,7 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
     /// <summary>Whether the request identifies an object by id alone. Such an object may be newer than the cached catalog.</summary>
     public static bool UsesIds(IMessage? request) =>
         request is GetImportStateRequest or GetFlushStateRequest or GetCompactionStateRequest or GetCompactionPlansRequest
-            or GetRestoreSnapshotStateRequest or UnpinSnapshotDataRequest
+            or GetRestoreSnapshotStateRequest or UnpinSnapshotDataRequest or DescribePrewarmTaskRequest
         || (Field(request, "collectionID") is long and not 0 && CollectionsIn(request).Count == 0);
 
     /// <summary>The database in the message, else the current one; null if the message has no such field.</summary>

@@ -12,7 +12,7 @@ internal sealed class DatabaseRestrictions(CatalogView catalog)
 
     private const string CollectionDdl = "CreateCollection DropCollection TruncateCollection RenameCollection AlterCollection "
         + "AlterCollectionField AlterCollectionSchema AddCollectionField AddCollectionFunction AlterCollectionFunction "
-        + "DropCollectionFunction LoadCollection ReleaseCollection CreateAlias AlterAlias DropAlias RestoreSnapshot";
+        + "DropCollectionFunction LoadCollection Prewarm ReleaseCollection CreateAlias AlterAlias DropAlias RestoreSnapshot";
 
     private const string PartitionDdl = "CreatePartition DropPartition LoadPartitions ReleasePartitions";
     private const string Index = "CreateIndex AlterIndex DropIndex";

@@ -71,10 +71,15 @@ internal static partial class CompatibilityTable
         Applied("DescribeIndexRequest, GetIndexStateRequest, GetIndexBuildProgressRequest, DropIndexRequest", "field_name index_name"),
         Applied("GetIndexStatisticsRequest", "index_name"),
         NoEffect("DescribeIndexRequest, GetIndexStatisticsRequest", "timestamp", "Progress covers every flushed segment."),
-        Applied(Loads, "replica_number resource_groups"),
-        Applied(Loads, "load_fields", "A hint, as in Milvus 2.6: an omitted vector field needs no index. All fields stay readable."),
+        Applied($"{Loads}, PrewarmRequest", "replica_number resource_groups"),
+        Applied($"{Loads}, PrewarmRequest", "load_fields skip_load_dynamic_field",
+            "An omitted field stays readable; with a bucket it is read on demand. An omitted vector field needs no index."),
         NoEffect(Loads, "refresh", "Imported rows become visible without a refresh."),
-        NoEffect(Loads, "skip_load_dynamic_field load_params", "Memory and priority hints."),
+        NoEffect(Loads, "load_params", "A priority hint."),
+        Applied("PrewarmRequest", "ttl_seconds", "How long the segments are protected from eviction; at most 365 days."),
+        NoEffect("PrewarmRequest", "load_params priority", "Priority hints."),
+        Rejected("PrewarmRequest", "namespace", "Namespaces are not implemented."),
+        Applied("DescribePrewarmTaskRequest", "taskID"),
         Applied("LoadPartitionsRequest, ReleasePartitionsRequest, GetLoadingProgressRequest, GetLoadStateRequest", "partition_names"),
 
         // Writes

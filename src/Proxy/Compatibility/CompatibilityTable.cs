@@ -26,7 +26,7 @@ internal static partial class CompatibilityTable
 
     public static IReadOnlyList<string> UnimplementedRpcs { get; } =
     [
-        "Prewarm", "DescribePrewarmTask", "CreateNamespace", "DescribeNamespace", "ListNamespaces", "DropNamespace", "HasNamespace",
+        "CreateNamespace", "DescribeNamespace", "ListNamespaces", "DropNamespace", "HasNamespace",
         "GetNamespaceStats", "CalcDistance", "AddCollectionStructField", "Dummy", "RegisterLink", "ListIndexedSegment",
         "DescribeSegmentIndexData", "ReplicateMessage", "AddFileResource", "RemoveFileResource", "ListFileResources", "AddUserTags",
         "DeleteUserTags", "GetUserTags", "ListUsersWithTag", "CreateRowPolicy", "DropRowPolicy", "ListRowPolicies", "UpdateRowPolicy",

@@ -12,10 +12,7 @@ using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Ddl;
 
-/// <summary>
-/// Load and release, a collection or some of its partitions. Reads see the loaded partitions only; the memory of the others is free when
-/// the collection is released.
-/// </summary>
+/// <summary>Loads and releases a collection or some of its partitions. Reads see the loaded partitions only.</summary>
 internal sealed class LoadHandler(Catalog catalog, IQueryRouter router)
 {
     private const int Whole = 100;
@@ -26,6 +23,7 @@ internal sealed class LoadHandler(Catalog catalog, IQueryRouter router)
             Replicas = Math.Max(0, request.ReplicaNumber),
             ResourceGroups = [.. request.ResourceGroups],
             Fields = [.. request.LoadFields],
+            SkipsDynamicField = request.SkipLoadDynamicField,
         }, ct);
 
     public ValueTask<Status> LoadPartitionsAsync(string database, LoadPartitionsRequest request, CancellationToken ct) => LoadAsync(
@@ -37,6 +35,7 @@ internal sealed class LoadHandler(Catalog catalog, IQueryRouter router)
             Replicas = Math.Max(0, request.ReplicaNumber),
             ResourceGroups = [.. request.ResourceGroups],
             Fields = [.. request.LoadFields],
+            SkipsDynamicField = request.SkipLoadDynamicField,
         }, ct);
 
     public async ValueTask<Status> ReleaseAsync(string database, string name, IEnumerable<string> partitions, CancellationToken ct)
@@ -88,12 +87,17 @@ internal sealed class LoadHandler(Catalog catalog, IQueryRouter router)
         return answer;
     }
 
+    /// <summary>Whether an assigned shard has no ready replica yet.</summary>
+    public static bool AwaitsReplica(CatalogSnapshot snapshot, CollectionRecord collection) =>
+        collection.Channels.Any(c => snapshot.Replicas.ContainsKey(c) && !snapshot.ReplicasOf(c).Any(r => r.Answers));
+
     private async ValueTask<Status> LoadAsync(LoadCollection command, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(command.Database, command.Name, ct);
         var named = Named(collection, command.Partitions);
         LoadFields.RequireIndexes(collection, command.Fields);
-        var isLoaded = collection.IsLoaded && (named.IsEmpty
+        var hasSameFields = (LoadFields.Skipped(collection, command) ?? []).SequenceEqual(collection.SkippedFields ?? []);
+        var isLoaded = collection.IsLoaded && hasSameFields && (named.IsEmpty
             ? !collection.IsLoadedByPartition && !collection.Partitions.Any(p => p.IsReleased)
             : named.All(n => collection.FindPartition(n) is { IsReleased: false }));
         if (!isLoaded || (command.Replicas > 0 && command.Replicas != collection.Replicas) || !command.ResourceGroups.IsEmpty)
@@ -120,8 +124,7 @@ internal sealed class LoadHandler(Catalog catalog, IQueryRouter router)
             return (0, null);
         }
 
-        var isAwaited = collection.Channels.Any(c => snapshot.Replicas.ContainsKey(c) && !snapshot.ReplicasOf(c).Any(r => r.Answers));
-        return (Math.Min(isAwaited ? Whole - 1 : Whole, states.Min(s => s.ProgressPercent)),
+        return (Math.Min(AwaitsReplica(snapshot, collection) ? Whole - 1 : Whole, states.Min(s => s.ProgressPercent)),
             states.Select(s => s.Failure).FirstOrDefault(f => f is not null));
     }
 }

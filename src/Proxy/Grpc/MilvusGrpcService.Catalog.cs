@@ -177,4 +177,11 @@ public sealed partial class MilvusGrpcService
     public override Task<GetLoadStateResponse> GetLoadState(GetLoadStateRequest request, ServerCallContext context) =>
         Run(context, ct => _handlers.Loading.StateAsync(Database(context, request.DbName), request, ct),
             status => new GetLoadStateResponse { Status = status });
+
+    public override Task<PrewarmResponse> Prewarm(PrewarmRequest request, ServerCallContext context) =>
+        Run(context, ct => _handlers.Prewarming.PrewarmAsync(Database(context, request.DbName), request, ct),
+            status => new PrewarmResponse { Status = status });
+
+    public override Task<DescribePrewarmTaskResponse> DescribePrewarmTask(DescribePrewarmTaskRequest request, ServerCallContext context) =>
+        Run(context, ct => _handlers.Prewarming.DescribeAsync(request, ct), status => new DescribePrewarmTaskResponse { Status = status });
 }

@@ -13,11 +13,6 @@ namespace MiniMilvus.Proxy.Grpc;
 /// </summary>
 public sealed partial class MilvusGrpcService
 {
-    public override Task<PrewarmResponse> Prewarm(PrewarmRequest request, ServerCallContext context) => Unimplemented<PrewarmResponse>();
-
-    public override Task<DescribePrewarmTaskResponse> DescribePrewarmTask(DescribePrewarmTaskRequest request, ServerCallContext context) =>
-        Unimplemented<DescribePrewarmTaskResponse>();
-
     public override Task<CreateNamespaceResponse> CreateNamespace(CreateNamespaceRequest request, ServerCallContext context) =>
         Unimplemented<CreateNamespaceResponse>();
 

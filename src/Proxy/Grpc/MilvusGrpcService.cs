@@ -31,6 +31,7 @@ internal sealed record ProxyHandlers(
     DatabaseHandler Databases,
     IndexHandler Indexes,
     LoadHandler Loading,
+    PrewarmHandler Prewarming,
     ReplicaHandler Replicas,
     RowCounter Counting,
     SegmentHandler Segments,

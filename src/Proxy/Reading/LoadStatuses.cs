@@ -25,6 +25,22 @@ internal sealed record LoadStatuses(IReadOnlyList<LoadStatus> All, bool IsWhole)
         }
     }
 
+    /// <summary>Asks every node that is assigned a shard. The result is whole only if all of them answer.</summary>
+    public static async ValueTask<LoadStatuses> AskEveryReplicaAsync(IQueryRouter router, CollectionRecord collection, CancellationToken ct)
+    {
+        var nodes = new HashSet<IQueryNode>();
+        var targets = router.For(collection, nodes);
+        var hasEveryShard = targets.Sum(t => t.Channels.Length) == collection.Channels.Length;
+        while (targets.Any(t => !nodes.Contains(t.Node)))
+        {
+            nodes.UnionWith(targets.Select(t => t.Node));
+            targets = router.For(collection, nodes);
+        }
+
+        var answers = await Task.WhenAll(nodes.Select(node => AskAsync(node, collection, ct)));
+        return new LoadStatuses([.. answers.OfType<LoadStatus>()], hasEveryShard && answers.All(a => a is not null));
+    }
+
     private static async Task<LoadStatus?> AskAsync(IQueryNode node, CollectionRecord collection, CancellationToken ct)
     {
         try

@@ -164,6 +164,15 @@ internal static class QueryWire
             wire.Failure = new Wire.LoadFailure { Kind = (int)failure.Kind, Reason = (int)failure.Reason, Message = failure.Message };
         }
 
+        if (s.Prewarm is { } prewarm)
+        {
+            wire.Prewarm = new PrewarmStatus { At = prewarm.At.Value, Percent = prewarm.Percent };
+            if (prewarm.Failure is not null)
+            {
+                wire.Prewarm.Failure = prewarm.Failure;
+            }
+        }
+
         return wire;
     }
 
@@ -173,6 +182,7 @@ internal static class QueryWire
                 l => new Core.Query.LoadedSegment(
                     new SegmentId(l.Id), new PartitionId(l.Partition), l.IsGrowing, l.Rows, l.Bytes, l.IsIndexed))])
         {
+            Prewarm = s.Prewarm is { } p ? new PrewarmProgress(new Timestamp(p.At), p.Percent, p.HasFailure ? p.Failure : null) : null,
             Failure = s.Failure is { } f
                 ? new MiniMilvusException((ErrorKind)f.Kind, (ErrorReason)f.Reason, f.Message)
                 : null,

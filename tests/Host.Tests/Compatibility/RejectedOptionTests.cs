@@ -88,6 +88,7 @@ public sealed class RejectedOptionTests(RestServer server) : IClassFixture<RestS
                 return CallAsync(query);
             default:
                 var request = ((IMessage[])[insert, search, query, requests.Upsert(1), requests.Delete(1), requests.HybridSearch(),
+                    new PrewarmRequest { CollectionName = requests.Collection },
                     new ManualCompactionRequest { CollectionName = requests.Collection }, Import(requests)])
                     .Single(r => r.Descriptor.Name == message);
                 change(request);
