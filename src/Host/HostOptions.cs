@@ -9,6 +9,7 @@ using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Proxy;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Segments.Compaction;
+using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode;
 using MiniMilvus.Woodpecker;
@@ -109,6 +110,7 @@ public sealed record HostOptions : IValidatableObject
     public ProxyOptions Proxy { get; init; } = new();
     public StreamingNodeOptions StreamingNode { get; init; } = new();
     public QueryNodeOptions QueryNode { get; init; } = new();
+    public CacheOptions Cache { get; init; } = new();
     public DataNodeOptions DataNode { get; init; } = new();
     /// <summary>When sealed segments are compacted.</summary>
     public CompactionOptions DataCoord { get; init; } = new();

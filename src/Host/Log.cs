@@ -65,6 +65,12 @@ internal static partial class Log
     [LoggerMessage(1047, LogLevel.Information, "the standby's warm-up did not finish, so a takeover may be slower: {Reason}")]
     public static partial void NotWarmedUp(ILogger logger, string reason);
 
+    [LoggerMessage(1060, LogLevel.Information, "no disk cache, because {Folder} does not exist: create it, or set Cache:Folder")]
+    public static partial void NoCacheFolder(ILogger logger, string folder);
+
+    [LoggerMessage(1061, LogLevel.Warning, "no disk cache, because {Folder} cannot be used (Cache:Folder): {Reason}")]
+    public static partial void CacheFolderUnusable(ILogger logger, string folder, string reason);
+
     [LoggerMessage(1012, LogLevel.Warning, "TLS: rejected a plaintext connection from {Client}")]
     public static partial void PlainTextRefused(ILogger logger, string client);
 }

@@ -146,6 +146,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
             MapHttp(app, roles);
             app.MapTelemetry();
+            app.MapGet(CacheMetrics.JsonPath, context => context.Response.WriteAsync(roles.Cluster.CacheJson, context.RequestAborted));
             new WebUi(own.Refuse, own.IsLoopback).Map(app, roles.Events, roles.Cluster.ReadAsync);
             await roles.OpenAsync(app.Services.GetRequiredService<ILoggerFactory>(), ct);
             var logger = app.Services.GetRequiredService<ILogger<MiniMilvusServer>>();

@@ -74,6 +74,7 @@ streamingNode:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 2Gi }
 
+# Each pod caches up to 16 GiB of the bucket in an emptyDir volume, which is sized from the setting "Cache:DiskBytesMax".
 queryNode:
   replicas: 2
   resources:

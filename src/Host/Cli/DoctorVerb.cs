@@ -13,10 +13,11 @@ internal static class DoctorVerb
     {
         using var connections = new ProcessConnections(options);
         InstructionSets.Choose(options.SimdType);
+        var caches = new CacheCheck(options, connections.Peers);
         HealthFinding[] findings =
         [
             HealthFinding.Ok("instruction set", $"graphs use {InstructionSets.Chosen} of {string.Join(", ", InstructionSets.Available)}"),
-            .. await new HealthCheck(DeploymentSettings.Of(options), connections, time).RunAsync(ct),
+            .. await new HealthCheck(DeploymentSettings.Of(options), connections, time) { CheckCache = caches.RunAsync }.RunAsync(ct),
         ];
         foreach (var line in json ? [HealthReportText.Json(findings)] : HealthReportText.Lines(findings))
         {

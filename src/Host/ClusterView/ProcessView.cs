@@ -1,3 +1,4 @@
+using System.Text.Json;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
@@ -6,6 +7,7 @@ using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Storage;
+using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.StreamingNode;
@@ -24,6 +26,11 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     private volatile SharedSnapshot? _local;
     private volatile StreamingNodeRole? _streamingNode;
     private volatile TailingLogReader? _queryReads;
+
+    public CachingObjectStore? Cache { get; set; }
+
+    /// <summary>The cache's statistics; empty if this process has no cache.</summary>
+    public string CacheJson => Cache is { } cache ? JsonSerializer.Serialize(cache.Statistics) : "";
 
     public void Observe(StreamingNodeRole? streamingNode, TailingLogReader queryReads) =>
         (_streamingNode, _queryReads) = (streamingNode, queryReads);
@@ -64,6 +71,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     public ProcessReport Report() => new()
     {
         Version = ProtocolVersion.Current,
+        Cache = CacheJson,
         Reads =
         {
             from read in _queryReads?.Reads ?? []

@@ -48,6 +48,10 @@ internal static class MemoryShares
                 ResultBytesMax = (int)Fit(options, options.QueryNode.ResultBytesMax, s_usual.QueryNode.ResultBytesMax, bytesMax / 6),
                 SealedBytesMax = Fit(options, options.QueryNode.SealedBytesMax, s_usual.QueryNode.SealedBytesMax, bytesMax / 2),
             },
+            Cache = options.Cache with
+            {
+                MemoryBytesMax = Fit(options, options.Cache.MemoryBytesMax, s_usual.Cache.MemoryBytesMax, bytesMax / 16),
+            },
             DataNode = options.DataNode with
             {
                 BufferBytesMax = Math.Max(

@@ -21,7 +21,7 @@ internal sealed class Settings
     private static readonly string[] Sections =
     [
         "Minio", "Etcd", "Tariff", "Scrub", "Coordinator", "Proxy", "StreamingNode", "QueryNode", "DataNode", "DataCoord", "Common",
-        "Security", "Tls", "InternalTls", "Woodpecker", "LogStore",
+        "Security", "Tls", "InternalTls", "Woodpecker", "LogStore", "Cache",
     ];
 
     private readonly IConfigurationRoot _root;

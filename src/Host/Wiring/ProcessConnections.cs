@@ -1,3 +1,4 @@
+using MiniMilvus.Host.ClusterView;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Storage.Meta;
@@ -17,6 +18,9 @@ internal sealed class ProcessConnections : IProcessConnections, IDisposable
         _connections = Connections.ToRoles(options.RoleSecret, RoleTls.Load(options, TimeProvider.System));
         _logStores = new LogStoreConnections(_connections.Connect, TimeProvider.System, _connections.Tls);
     }
+
+    public IClusterPeers Peers =>
+        field ??= new ClusterClient(_connections, TimeProvider.System) { ReportTimeout = TimeSpan.FromSeconds(5) };
 
     public IMetaStore ConnectMetadata(string address) => new RemoteMetaStore(_connections.Connect(address));
 

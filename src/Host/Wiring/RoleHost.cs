@@ -273,8 +273,11 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         {
             searching = _owned.Add(new ThreadComputePool("query", Environment.ProcessorCount + 1));
             var building = _owned.Add(new ThreadComputePool("graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs));
+            var cache = await new QueryCache(options, _owned, _logs.CreateLogger("MiniMilvus.Cache")).OpenAsync(files, _meta, _time, ct);
+            Cluster.Cache = cache;
             _queryNode = new QueryNodeRole(
-                Hooks.QueryLog(queryReads), _catalog, files, _coordinator, searching, building, memory, _time, Stations, _logs,
+                Hooks.QueryLog(queryReads), _catalog, cache ?? (IObjectStore)files, _coordinator, searching, building, memory, _time,
+                Stations, _logs,
                 options.QueryNode with { Address = address, Labels = NodeLabels.Of(Environment.GetEnvironmentVariables()) });
             runner.Start("query node", _queryNode.RunAsync);
         }

@@ -3,6 +3,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Storage;
+using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Imports;
@@ -131,7 +132,14 @@ internal sealed class Stores(
 
         // An existing deployment already has its bucket, so a missing one is a mistyped name.
         var minio = options.Minio with { CreateBucket = options.Minio.CreateBucket && await DeploymentMark.FindIdAsync(meta, ct) is null };
-        var bucket = hooks.Bucket ?? resources.Add(await S3ObjectStore.OpenAsync(S3Of(minio), time, ct));
+        var client = S3Of(minio);
+        if (options.Has(Roles.QueryNode))
+        {
+            // Cache misses must not take the connections that the log needs.
+            client = client with { ConnectionsMax = client.ConnectionsMax + CachingObjectStore.RequestsMax };
+        }
+
+        var bucket = hooks.Bucket ?? resources.Add(await S3ObjectStore.OpenAsync(client, time, ct));
         if (options.Has(Roles.StreamingNode))
         {
             var random = new Random(HashCode.Combine(Environment.MachineName, Environment.ProcessId, time.GetTimestamp()));

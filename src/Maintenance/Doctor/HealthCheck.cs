@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
@@ -22,6 +23,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     private readonly List<HealthFinding> _findings = [];
     private bool _isUp;
     private StoreCapabilities? _probed;
+
+    /// <summary>Called for each live query node of a deployment with a bucket.</summary>
+    public Func<NodeSession, CancellationToken, Task<HealthFinding?>>? CheckCache { get; init; }
 
     public async Task<IReadOnlyList<HealthFinding>> RunAsync(CancellationToken ct)
     {
@@ -131,6 +135,14 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         _isUp |= options.Etcd is null && options.CoordinatorAddress.Length > 0; // it has just answered
         var catalog = CatalogSnapshot.Of(known);
         await LookAtNodesAsync(catalog, ct);
+        if (_isUp && options.Bucket is not null && CheckCache is not null)
+        {
+            foreach (var node in catalog.Sessions.Values.Where(s => s.Role == NodeSession.QueryNode).OrderBy(s => s.NodeId))
+            {
+                Add(await CheckCache(node, ct));
+            }
+        }
+
         Add(NodeFindings.OfFiles(catalog, _isUp));
         var logs = new List<LogInspection>();
         await foreach (var log in deployment.Logs.InspectAllAsync(ct))

@@ -1,3 +1,5 @@
+using MiniMilvus.Storage.Objects;
+
 namespace MiniMilvus.Storage.Cache;
 
 /// <summary>The current size of a cache and its counters since startup.</summary>
@@ -8,4 +10,7 @@ namespace MiniMilvus.Storage.Cache;
 /// <param name="DamagedFiles">Files that were found corrupt, unreadable or missing.</param>
 public readonly record struct CacheStatistics(
     long Hits, long Misses, long Requests, long FetchedBytes, long MemoryBytes, long DiskBytes, long DiskBytesMax, long Evictions,
-    long DamagedFiles, bool IsDiskFailing);
+    long DamagedFiles, bool HasDisk, bool IsDiskFailing)
+{
+    public decimal Price(ObjectStoreTariff tariff) => tariff.OfRequests(new ObjectRequestTotals { Gets = Requests });
+}

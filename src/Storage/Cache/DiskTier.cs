@@ -40,7 +40,8 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
     /// <summary>The caller holds the lock.</summary>
     public CacheStatistics Statistics => new()
     {
-        DiskBytes = _usedBytes, DiskBytesMax = Capacity, Evictions = _evictions, DamagedFiles = _damagedFiles, IsDiskFailing = IsPaused,
+        DiskBytes = _usedBytes, DiskBytesMax = Capacity, Evictions = _evictions, DamagedFiles = _damagedFiles,
+        HasDisk = true, IsDiskFailing = IsPaused,
     };
 
     private bool IsPaused => _failedAt is { } at && time.GetElapsedTime(at) < s_retryAfter;

@@ -56,8 +56,10 @@ public sealed class LockedStoreTests : IAsyncLifetime
 
             var (verified, report) = await Verbs.RunAsync(["verify", .. _services.Arguments]);
             Assert.True(verified == 0, report);
-            var (healthy, findings) = await Verbs.RunAsync(["doctor", .. _services.Arguments]);
+            var (healthy, findings) = await Verbs.RunAsync(
+                ["doctor", "--http-port", second.HttpAddress.Split(':')[^1], .. _services.Arguments]);
             Assert.True(healthy == 0, findings);
+            Assert.Matches(@"ok +cache of node \d+ .*diskless", findings);
             Assert.Contains("a lock in the metadata fences old writers", findings, StringComparison.Ordinal);
             var (shown, logs) = await Verbs.RunAsync(["inspect", "log", .. _services.Arguments]);
             Assert.True(shown == 0, logs);

@@ -38,7 +38,7 @@ public sealed class ZeroDiskVerbTests(SharedS3 s3) : IAsyncLifetime
             Assert.True(await ledger.InsertAsync(client, Ledger.BatchRows));
             (code, text) = await RunAsync("verify");
             Assert.True(code == 0, text);
-            (code, text) = await RunAsync("doctor");
+            (code, text) = await RunAsync("doctor", "--http-port", server.HttpAddress.Split(':')[^1]);
             Assert.True(code == 0, text);
             Assert.Matches(@"ok +bucket +generic bucket 'verbs' at http://127\.0\.0\.1:\d+ answers in [\d.]+ ms", text);
             Assert.Matches(@"ok +conditional puts +honoured: 'If-None-Match: \*'", text);

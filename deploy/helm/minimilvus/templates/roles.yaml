@@ -94,7 +94,7 @@ spec:
           {{- include "minimilvus.containerSecurity" $ | nindent 10 }}
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
-            {{- if $values.storage }}
+            {{- if or $values.storage (eq $role "querynode") }}
             - { name: data, mountPath: /data }
             {{- end }}
             {{- if $.Values.internalTls.secretName }}
@@ -105,6 +105,11 @@ spec:
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- if eq $role "querynode" }}
+        {{- /* The cache's limit plus 1 GiB, because a pod that exceeds sizeLimit is evicted. */}}
+        {{- $cacheBytes := pluck "Cache:DiskBytesMax" ($values.settings | default dict) ($.Values.settings | default dict) }}
+        - { name: data, emptyDir: { sizeLimit: {{ append $cacheBytes 17179869184 | first | int64 | add 1073741824 | quote }} } }
+        {{- end }}
         {{- with $.Values.internalTls.secretName }}
         - { name: internal-tls, secret: { secretName: {{ quote . }} } }
         {{- end }}

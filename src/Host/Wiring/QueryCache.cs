@@ -1,0 +1,75 @@
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Host.Telemetry;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Cache;
+using MiniMilvus.Storage.Disk;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.Host.Wiring;
+
+/// <summary>Opens a query node's cache. Processes that share a folder each lock the first free slot, so a restart reuses one.</summary>
+internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILogger logger)
+{
+    private const int SlotsMax = 64;
+
+    /// <summary>Returns null for local storage, whose files are mapped directly.</summary>
+    public async Task<CachingObjectStore?> OpenAsync(IObjectStore bucket, IMetaStore meta, TimeProvider time, CancellationToken ct)
+    {
+        if (options.StorageType != StorageType.Remote)
+        {
+            return null;
+        }
+
+        var deployment = await DeploymentMark.FindIdAsync(meta, ct) ?? "";
+        var cache = owned.Add(await CachingObjectStore.OpenAsync(bucket, deployment, OpenDisk(), options.Cache, time, logger, ct));
+        owned.Add(CacheMetrics.Observe(cache, options.Tariff));
+        return cache;
+    }
+
+    /// <summary>Returns null if the cache is diskless. The data folder is never created just for the cache.</summary>
+    public RealDisk? OpenDisk()
+    {
+        if (options.Cache.DiskBytesMax == 0)
+        {
+            return null;
+        }
+
+        var isDefault = options.Cache.Folder.Length == 0;
+        if (isDefault && !Directory.Exists(options.DataFolder))
+        {
+            Log.NoCacheFolder(logger, options.DataFolder);
+            return null;
+        }
+
+        var folder = isDefault ? Path.Combine(options.DataFolder, "cache") : options.Cache.Folder;
+        try
+        {
+            // A mapped page that cannot be read kills the process.
+            return new RealDisk(folder).IsRemote ? throw new IOException("expected a local disk, found a network mount") : LockSlot(folder);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or MiniMilvusException)
+        {
+            Log.CacheFolderUnusable(logger, folder, e.Message);
+            return null;
+        }
+    }
+
+    private RealDisk LockSlot(string folder)
+    {
+        for (var slot = 1; ; slot++)
+        {
+            var path = Path.Combine(folder, $"slot-{slot}");
+            try
+            {
+                return owned.Add(FolderLock.Acquire(path)).IsProven
+                    ? new RealDisk(path)
+                    : throw new IOException("the file system does not support locks");
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict && slot < SlotsMax)
+            {
+                // Another process owns this slot.
+            }
+        }
+    }
+}

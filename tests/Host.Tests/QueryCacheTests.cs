@@ -1,0 +1,82 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Conformance.Support;
+using MiniMilvus.Host.Cli;
+using MiniMilvus.Host.Configuration;
+using MiniMilvus.Host.Wiring;
+using MiniMilvus.Maintenance.Doctor;
+using MiniMilvus.Storage.Cache;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.Host.Tests;
+
+public sealed class QueryCacheTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new(isUnderTest: false);
+
+    private HostOptions Options => new()
+    {
+        DataFolder = _folder.Path, StorageType = StorageType.Remote, GrpcPort = 0, HttpPort = 0, LogToConsole = false,
+    };
+
+    public void Dispose() => _folder.Delete();
+
+    [Fact]
+    public async Task Processes_lock_separate_slots_and_a_restart_reuses_one()
+    {
+        await using OwnedResources first = new(), second = new();
+        var slot = Open(Options, first);
+        Assert.Equal(Path.Combine(_folder.Path, "cache", "slot-2"), Open(Options, second));
+        await first.DisposeAsync();
+        Assert.Equal(slot, Open(Options, first));
+    }
+
+    [Fact]
+    public async Task Cache_is_diskless_if_disabled_or_without_a_usable_folder()
+    {
+        await using var owned = new OwnedResources();
+        var path = Path.Combine(_folder.Path, "absent");
+        Assert.Null(Open(Options with { DataFolder = path }, owned));
+        Assert.Null(Open(Options with { Cache = new() { DiskBytesMax = 0 } }, owned));
+        Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
+        Assert.NotNull(Open(Options with { DataFolder = path, Cache = new() { Folder = path + "-cache" } }, owned));
+        await File.WriteAllTextAsync(path, "not a folder");
+        Assert.Null(Open(Options with { Cache = new() { Folder = path } }, owned));
+    }
+
+    [Fact]
+    public void Memory_tier_gets_a_sixteenth_of_a_small_machine() =>
+        Assert.Equal(32 << 20, MemoryShares.Fit(Options, 512 << 20).Cache.MemoryBytesMax);
+
+    [Fact]
+    public async Task Statistics_are_served_as_metrics_and_reach_doctor_over_http_and_grpc()
+    {
+        await using var server = await MiniMilvusServer.StartAsync(Options, new ServerHooks { Bucket = new MemoryObjectStore() }, default);
+        var metrics = new Uri($"http://{server.HttpAddress}/metrics");
+        using var http = new HttpClient();
+        Assert.Contains("\nminimilvus_cache_hits", await http.GetStringAsync(metrics), StringComparison.Ordinal);
+        using var connections = new ProcessConnections(Options);
+        var check = new CacheCheck(Options with { HttpPort = metrics.Port }, connections.Peers);
+        foreach (var address in new[] { "", server.RoleAddress })
+        {
+            var finding = await check.RunAsync(new(1, "querynode", address), default);
+            Assert.Matches("no reads yet; .* on disk", finding!.Found);
+        }
+    }
+
+    [Fact]
+    public void Doctor_reports_the_figures_and_warns_of_a_failing_or_full_disk()
+    {
+        var check = new CacheCheck(Options, null!);
+        var cache = new CacheStatistics(3000, 1000, 500, 5 << 20, 1 << 20, 2 << 20, 4 << 20, 7, 0, HasDisk: true, IsDiskFailing: false);
+        Assert.Equal(
+            HealthFinding.Ok("", "hit rate 75.0% of 4000 reads; 5 MiB fetched in 500 requests, costing 0.0002; 1 MiB in memory; "
+                + "2 MiB of 4 MiB on disk, 7 evictions"),
+            check.Describe("", cache));
+        Assert.Equal(HealthLevel.Warning, check.Describe("", cache with { IsDiskFailing = true }).Level);
+        Assert.Equal(HealthLevel.Warning, check.Describe("", cache with { DiskBytesMax = 0 }).Level);
+        Assert.Equal(HealthLevel.Ok, check.Describe("", default).Level);
+    }
+
+    private static string? Open(HostOptions options, OwnedResources owned) =>
+        new QueryCache(options, owned, NullLogger.Instance).OpenDisk()?.Root;
+}
