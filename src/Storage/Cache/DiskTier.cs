@@ -24,7 +24,7 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
 
     private long _capacity, _usedBytes, _pinnedBytes, _unwrittenBytes, _serial, _evictions, _damagedFiles;
     private long? _failedAt, _measuredAt;
-    private bool _isListed;
+    private bool _isListed, _wasInvalidated;
 
     public long Capacity
     {
@@ -94,8 +94,11 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
     }
 
     /// <summary>The caller holds the lock.</summary>
-    public void Invalidate(string prefix) =>
+    public void Invalidate(string prefix)
+    {
+        _wasInvalidated = true;
         _index.Values.Where(f => f.Key.StartsWith(prefix, StringComparison.Ordinal)).ToList().ForEach(f => Drop(f));
+    }
 
     /// <summary>Deletes garbage, and shrinks the cache if other files have filled the disk.</summary>
     public async ValueTask TrimAsync(CancellationToken ct) => await TryReserveAsync(0, ct);
@@ -147,7 +150,9 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
             {
                 _serial = file.Serial;
                 _usedBytes += file.DiskBytes;
-                if (file.Checksum is not null && file.Source == source)
+
+                // If the listing failed at startup, these files may have missed an invalidation.
+                if (file.Checksum is not null && file.Source == source && !_wasInvalidated)
                 {
                     Publish(file);
                     _unpinned.AddLast(file.Node);

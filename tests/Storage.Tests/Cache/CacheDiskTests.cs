@@ -55,6 +55,20 @@ public sealed class CacheDiskTests
         Assert.Equal(["files/mmcache1-notes.txt"], world.Files);
     }
 
+    [Fact]
+    public void Delayed_listing_does_not_revive_an_invalidated_file()
+    {
+        using var world = new CacheWorld();
+        world.Put("a");
+        world.Read("a");
+        world.Disk.OnStep = _ => new DiskFault.FailBefore();
+        world.Restart();
+        world.Cache.Invalidate("a");
+        world.Disk.OnStep = null;
+        world.Steps.Advance(TimeSpan.FromSeconds(30));
+        Assert.Equal((1, 0), (world.Read("a"), world.Read("a")));
+    }
+
     [Theory]
     [InlineData("get", "flip")]
     [InlineData("view", "flip")]
