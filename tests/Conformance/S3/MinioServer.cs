@@ -8,7 +8,7 @@ namespace MiniMilvus.Conformance.S3;
 /// <summary>One MinIO with one folder on loopback.</summary>
 internal sealed class MinioServer : IAsyncDisposable
 {
-    private const string User = "test-access", Secret = "test-secret";
+    public const string User = "test-access", Secret = "test-secret";
     private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(90);
     private readonly TemporaryFolder _folder = new(isUnderTest: false);
     private readonly ConcurrentQueue<string> _log = new();
