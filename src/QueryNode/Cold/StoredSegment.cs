@@ -70,5 +70,5 @@ internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
     }
 
     public LoadedSegment Describe() =>
-        new(Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, IsIndexed: Record.Indexes.Any(i => !MatchIndexes.IsMatchIndex(i.IndexId)));
+        new(Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, Record.Indexes.Any(i => !MatchIndexes.IsMatchIndex(i.IndexId)));
 }

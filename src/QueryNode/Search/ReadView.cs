@@ -131,7 +131,8 @@ internal sealed class ReadView : IDisposable
         FindRows(_predicate, ct);
 
     /// <summary>The visible rows that a search in a field may find: those with a vector.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(FieldId searched, CancellationToken ct) => WithVectors(searched, FindVisibleRows(ct));
+    public ImmutableArray<VisibleRows> FindVisibleRows(FieldId searched, CancellationToken ct) =>
+        WithVectors(searched, FindVisibleRows(ct));
 
     /// <summary>The same whatever the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldId searched, CancellationToken ct) => WithVectors(searched, FindRows(null, ct));
