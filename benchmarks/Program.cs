@@ -1,4 +1,5 @@
 using System.Globalization;
+using MiniMilvus.Benchmarks.Bucket;
 using MiniMilvus.Benchmarks.Freshness;
 using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Ingest;
@@ -25,6 +26,7 @@ using MiniMilvus.Storage.Objects;
 //   snapshots [rows] [--dimension N]
 //   search [rows] --before OTHER/minimilvus.dll [--dimension N]
 //   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
+//   bucket [cold|first|warm|restart|limit|idle …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
 //   subscribe [latency|catch-up|writers]
 //   text [rows] [--before OTHER/minimilvus.dll]
 //   bm25 --lucene lucene-core.jar [--before OTHER/minimilvus.dll]
@@ -78,6 +80,7 @@ try
             break;
         case "window": await WindowBenchmark.RunAsync(report, Rows(args, 10_000_000)); break;
         case "memory": await MemoryBenchmark.RunAsync(report, Plain(args), Values(args, "--before").FirstOrDefault()); break;
+        case "bucket": await BucketBenchmark.RunAsync(report, Plain(args), option => Integer(args, option)); break;
         case "wal-receiver": BareReplicas.Receive(args[1]); return 0;
         case "wal":
             await WalBenchmark.RunAsync(
@@ -86,7 +89,7 @@ try
         default:
             Console.Error.WriteLine(
                 "expected one of ingest, keys, watched, search, segments, snapshots, freshness, ticks, index, ivf, filters, vectors, "
-                + $"recover, streaming, subscribe, upserts, window, memory, text, bm25, wal; found '{args.FirstOrDefault()}'");
+                + $"recover, streaming, subscribe, upserts, window, memory, bucket, text, bm25, wal; found '{args.FirstOrDefault()}'");
             return 2;
     }
 }
@@ -114,8 +117,10 @@ static TimeSpan Minutes(string[] args) =>
 static int Rows(string[] args, int usual = 100_000) =>
     Plain(args).FirstOrDefault() is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : usual;
 
-static int Dimension(string[] args) =>
-    Values(args, "--dimension") is [var given, ..] ? int.Parse(given, CultureInfo.InvariantCulture) : IndexData.Dimension;
+static int Dimension(string[] args) => Integer(args, "--dimension") ?? IndexData.Dimension;
+
+static int? Integer(string[] args, string option) =>
+    Values(args, option) is [var given, ..] ? int.Parse(given, CultureInfo.InvariantCulture) : null;
 
 static int[] Sizes(string[] args)
 {

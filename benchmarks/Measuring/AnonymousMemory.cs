@@ -31,7 +31,14 @@ internal sealed class AnonymousMemory : IDisposable
     {
         while (!_stop.Wait(TimeSpan.FromMilliseconds(10)))
         {
-            Volatile.Write(ref _peak, Math.Max(_peak, Read()));
+            try
+            {
+                Volatile.Write(ref _peak, Math.Max(_peak, Read()));
+            }
+            catch (Exception e) when (e is IOException or InvalidOperationException)
+            {
+                return; // The process has exited, which its clients report.
+            }
         }
     }
 

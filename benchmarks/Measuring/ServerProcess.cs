@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using MiniMilvus.Benchmarks.Peers;
 using MiniMilvus.Client;
 
 namespace MiniMilvus.Benchmarks.Measuring;
@@ -36,8 +37,11 @@ internal sealed class ServerProcess : IAsyncDisposable
         StartProgramAsync(OwnProgram, folder, settled, arguments);
 
     /// <param name="program">The minimilvus.dll of any build.</param>
+    public static Task<ServerProcess> StartProgramAsync(string program, string folder, bool settled = false, params string[] arguments) =>
+        StartProgramAsync(program, folder, settled ? [("DOTNET_TieredCompilation", "0")] : [], arguments);
+
     public static async Task<ServerProcess> StartProgramAsync(
-        string program, string folder, bool settled = false, params string[] arguments)
+        string program, string folder, (string Name, string Value)[] environment, string[] arguments)
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
         string[] all = [program, "run", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning", .. arguments];
@@ -46,9 +50,9 @@ internal sealed class ServerProcess : IAsyncDisposable
             start.ArgumentList.Add(argument);
         }
 
-        if (settled)
+        foreach (var (name, value) in environment)
         {
-            start.Environment["DOTNET_TieredCompilation"] = "0";
+            start.Environment[name] = value;
         }
 
         var process = Process.Start(start)!;
@@ -124,6 +128,18 @@ internal sealed class ServerProcess : IAsyncDisposable
         return text.Split('\n')
             .Where(l => l.StartsWith(name + " ", StringComparison.Ordinal) || l.StartsWith(name + "{", StringComparison.Ordinal))
             .Sum(l => double.Parse(l[(l.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>SIGTERM, then SIGKILL after a minute; the folder stays for the next process.</summary>
+    public async Task StopAsync()
+    {
+        if (!_process.HasExited)
+        {
+            await PeerProcess.RunAsync(TimeSpan.FromMinutes(1), "kill", "-TERM", $"{Id}");
+            await Task.WhenAny(_process.WaitForExitAsync(), Task.Delay(TimeSpan.FromMinutes(1)));
+        }
+
+        await KillAsync();
     }
 
     /// <summary>SIGKILL; the folder stays for the next process.</summary>

@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using MiniMilvus.Benchmarks.Measuring;
+using MiniMilvus.Benchmarks.Peers;
+using MiniMilvus.Benchmarks.VectorServers;
+using MiniMilvus.Conformance.S3;
+
+namespace MiniMilvus.Benchmarks.Bucket;
+
+/// <summary>Serving collections from MinIO with 50 ms added to each request. README.md describes the parts.</summary>
+internal static class BucketBenchmark
+{
+    /// <summary>A row and its index take about 5.8 KB, so this stores just over ten times the memory limit.</summary>
+    private const int LimitRowsPerMiB = 1_850;
+    private static readonly string[] s_parts = ["cold", "first", "warm", "restart", "limit", "idle"];
+
+    /// <param name="parts">All if empty.</param>
+    /// <param name="option">The value of a numeric option, if given.</param>
+    public static async Task RunAsync(Report report, List<string> parts, Func<string, int?> option)
+    {
+        if (parts.Except(s_parts).FirstOrDefault() is { } unknown)
+        {
+            throw new ArgumentException($"bucket: expected one of {string.Join(", ", s_parts)}; found '{unknown}'");
+        }
+
+        _ = PeerProcess.Find("minio") ?? throw new FileNotFoundException("bucket: minio is not in PATH");
+        await using var minio = await MinioServer.StartAsync();
+        await using var proxy = new LatencyProxy(minio.Options.Endpoint!);
+        await proxy.StartAsync();
+        var began = Stopwatch.GetTimestamp();
+        if (s_parts[..4].Any(IsWanted))
+        {
+            await using var remote = new Deployment("search", proxy, minio.Options);
+            var searches = await CacheBenchmark.IngestAsync(report, remote, await WorkloadAsync(option("--rows") ?? 100_000));
+            // The parts that prewarm come last, because a prewarm request outlives a restart.
+            await RunPartAsync("cold", searches.ColdAsync);
+            await RunPartAsync("first", searches.FirstAsync);
+            await RunPartAsync("warm", searches.WarmAsync);
+            await RunPartAsync("restart", searches.RestartAsync);
+        }
+
+        await RunPartAsync("limit", async () =>
+        {
+            await using var remote = new Deployment("limit", proxy, minio.Options);
+            var mebibytes = option("--memory") ?? 128;
+            var workload = await WorkloadAsync(option("--limit-rows") ?? (mebibytes * LimitRowsPerMiB));
+            await new LimitBenchmark(report, remote, workload, (long)mebibytes << 20).RunAsync();
+        });
+        await RunPartAsync("idle", async () =>
+        {
+            await using var remote = new Deployment("idle", proxy, minio.Options);
+            await new IdleBenchmark(report, remote, await WorkloadAsync(1_000)).RunAsync(option("--collections") ?? 1_000);
+        });
+
+        bool IsWanted(string part) => parts.Count == 0 || parts.Contains(part);
+
+        async Task<BucketWorkload> WorkloadAsync(int rows) => new(await Dataset.OpenAsync(report, [], rows), option("--ef"));
+
+        async Task RunPartAsync(string part, Func<Task> run)
+        {
+            if (IsWanted(part))
+            {
+                await CheckAsync(report, part, run);
+                report.Note($"{part}: finished at {Stopwatch.GetElapsedTime(began).TotalSeconds:N0} s");
+            }
+        }
+    }
+
+    /// <summary>Reports an error as a failed check, so that the remaining parts still run.</summary>
+    public static async Task CheckAsync(Report report, string name, Func<Task> run)
+    {
+        try
+        {
+            await run();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            report.Check($"{name} completes", false, e.Message);
+        }
+    }
+}
