@@ -9,8 +9,8 @@ namespace MiniMilvus.Benchmarks.Bucket;
 /// <summary>Serving collections from MinIO with 50 ms added to each request. README.md describes the parts.</summary>
 internal static class BucketBenchmark
 {
-    /// <summary>A row and its index take about 5.8 KB, so this stores just over ten times the memory limit.</summary>
-    private const int LimitRowsPerMiB = 1_850;
+    /// <summary>The vectors alone then take just over ten times the memory limit.</summary>
+    private const int LimitRowsPerMiB = 3_500;
     private static readonly string[] s_parts = ["cold", "first", "warm", "restart", "limit", "idle"];
 
     /// <param name="parts">All if empty.</param>

@@ -13,6 +13,9 @@ internal sealed class BucketWorkload(Dataset data, int? ef)
     public const double RecallMin = 0.95;
     private const int BatchRows = 500;
 
+    /// <summary>Without explicit flushes, timing decides the segments, and two servers would search different numbers of them.</summary>
+    private const int FlushRows = 50_000;
+
     public Dataset Data => data;
 
     /// <summary>Leaves the first rows of the data set flushed and indexed, but not loaded.</summary>
@@ -34,6 +37,10 @@ internal sealed class BucketWorkload(Dataset data, int? ef)
                 FieldData.Create("tag", Array.ConvertAll(batch, row => row % Tags)),
                 FieldData.CreateVarChar("title", Array.ConvertAll(batch, Title)),
             ]);
+            if ((batch[^1] + 1) % FlushRows == 0)
+            {
+                await collection.FlushAsync(timeout: Deployment.Timeout);
+            }
         }
 
         await collection.FlushAsync(timeout: Deployment.Timeout);

@@ -143,14 +143,6 @@ internal sealed class CacheBenchmark(Report report, Deployment remote, BucketWor
         report.Add(Measurement.AtMost($"{name}: stored bytes read", Bench.Median(shares), "%", 2, shares.Max(), "worst search"));
         report.Add(Measurement.Info($"{name}: requests", Bench.Median(searches.Select(s => (double)s.Reads.Count)), ""));
         report.Add(Measurement.Info($"{name}: search time", Bench.Median(searches.Select(s => s.Time.TotalMilliseconds)), "ms"));
-        var reads = searches[^1].Reads;
-        foreach (var file in reads.GroupBy(read => read.Path))
-        {
-            report.Note($"{name}, last search: {file.Key}: {file.Count()} requests, {file.Sum(r => r.Bytes):N0} bytes, "
-                + $"{At(file.Min(r => r.Start)):N0} to {At(file.Max(r => r.End)):N0} ms");
-        }
-
-        double At(long timestamp) => Stopwatch.GetElapsedTime(reads.Min(r => r.Start), timestamp).TotalMilliseconds;
     }
 
     private double Percent(List<BucketRequest> reads) => 100.0 * reads.Sum(read => read.Bytes) / storedBytes;

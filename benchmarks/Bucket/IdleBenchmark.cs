@@ -14,6 +14,7 @@ internal sealed class IdleBenchmark(Report report, Deployment remote, BucketWork
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(collections, Active);
         await remote.StartForIngestAsync();
         await ForEachAsync(collections, name => workload.IngestAsync(remote.Client, name, Rows));
+        await WaitForBackgroundReadsAsync(); // Small segments are reported as indexed before they are.
         await remote.StoredBytesAsync(report);
         var few = await MeasureAsync(Active, Active, null);
         var many = await MeasureAsync(collections, Active, few);
@@ -33,16 +34,7 @@ internal sealed class IdleBenchmark(Report report, Deployment remote, BucketWork
         await ForEachAsync(loaded, name => remote.Client.GetCollection(name).WaitForCollectionLoadAsync(timeout: Deployment.Timeout));
         var restart = Stopwatch.GetElapsedTime(since);
         await ForEachAsync(searched, name => workload.SearchAsync(remote.Client.GetCollection(name), 0));
-
-        // Searched segments become resident in the background.
-        using var timeout = new CancellationTokenSource(Deployment.Timeout);
-        do
-        {
-            since = Stopwatch.GetTimestamp();
-            await Task.Delay(TimeSpan.FromSeconds(3), timeout.Token);
-        }
-        while (remote.Proxy.ReadsSince(since).Count > 0);
-
+        await WaitForBackgroundReadsAsync(); // Searched segments become resident.
         var (server, label) = (remote.Server, $"idle, {searched:N0} of {loaded:N0} searched");
         using var memory = new AnonymousMemory(server.Id);
         var usage = new Usage(
@@ -53,6 +45,18 @@ internal sealed class IdleBenchmark(Report report, Deployment remote, BucketWork
         report.Note($"{label}: loaded {restart.TotalSeconds:0.0} s after the restart; {usage.Segments} resident and "
             + $"{await server.MetricAsync("minimilvus_querynode_cold_segments")} cold segments");
         return usage;
+    }
+
+    private async Task WaitForBackgroundReadsAsync()
+    {
+        long since;
+        using var timeout = new CancellationTokenSource(Deployment.Timeout);
+        do
+        {
+            since = Stopwatch.GetTimestamp();
+            await Task.Delay(TimeSpan.FromSeconds(3), timeout.Token);
+        }
+        while (remote.Proxy.ReadsSince(since).Count > 0);
     }
 
     private static Task ForEachAsync(int count, Func<string, Task> action) =>
