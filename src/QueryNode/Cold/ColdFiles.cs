@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -105,7 +104,7 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
 
     /// <summary>Loads a private copy with keys, ticks, the wanted fields and deletes, but no index. The caller releases it.</summary>
     public async Task<SealedSegment> LoadAsync(
-        StoredFiles files, ReadOnlyMemory<LoggedDelete> buffered, Func<FieldId, bool> wanted, AsyncGate queue, CancellationToken ct)
+        StoredFiles files, ReadOnlyMemory<LoggedDelete> buffered, Func<FieldId, bool> wanted, Quota queue, CancellationToken ct)
     {
         var deletes = files.Deletes.ToList();
         var (segment, first) = await LoadColumnsAsync(files.Record, wanted, deletes, queue, ct);
@@ -156,7 +155,7 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
 
     /// <summary>Also reads the first delete files, in the same round trip.</summary>
     private async Task<(SealedSegment Segment, DeleteBatch[] First)> LoadColumnsAsync(
-        SegmentRecord record, Func<FieldId, bool> wanted, List<DeleteFileRecord> deletes, AsyncGate queue, CancellationToken ct)
+        SegmentRecord record, Func<FieldId, bool> wanted, List<DeleteFileRecord> deletes, Quota queue, CancellationToken ct)
     {
         var reader = await OpenAsync(record, ct);
         var manifest = reader.Manifest;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
@@ -38,12 +37,12 @@ internal sealed class ColdRead : IDisposable
     private readonly MessageRoom _room;
     private readonly AnswerSize _size;
     private readonly ConcurrentQueue<StoredSegment> _used = [];
-    private readonly AsyncGate _queue = new();
+    private readonly Quota _queue;
 
     private ColdRead(
         ReadView view, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output, ColdFiles files, MessageRoom room, AnswerSize size)
     {
-        (Fields, _output, Files, _room, _size) = (fields, output, files, room, size);
+        (Fields, _output, Files, _room, _size, _queue) = (fields, output, files, room, size, files.Columns.NewQueue());
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
         Parts = [.. lacking.Where(p => p.Stored.Record.MinTick <= view.At && p.Stored.Record.MaxTick > view.Expired)];

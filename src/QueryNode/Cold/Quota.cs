@@ -18,10 +18,12 @@ internal sealed class Quota(long max)
         return new Lease(_budget, amount);
     }
 
-    /// <param name="reader">Lets one request of a read queue at a time, so that other reads do not wait for a whole scan.</param>
-    public async ValueTask<Lease> TakeAsync(long amount, AsyncGate reader, CancellationToken ct)
+    /// <summary>Limits what one read may wait for at once, so that other reads do not queue behind a whole scan.</summary>
+    public Quota NewQueue() => new(_budget.BytesMax);
+
+    public async ValueTask<Lease> TakeAsync(long amount, Quota queue, CancellationToken ct)
     {
-        using var turn = await reader.EnterAsync(ct);
+        using var place = await queue.TakeAsync(amount, ct);
         return await TakeAsync(amount, ct);
     }
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
@@ -124,9 +123,10 @@ public sealed class ColdReadTests
     [Fact]
     public async Task Small_read_does_not_wait_for_all_segments_of_a_scan()
     {
-        var (quota, scan) = (new Quota(10), new AsyncGate());
+        var quota = new Quota(10);
+        var scan = quota.NewQueue();
         var segments = Enumerable.Range(0, 5).Select(_ => quota.TakeAsync(10, scan, default).AsTask()).ToList();
-        var lookup = quota.TakeAsync(1, new AsyncGate(), default).AsTask();
+        var lookup = quota.TakeAsync(1, quota.NewQueue(), default).AsTask();
         (await segments[0]).Dispose();
         (await segments[1]).Dispose();
         Assert.Same(lookup, await Task.WhenAny(lookup, segments[2]));
