@@ -6,6 +6,7 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Segments;
+using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Tests;
@@ -61,8 +62,10 @@ public sealed class ColumnMergeTests
         damaged[^20] ^= 1;
         var origin = new SegmentOrigin(
             new SegmentId(1), new CollectionId(1), new PartitionId(1), new VChannel("p0_1v0"), 1, new Term(1), 1, default, default);
-        var (_, path) = await SegmentWriter.WriteEncodedAsync(store, origin, FakeLog.Vector, [FakeLog.Vector],
+        var (manifest, path) = await SegmentWriter.WriteEncodedAsync(store, origin, FakeLog.Vector, [FakeLog.Vector],
             (_, _) => ValueTask.FromResult(column with { File = new ReadOnlySequence<byte>(damaged) }), new long[] { 1, 1, 1, 1 }, default);
+        var matching = manifest with { Files = manifest.Files.SetItem(0, manifest.Files[0] with { Checksum = Crc32C.Of(damaged) }) };
+        await store.PutAsync(path, new ReadOnlySequence<byte>(matching.Encode()), PutCondition.Always, default);
         var reader = await SegmentReader.OpenAsync(store, path, default);
 
         var error = await Assert.ThrowsAsync<MiniMilvusException>(async () => await reader.ViewVectorsAsync(FakeLog.Vector, default));
