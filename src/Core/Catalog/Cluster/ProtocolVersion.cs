@@ -15,6 +15,9 @@ public static class ProtocolVersion
     /// </summary>
     public const int Second = 2;
 
+    /// <summary>Adds analyzer version 3.</summary>
+    public const int Third = 3;
+
     /// <summary>The version of this release.</summary>
-    public const int Current = Second;
+    public const int Current = Third;
 }
