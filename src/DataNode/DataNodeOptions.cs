@@ -51,6 +51,9 @@ public sealed record DataNodeOptions
     /// <summary>Whether dense indexes get a cold index. The server sets it when objects are stored in a bucket.</summary>
     public bool WritesColdIndexes { get; init; }
 
+    /// <summary>For the simulation: even columns that are small enough to read whole get a cold index.</summary>
+    internal bool WritesSmallColdIndexes { get; init; }
+
     /// <summary>A shard's deletes become a file at this many keys …</summary>
     public int DeleteCountMax { get; init; } = 100_000;
 

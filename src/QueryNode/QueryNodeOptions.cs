@@ -96,6 +96,9 @@ public sealed record QueryNodeOptions
     /// <summary>Whether indexes are walked or rows scanned; the comparison of both is what the other values are for.</summary>
     public SearchPath SearchPath { get; init; } = SearchPath.Auto;
 
+    /// <summary>For the simulation, whose model is exact: cold indexes of any size are searched, and all their rows are reranked.</summary>
+    internal bool IsColdSearchExact { get; init; }
+
     /// <summary>Shards of a pchannel from which on those to which nothing comes share one read of it.</summary>
     internal int IdleShardsMin { get; init; } = 5;
 

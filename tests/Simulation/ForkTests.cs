@@ -9,7 +9,9 @@ public sealed class ForkTests(ITestOutputHelper output)
 {
     public static TheoryData<int, int> Seeds => WorldProcess.Slices(50, 1);
 
-    public static TheoryData<string> Faults => WorldProcess.IsLong ? [.. FaultKinds.All] : [FaultKinds.Kill];
+    /// <summary>In a short run, each kind of fault starts at another step, so that together they strike about every eleventh.</summary>
+    public static IEnumerable<object[]> Faults =>
+        FaultKinds.All.Select((kind, i) => WorldProcess.IsLong ? [kind, 1, 1] : new object[] { kind, 1 + (11 * i), 89 });
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -17,6 +19,6 @@ public sealed class ForkTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Faults))]
-    public void Fault_at_any_step_of_a_snapshot_fork_or_drop_loses_and_leaks_nothing(string kind) =>
-        WorldProcess.Run(output, "fork-steps", kind, "1", WorldProcess.IsLong ? "1" : "199");
+    public void Fault_during_a_snapshot_fork_or_drop_loses_and_leaks_nothing(string kind, int first, int stride) =>
+        WorldProcess.Run(output, "fork-steps", kind, $"{first}", $"{stride}");
 }

@@ -116,7 +116,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
 
             var source = ContiguousVectors.Of(index.Metric, vectors);
             // The cold index comes first, so that its training sample is not in memory together with the graph.
-            var cold = options.WritesColdIndexes && ColdIndexBuilder.Serves(source)
+            var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
                 ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
                 : default;
             var (content, reusedRows) = await BuildAsync(source, segment, index, IndexPlan.Of(owner.Schema, index), ct);

@@ -39,6 +39,7 @@ internal sealed class ColdIndexSearch
     private readonly IComputePool _pool;
     private readonly VectorSpace _space;
     private readonly double _effort;
+    private readonly int _rerankedMin;
     private readonly Target[] _targets = [];
 
     public ColdIndexSearch(ColdRead read, SearchRequest request, CollectionRecord collection, QueryNodeOptions options, IComputePool pool)
@@ -61,6 +62,11 @@ internal sealed class ColdIndexSearch
             p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (p, i) => new Target(p, i)).ToArray();
         var vectorBytes = targets.Sum(t => t.Part.Stored.Record.Rows) * field.Dim * sizeof(float);
         _targets = probed < 1 && BytesPerHit * request.TopK * request.QueryCount < vectorBytes ? targets : [];
+        _rerankedMin = request.TopK;
+        if (options.IsColdSearchExact)
+        {
+            (_targets, _effort, _rerankedMin) = (targets, double.PositiveInfinity, int.MaxValue);
+        }
     }
 
     /// <summary>The segments that this search covers.</summary>
@@ -74,7 +80,7 @@ internal sealed class ColdIndexSearch
             return new MergedHits(_request);
         }
 
-        ColdCandidates[] best = [.. Enumerable.Range(0, _request.QueryCount).Select(_ => new ColdCandidates(_request.TopK, _effort))];
+        ColdCandidates[] best = [.. Enumerable.Range(0, _request.QueryCount).Select(_ => new ColdCandidates(_rerankedMin, _effort))];
         await Concurrently.ForEachAsync(
             _targets.Index(), ColdRead.SegmentsAtOnce, (t, token) => ProbeAsync(t.Item, (long)t.Index << 32, best, token), ct);
         if (_targets.Any(t => t.IsDamaged))

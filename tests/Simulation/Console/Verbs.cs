@@ -318,13 +318,10 @@ internal sealed class Verbs
         var count = new CountChanges();
         Report(run(count), "story");
         var runs = 0;
-        for (var step = first; step <= count.Changes; step += stride)
+        var applicable = Enumerable.Range(1, count.Changes)
+            .Where(step => step >= first && FaultKinds.Applicable(count.Stations[step - 1]).Contains(kind));
+        foreach (var step in applicable.Chunk(stride).Select(steps => steps[0]))
         {
-            if (!FaultKinds.Applicable(count.Stations[step - 1]).Contains(kind))
-            {
-                continue;
-            }
-
             var plan = new FaultAtStep(step, kind);
             var report = run(plan);
             runs += plan.HasStruck ? 1 : 0;

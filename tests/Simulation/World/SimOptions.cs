@@ -102,7 +102,9 @@ internal sealed record SimOptions
         QueryNode = QueryNode with
         {
             SegmentIdleTimeout = TimeSpan.FromMilliseconds(seed % 3 * 300), SealedBytesMax = seed % 5 == 0 ? 1 << 20 : 48 * 1024,
+            IsColdSearchExact = true,
         },
+        DataNode = DataNode with { WritesColdIndexes = seed % 4 != 0, WritesSmallColdIndexes = true },
     };
 
     public SimSeams Seams { get; init; } = SimSeams.None;
