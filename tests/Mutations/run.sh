@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Breaks the code on purpose, one patch at a time, and requires that the tests named in the patch see it.
 #   tests/Mutations/run.sh [--ci] [NAME…]    all of tests/Mutations/*.patch, or those named; --ci: those with '# ci: yes'
-# Works in a copy of the tree; the tree itself is never touched. Ends with one line "N passed, N failed, N skipped".
+# Builds the tree, then patches a copy of it. Ends with one line "N passed, N failed, N skipped".
 #   MINIMILVUS_MUTATION_TIMEOUT  seconds for one build or one test run (600)
 set -uo pipefail
 # In braces: bash reads all of it before it runs any of it, so an edit during a run changes nothing.
@@ -19,7 +19,7 @@ stop() {
 trap 'rm -rf "$work"' EXIT
 trap stop INT TERM
 export GIT_CEILING_DIRECTORIES=$work
-tree=$work/tree built=$work/built
+tree=$work/tree
 passed=0 failed=0 started=$SECONDS
 
 # In the background, because bash runs a trap only between commands.
@@ -75,21 +75,21 @@ done
 [ ${#ready[@]} -gt 0 ] || finish
 
 # ---- a copy of the tree, as it is now ---------------------------------------------------------------------------
-mkdir -p "$tree" "$built"
+mkdir -p "$tree"
 (cd "$root" && git ls-files -z --cached --others --exclude-standard) > "$work/files" &&
   (cd "$root" && while IFS= read -r -d '' file; do [ -e "$file" ] && printf '%s\0' "$file"; done < "$work/files" |
     tar --null --no-recursion -T - -cf -) | tar -xf - -C "$tree" || { fail "copy of the tree"; finish; }
 
-# Without analyzers: a patch need not be good style, only build. What it leaves unused is no error either.
+# A patch may cause warnings, for example by leaving code unused.
 build() {
-  bounded dotnet build "$tree/$1" -c Release --artifacts-path "$built" --nologo -v quiet \
-    -p:RunAnalyzers=false -p:BuildReadyToRun=false -p:TreatWarningsAsErrors=false -p:WarningLevel=0 "${@:2}" > "$work/build.log" 2>&1
+  bounded dotnet build "$tree/$1" -c Release --nologo -v quiet \
+    -p:BuildReadyToRun=false -p:TreatWarningsAsErrors=false -p:WarningLevel=0 "${@:2}" > "$work/build.log" 2>&1
 }
 
 # A patch leaves the shapes of a project as they are, so its one assembly, built alone, takes the place of the one beside the tests; what was
 # there is kept in $work/kept. Only where a test then does not find what it calls, the whole project is built.
 parts() { sed -nE 's#^\+\+\+ b/(src/[^/]*)/.*#\1#p' "$here/$1.patch" | sort -u; }
-outputs() { echo "$built/bin/$(basename "$1")/release"; }
+outputs() { echo "$tree/$1/bin/Release/net10.0"; }
 build_parts() { # mutation, project
   local part assembly
   rm -rf "$work/kept" && mkdir -p "$work/kept"
@@ -117,7 +117,7 @@ run_tests() {
   rm -rf "$work/results"
   : > "$work/outcomes"
   : > "$work/messages"
-  [ -f "$dll" ] || { echo "$project: no test assembly in $built" > "$work/test.log"; return; }
+  [ -f "$dll" ] || { echo "$project: no test assembly" > "$work/test.log"; return; }
   bounded dotnet test "$dll" --nologo --filter "$filter" --results-directory "$work/results" --logger 'trx;LogFileName=run.trx' > "$work/test.log" 2>&1
   grep -o '<UnitTestResult [^>]*>' "$work/results/run.trx" 2> /dev/null |
     sed -E 's/.* testName="([^"(]*)[^"]*".* outcome="([^"]*)".*/\2 \1/' > "$work/outcomes"
@@ -130,9 +130,19 @@ saw() { grep -qxF "$1 $2" "$work/outcomes"; }
 
 # ---- build once, and see every named test pass ------------------------------------------------------------------
 projects=$(for name in "${ready[@]}"; do header project "$name"; done | sort -u)
-printf '{"solution":{"path":"MiniMilvus.sln","projects":[%s]}}\n' \
-  "$(for project in $projects; do printf '"%s/%s.csproj"\n' "$project" "$(basename "$project")"; done | paste -sd,)" > "$tree/mutations.slnf"
-if ! limit=$((3 * limit)) build mutations.slnf; then
+solution_filter() {
+  printf '{"solution":{"path":"%s/MiniMilvus.sln","projects":[%s]}}\n' "$1" \
+    "$(for project in $projects; do printf '"%s/%s.csproj"\n' "$project" "$(basename "$project")"; done | paste -sd,)"
+}
+solution_filter "$root" > "$work/root.slnf"
+solution_filter "$tree" > "$work/tree.slnf"
+# The original is usually built already, so copying its outputs is much faster than compiling the copy.
+build_baseline() {
+  bounded dotnet build "$work/root.slnf" -c Release -p:ShouldUnsetParentConfigurationAndPlatform=false --nologo -v quiet &&
+    (cd "$root" && cp -a --parents src/*/obj/Release $(printf '%s/bin/Release ' $projects) src/*/bin/Release/net10.0/[Mm]ini*.dll "$tree") &&
+    bounded dotnet restore "$work/tree.slnf" --nologo -v quiet
+}
+if ! limit=$((3 * limit)) build_baseline > "$work/build.log" 2>&1; then
   grep -E 'error' "$work/build.log" | sort -u | head -5
   fail "the build without a patch"
   finish

@@ -9,14 +9,15 @@ public sealed partial class MutationTests
 
     /// <summary>
     /// The log: checksum, fence on both kinds of store, order of acks, flush of data and of the name, look at the epoch. The readers:
-    /// guarantee, deletes, handoff, checkpoint.
+    /// guarantee, deletes, handoff, checkpoint. Also cold reads, forks, receipts, partial upserts and subscriptions.
     /// </summary>
     private static readonly string[] s_everyRun =
     [
-        "acks-out-of-order", "checkpoint-passes-a-buffer", "data-flush-left-out", "delete-files-not-applied", "directory-flush-left-out",
-        "epoch-file-not-raised",
-        "epoch-not-checked", "guarantee-not-waited-for", "handoff-forgets-buffered-deletes", "handoff-shows-both-forms",
-        "object-fence-not-put", "payload-crc-not-checked", "place-not-compared",
+        "acks-out-of-order", "checkpoint-passes-a-buffer", "cold-index-ignores-the-buffer", "copy-ignores-a-compaction",
+        "data-flush-left-out", "delete-files-not-applied", "directory-flush-left-out", "epoch-file-not-raised", "epoch-not-checked",
+        "guarantee-not-waited-for", "handoff-forgets-buffered-deletes", "handoff-shows-both-forms", "object-fence-not-put",
+        "payload-crc-not-checked", "place-not-compared", "read-from-an-older-term-accepted", "receipts-truncated-unsaved",
+        "subscriber-ignores-slower-log",
     ];
 
     [Fact]
