@@ -96,7 +96,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         // After a failed write, the cache leaves the disk alone for 30 s.
         disk.Empty();
         using var deadline = new CancellationTokenSource(Deadline);
-        while (Tools.IsLong && Directory.GetFiles(disk.Data, "*.idx", SearchOption.AllDirectories).Length < SegmentCount)
+        while (Directory.GetFiles(disk.Data, "*.idx", SearchOption.AllDirectories).Length < SegmentCount)
         {
             await Books.ReleaseAsync();
             await Task.Delay(TimeSpan.FromSeconds(2), deadline.Token);
@@ -134,7 +134,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await AssertResidentAsync(0);
     }
 
-    [LongFact("minio")]
+    [MinioFact]
     public async Task Restart_reuses_intact_cached_files_and_cold_reads_detect_corrupt_ones()
     {
         await StartAsync(_cache.Data);
@@ -150,7 +150,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await data.AssertAnswersAsync(Books);
     }
 
-    [LongFact("minio")]
+    [MinioFact]
     public async Task Cache_smaller_than_the_collection_stays_within_its_limit()
     {
         const int Limit = 6 << 20;

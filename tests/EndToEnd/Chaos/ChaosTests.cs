@@ -7,12 +7,20 @@ namespace MiniMilvus.EndToEnd.Chaos;
 /// The whole cluster under a concurrent workload and a seeded schedule of faults. After each step, every node must become ready and every
 /// client must succeed again. At the end the history must be linearizable (W1, W14, Q1, Q6).
 /// </summary>
+[Collection(nameof(WholeCluster))]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan s_recoveryTimeMax = TimeSpan.FromSeconds(90);
     private readonly int _seed = Setting("MINIMILVUS_CHAOS_SEED") ?? 1;
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly DateTime _began = DateTime.UtcNow;
+
+    [ToolFact("etcd", "minio")]
+    public Task History_is_linearizable_when_the_leader_dies_and_a_log_owner_freezes() => RunAsync(hasLogStores: false,
+    [
+        [new(FaultKind.Kill, "coordinator", 0, TimeSpan.FromSeconds(1)), new(FaultKind.Kill, "querynode", 0, TimeSpan.FromSeconds(1))],
+        [new(FaultKind.Pause, "streamingnode", 0, TimeSpan.FromSeconds(6))],
+    ]);
 
     [LongFact("etcd", "minio")]
     public Task History_is_linearizable_under_faults_with_the_log_in_the_bucket() => RunAsync(hasLogStores: false);
@@ -22,14 +30,13 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text) : null;
 
-    private async Task RunAsync(bool hasLogStores)
+    private async Task RunAsync(bool hasLogStores, List<Fault[]>? schedule = null)
     {
         var folder = new DataFolder();
         var (failures, history) = (new List<string>(), (IReadOnlyCollection<Operation>)[]);
-        List<Fault[]> schedule;
         await using (var cluster = new ChaosCluster(folder.Path, hasLogStores))
         {
-            schedule = [.. FaultSchedule.Create(_seed, cluster.Nodes.Select(node => node.Role))
+            schedule ??= [.. FaultSchedule.Create(_seed, cluster.Nodes.Select(node => node.Role))
                 .Skip((Setting("MINIMILVUS_CHAOS_FIRST") ?? 1) - 1).Take(Setting("MINIMILVUS_CHAOS_STEPS") ?? int.MaxValue)];
             await using var workload = new Workload(cluster.Proxies, _seed, _clock);
             history = workload.History;

@@ -1,69 +1,21 @@
-using MiniMilvus.Client;
 using MiniMilvus.Conformance.Etcd;
+using MiniMilvus.Core.Catalog;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 
+[Collection(nameof(WholeCluster))]
 public sealed class RollingRestartTests(ITestOutputHelper output)
 {
-    private const string Release = "299dc2ed";
     private static readonly string[] s_shortDelay = ["--clusterVersionDelay", "00:00:08"];
 
     private static string Current => ServerProcess.Executable;
 
-    /// <summary>MINIMILVUS_PREVIOUS_RELEASE may name the folder of an existing build.</summary>
+    [HistoryFact("81b20938")]
+    public Task Cluster_of_81b20938_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("81b20938", old: 2);
+
     [LongFact("git", "tar")]
-    public async Task Cluster_of_the_previous_release_is_upgraded_under_load_and_then_rejects_that_release()
-    {
-        using var build = new DataFolder(isUnderTest: false);
-        var previous = Path.Combine(
-            Environment.GetEnvironmentVariable("MINIMILVUS_PREVIOUS_RELEASE") ?? await BuildReleaseAsync(build.Path), "minimilvus.dll");
-        await using var cluster = new RollingCluster(output);
-        await cluster.StartAsync(previous);
-        using var client = cluster.Connect("proxy-1");
-        foreach (var node in RollingCluster.Nodes[..^1])
-        {
-            await cluster.RestartAsync(node, Current, s_shortDelay);
-            if (node == "logstore-2")
-            {
-                var view = await Tools.RunAsync(
-                    TimeSpan.FromMinutes(1), "dotnet", [Current, "inspect", "cluster", "--coordinator", cluster.Coordinators]);
-                foreach (var (name, version) in new[] { ("logstore-1", 2), ("logstore-3", 1), ("querynode-1", 1) })
-                {
-                    Assert.Matches($@"{cluster.AddressOf(name)} +\w+ +{version} ", view.Output);
-                }
-            }
-
-            if (node == "querynode-1")
-            {
-                await cluster.FlushAsync(); // An old data node writes files for query nodes of both releases.
-            }
-        }
-
-        await cluster.FlushAsync();
-
-        // Only a proxy, which has no session, still runs the previous release.
-        await Task.Delay(TimeSpan.FromSeconds(10));
-        var early = await Assert.ThrowsAsync<MilvusException>(CreateGeometryAsync);
-        Assert.Contains("field 'place' of type Geometry: expected cluster version 2, found 1", early.Message);
-
-        await cluster.RestartAsync("proxy-2", Current);
-        await cluster.WaitForLogAsync("cluster version is now 2", "coordinator-1", "coordinator-2");
-        await CreateGeometryAsync();
-
-        await cluster.StopAsync("querynode-2");
-        await AssertRejectedAsync(cluster.Command("querynode-2", previous, []), "expected protocol version 2 or later, found 1");
-        await cluster.RestartAsync("logstore-1", Current); // The cluster is unaffected.
-
-        await cluster.StopAsync("coordinator-1");
-        await cluster.StopAsync("coordinator-2");
-        await AssertRejectedAsync(cluster.Command("coordinator-1", previous, []), "found version 2");
-
-        Task CreateGeometryAsync() => client.CreateCollectionAsync("places",
-        [
-            FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateGeometry("place"), FieldSchema.CreateFloatVector("v", 2),
-        ]);
-    }
+    public Task Cluster_of_299dc2ed_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("299dc2ed", old: 1);
 
     [LongFact]
     public async Task Secret_of_a_cluster_with_mutual_TLS_is_rotated_under_load()
@@ -92,18 +44,81 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         await AssertRejectedAsync(cluster.Command("proxy-2", Current, ["--roleSecret", "new"]), "found a plaintext connection");
     }
 
-    private static async Task<string> BuildReleaseAsync(string folder)
+    /// <summary>MINIMILVUS_RELEASE_81b20938, for example, may name the folder of an existing build.</summary>
+    private async Task UpgradeAsync(string release, int old)
+    {
+        const int New = ProtocolVersion.Current;
+        using var build = new DataFolder(isUnderTest: false);
+        var previous = Path.Combine(
+            Environment.GetEnvironmentVariable($"MINIMILVUS_RELEASE_{release}") ?? await BuildReleaseAsync(release, build.Path),
+            "minimilvus.dll");
+        await using var cluster = new RollingCluster(output);
+        await cluster.StartAsync(previous);
+        foreach (var node in RollingCluster.Nodes[..^1])
+        {
+            await cluster.RestartAsync(node, Current, s_shortDelay);
+            if (node == "logstore-2")
+            {
+                var view = await Tools.RunAsync(
+                    TimeSpan.FromMinutes(1), "dotnet", [Current, "inspect", "cluster", "--coordinator", cluster.Coordinators]);
+                foreach (var (name, version) in new[] { ("logstore-1", New), ("logstore-3", old), ("querynode-1", old) })
+                {
+                    Assert.Matches($@"{cluster.AddressOf(name)} +\w+ +{version} ", view.Output);
+                }
+            }
+
+            if (node == "querynode-1")
+            {
+                await cluster.FlushAsync(); // An old data node writes files for query nodes of both releases.
+            }
+        }
+
+        await cluster.FlushAsync();
+
+        // Only a proxy, which has no session, still runs the previous release.
+        await Task.Delay(TimeSpan.FromSeconds(10));
+        Assert.Contains($"expected cluster version 3, found {old}", await CreateWithNewAnalyzerAsync());
+
+        await cluster.RestartAsync("proxy-2", Current);
+        await cluster.WaitForLogAsync($"cluster version is now {New}", "coordinator-1", "coordinator-2");
+        Assert.Contains("\"code\":0", await CreateWithNewAnalyzerAsync());
+
+        await cluster.StopAsync("querynode-2");
+        await AssertRejectedAsync(cluster.Command("querynode-2", previous, []), $"expected protocol version {New} or later, found {old}");
+        await cluster.RestartAsync("logstore-1", Current); // The cluster is unaffected.
+
+        await cluster.StopAsync("coordinator-1");
+        await cluster.StopAsync("coordinator-2");
+        await AssertRejectedAsync(cluster.Command("coordinator-1", previous, []), old == 1 ? $"found version {New}" : $"found {New}");
+
+        async Task<string> CreateWithNewAnalyzerAsync()
+        {
+            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            using var request = new StringContent("""
+                {"collectionName": "texts", "schema": {"fields": [
+                    {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
+                    {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}},
+                    {"fieldName": "text", "dataType": "VarChar",
+                     "elementTypeParams": {"max_length": 9, "enable_analyzer": true, "analyzer_version": 3}}]}}
+                """, null, "application/json");
+            using var reply = await http.PostAsync(
+                new Uri($"http://{cluster.AddressOf("proxy-1")}/v2/vectordb/collections/create"), request);
+            return await reply.Content.ReadAsStringAsync();
+        }
+    }
+
+    private static async Task<string> BuildReleaseAsync(string release, string folder)
     {
         string[][] steps =
         [
-            ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), Release],
+            ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), release],
             ["tar", "-xf", "release.tar"],
             ["dotnet", "build", "src/Host", "-c", "Release", "-p:RunAnalyzers=false", "-p:BuildReadyToRun=false"],
         ];
         foreach (var step in steps)
         {
             var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(20), step[0], step[1..], folder);
-            Assert.True(code == 0, $"Cannot build {Release}, which needs the repository's history: {printed}");
+            Assert.True(code == 0, $"Cannot build {release}, which needs the repository's history: {printed}");
         }
 
         return Path.Combine(folder, "src/Host/bin/Release/net10.0");

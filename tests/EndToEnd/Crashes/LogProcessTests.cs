@@ -32,10 +32,10 @@ public sealed class LogProcessTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [EtcdFact]
+    [ToolFact("etcd")]
     public Task Of_two_writers_of_a_bucket_the_one_that_wakes_up_behind_the_other_gets_nothing_acked_or_read() => FightAsync();
 
-    [EtcdFact]
+    [ToolFact("etcd")]
     public async Task Of_two_writers_under_a_lock_the_one_that_wakes_up_behind_the_other_gets_nothing_acked_or_read()
     {
         _bucket.Conditions[S3Profile.Minio.IfAbsent.Key] = OnCondition.Rejects;
@@ -45,7 +45,7 @@ public sealed class LogProcessTests : IAsyncLifetime
     [Fact]
     public Task Kills_of_a_writer_on_a_folder_lose_nothing_and_double_nothing() => KillAsync(["folder", _folder.Data]);
 
-    [EtcdFact]
+    [ToolFact("etcd")]
     public Task Kills_of_a_writer_of_a_bucket_lose_nothing_and_double_nothing() => KillAsync(Bucket);
 
     /// <summary>One is stopped in the middle of its appends; the next one opens the log and appends; then the first one is woken.</summary>

@@ -26,7 +26,7 @@ public sealed class LockedStoreTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [EtcdFact]
+    [ToolFact("etcd")]
     public async Task After_a_kill_every_acked_row_is_found_once_and_a_store_that_changed_its_answer_is_refused()
     {
         var nothing = Path.Combine(_folder.Data, "nothing");
@@ -74,11 +74,4 @@ public sealed class LockedStoreTests : IAsyncLifetime
         Assert.Contains("as at the first start", output, StringComparison.Ordinal);
         Assert.False(Directory.Exists(nothing), "no data folder");
     }
-}
-
-/// <summary>A test that needs an etcd.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-internal sealed class EtcdFactAttribute : FactAttribute
-{
-    public EtcdFactAttribute() => Skip = Tools.IsOnPath("etcd") ? null : "etcd is not installed (./test.sh --install installs it)";
 }
