@@ -15,10 +15,11 @@ public sealed class ReleasedProgramTests
     [Theory]
     [InlineData("members.txt")]
     [InlineData("members-299dc2ed.txt")]
+    [InlineData("members-81b20938.txt")]
     public void Public_members_keep_their_names_parameters_and_types(string release)
     {
         string[] projects = ["Client", "Contracts", "Coordinator", "Core", "DataNode", "Index", "Maintenance", "Proxy", "QueryNode",
-            "Segments", "Storage", "StreamingNode", "Woodpecker"];
+            "Segments", "Storage", "StreamingNode", "Woodpecker", "Analysis", "Embedded", "LiveView", "Testing", "Transport", "VectorData"];
         var now = projects.Select(name => $"MiniMilvus.{name}").Append("minimilvus").Select(Assembly.Load)
             .SelectMany(assembly => assembly.GetExportedTypes().Concat(assembly.GetForwardedTypes()))
             .SelectMany(PublicSurface.Of).ToHashSet();
