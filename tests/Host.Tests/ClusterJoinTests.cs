@@ -140,7 +140,7 @@ public sealed class ClusterJoinTests(SecuredCoordinator coordinator) : IClassFix
                 () => ClusterJoin.RunAsync(channel.CreateCallInvoker(), TimeProvider.System, default));
             Assert.Equal(
                 (ErrorKind.Invalid, $"coordinator at {plain.RoleAddress} rejected the process at 127.0.0.1: "
-                    + "expected protocol version 2 or later, found 1; upgrade this process"),
+                    + $"expected protocol version {ProtocolVersion.Current} or later, found 1; upgrade this process"),
                 (e.Kind, e.Message));
 
             using var connections = Connections.ToRoles("");
