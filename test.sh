@@ -1,26 +1,33 @@
 #!/usr/bin/env bash
-# The one test command: sets up, builds once, runs every test project, cross-builds, and ends with one line for the whole.
-#   ./test.sh [--install] [--require-all] [--analyzers] [--long] [--mutations[=ci]] [--arm[=ci]]
-#   --install      install what is missing (done without asking when root): .NET SDK 10, node, npm, strace, docker-compose, etcd, radosgw, mkfs.ext4, chromium;
-#                  MinIO where micromamba is there, and with --long also Helm and the Kubernetes control plane
-#   --require-all  a skipped test fails the run, unless it does not apply to this processor or system
-#   --analyzers    also build with the analyzers, as every other build does: about a minute (CI)
-#   --long         more seeds (a thousand worlds, a thousand walks for each place), larger plots, more rows (MINIMILVUS_LONG=1); hours
-#   --arm          run the index's tests on an emulated Arm processor too (tests/Arm), a quarter of an hour; =ci: those of the kernels
-#   --mutations    break the code on purpose and see the named tests fail (tests/Mutations); =ci: only those marked for every run
+# Installs tools, builds, runs the tests and prints one summary line.
+#   ./test.sh --quick [PROJECT…]
+#   ./test.sh [--install] [--require-all] [--analyzers] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
+#   PROJECT        a folder of tests/, such as Proxy.Tests, or just Proxy
+#   --quick        the engine's in-process tests, except those marked slow; needs only the .NET SDK
+#   --install      install missing tools, which CONTRIBUTING.md lists; implied when run as root
+#   --require-all  fail if a test is skipped because a tool is missing
+#   --analyzers    build with the analyzers and the formatting rules, as CI does
+#   --long         add the long tests, and more seeds and rows (MINIMILVUS_LONG=1); takes hours
+#   --arm          also run the index tests on an emulated Arm processor, in a quarter of an hour; =ci: only the kernels
+#   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
 set -uo pipefail
-if [ "${BASH_VERSINFO[0]}" -lt 5 ] || { [ "${BASH_VERSINFO[0]}" = 5 ] && [ "${BASH_VERSINFO[1]}" -lt 1 ]; }; then
-  echo "test.sh: expected bash 5.1 or newer (wait -p), found $BASH_VERSION" >&2; exit 2
-fi
+# This script must work in bash 3.2 (macOS) and Git Bash (Windows), which lack timeout and pkill respectively.
 # In braces: bash reads all of it before it runs any of it, so an edit during a run changes nothing.
 {
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 # The limits only end what hangs. They leave room for a machine that is three times as slow as a usual one.
-install=0 require_all=0 analyzers=false mutations=0 arm=0 project_limit=2700 test_limit=10min
+quick=0 projects='' install=0 require_all=0 analyzers=false mutations=0 arm=0 project_limit=2700 test_limit=10min
 [ "$(id -u)" = 0 ] && install=1
+# The longest projects start first.
+all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
+  awk '/EndToEnd|Simulation|Conformance/{print 0, $0; next} /DataNode|Fuzzing|Host|Index|QueryNode|Rag|Woodpecker/{print 1, $0; next}
+    {print 2, $0}' | sort | cut -d' ' -f2)
+quick_projects=$(grep -vE 'EndToEnd|Simulation|Conformance|Fuzzing|Course|Experiments|Rag' <<< "$all_projects")
+usage_error() { echo "test.sh: $*" >&2; exit 2; }
 for argument in "$@"; do
   case "$argument" in
+    --quick) quick=1 ;;
     --install) install=1 ;;
     --require-all) require_all=1 ;;
     --analyzers) analyzers=true ;;
@@ -29,10 +36,21 @@ for argument in "$@"; do
     --mutations=ci) mutations=ci ;;
     --arm) arm=all ;;
     --arm=ci) arm=ci ;;
-    -h | --help) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    *) echo "test.sh: unknown argument '$argument' (see --help)" >&2; exit 2 ;;
+    -h | --help) sed -n '2,12s/^# \{0,1\}//p' test.sh; exit 0 ;;
+    -*) usage_error "unknown option '$argument' (see --help)" ;;
+    *)
+      name=$(basename "$argument" .csproj)
+      name=$(grep -ixF -e "$name" -e "$name.Tests" <<< "$all_projects") ||
+        usage_error "unknown project '$argument'; expected one of:" $(sort <<< "$all_projects")
+      [[ "$projects " = *" $name "* ]] || projects+=" $name" ;;
   esac
 done
+filter=''
+if [ "$quick" = 1 ]; then
+  [ "${MINIMILVUS_LONG:-}" != 1 ] || usage_error "--quick cannot be combined with --long or MINIMILVUS_LONG=1"
+  projects=${projects:-$quick_projects} filter='Speed!=Slow'
+fi
+projects=${projects:-$all_projects}
 
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 DOTNET_CLI_UI_LANGUAGE=en
 # Short runs: profiles for the optimizer, and code pages that are never writable, cost more than they give.
@@ -41,22 +59,27 @@ export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 export DOTNET_GCgen0size=0x4000000
 # Test processes share the cores, so their idle threads spin as briefly as the server's.
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=10
-passed=0 failed=0 skipped=0
+passed=0 failed=0 skipped=0 running=''
 started=$SECONDS
 results=$(mktemp -d "${TMPDIR:-/tmp}/minimilvus-test.XXXXXX")
-# One compiler for all projects: starting one for each takes longer than their compiling. It ends with the builds.
+# One compiler for all projects: starting one for each takes longer than their compiling.
 export UseSharedCompilation=true SharedCompilationId=$(basename "$results")-compiler
-stop_compiler() { pkill -f "VBCSCompiler.*$SharedCompilationId"; rm -f "/tmp/$SharedCompilationId"; } # the latter is its socket
-declare -A running=() begun=()
-trap 'stop_compiler; for pid in "${!running[@]}"; do pkill -P "$pid"; done; rm -rf "$results"' EXIT
+stop_compiler() { pkill -f "VBCSCompiler.*$SharedCompilationId" 2> /dev/null; rm -f "/tmp/$SharedCompilationId"; } # the latter is its socket
+selection=obj/$(basename "$results").slnf
+trap 'stop_compiler; for job in $running; do pkill -P "${job%%:*}"; done; rm -rf "$results" "$selection"' EXIT
 
 step() { printf '\n== %s (at %d s)\n' "$1" $((SECONDS - started)); }
+list() { awk -v title="$1:" 'NR == 1 {print title} {print "  " $0}'; }
 finish() {
   printf '\n'
-  for list in failures skips; do
-    if [ -s "$results/$list" ]; then echo "${list^}:"; sed 's/^/  /' "$results/$list"; fi
-  done
-  local avoidable=$((skipped - $(cat "$results/skips" 2> /dev/null | grep -c ': not applicable')))
+  touch "$results/skips" "$results/failures"
+  grep -v ': long test' "$results/skips" | list Skips
+  list Failures < "$results/failures"
+  local long avoidable
+  long=$(grep -c ': long test' "$results/skips")
+  avoidable=$((skipped - long - $(grep -c ': not applicable' "$results/skips")))
+  [ "$long" = 0 ] || echo "Left out $long long tests, which count as skipped; --long runs them"
+  [ "$quick" = 0 ] || echo "Left out the tests marked slow and $(($(wc -w <<< "$all_projects") - $(wc -w <<< "$projects"))) projects"
   [ "$require_all" = 1 ] && [ "$avoidable" -gt 0 ] && echo "--require-all: a skip is a failure"
   echo "Took $((SECONDS - started)) s"
   echo "$passed passed, $failed failed, $skipped skipped"
@@ -100,6 +123,8 @@ set_up_tools() {
   command -v radosgw > /dev/null || missing+=(radosgw ceph-mon ceph-osd ceph-common curl) # about 300 MiB
   command -v etcd > /dev/null || missing+=(etcd-server)
   command -v chromium > /dev/null || missing+=(chromium) # about 100 MiB
+  command -v ip > /dev/null || missing+=(iproute2)
+  [ "${MINIMILVUS_LONG:-}" != 1 ] || command -v wine > /dev/null || missing+=(wine wine64)
   [ "$arm" = 0 ] || command -v qemu-aarch64-static > /dev/null || missing+=(qemu-user-static libc6-arm64-cross libstdc++6-arm64-cross)
   [ "$(id -u)" != 0 ] || command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs) # only root mounts
   if [ ${#missing[@]} -gt 0 ] && [ "$install" = 1 ]; then install_packages "${missing[@]}"; fi
@@ -136,28 +161,35 @@ set_up_node_packages() {
 
 step "Set up"
 set_up_dotnet
-{ set_up_tools; set_up_minio; set_up_kubernetes; set_up_node_packages; } > "$results/setup.log" 2>&1 &
+if [ "$quick" = 0 ]; then set_up_tools; set_up_minio; set_up_kubernetes; set_up_node_packages; fi > "$results/setup.log" 2>&1 &
 setup=$!
 
 # ---- build once, while the tools install ------------------------------------------------------------------------
 step "Build"
-dotnet build MiniMilvus.sln -c Release -p:RunAnalyzers="$analyzers" --nologo -v quiet > "$results/build.log" 2>&1
+solution=MiniMilvus.sln platforms='win-x64 osx-arm64'
+if [ "$projects" != "$all_projects" ]; then
+  solution=$selection platforms=''
+  mkdir -p obj
+  printf '{"solution":{"path":"../MiniMilvus.sln","projects":[%s]}}\n' \
+    "$(for name in $projects; do printf '"tests\\\\%s\\\\%s.csproj"\n' "$name" "$name"; done | paste -sd, -)" > "$selection"
+fi
+dotnet build "$solution" -p:ShouldUnsetParentConfigurationAndPlatform=false -c Release -p:RunAnalyzers="$analyzers" --nologo -v quiet > "$results/build.log" 2>&1
 built=$?
 wait "$setup"
 cat "$results/setup.log"
 if [ "$built" = 0 ]; then
-  pass "build of MiniMilvus.sln, warnings as errors"
+  pass "build, warnings as errors"
 else
   grep -E 'error|warn' "$results/build.log" | sort -u | head -30
-  fail "build of MiniMilvus.sln"
+  fail "build"
   finish
 fi
 
 # ---- other platforms, without the analyzers ---------------------------------------------------------------------
-for rid in win-x64 osx-arm64; do
+for rid in $platforms; do
   step "Cross-build for $rid"
   # Without the native launcher: its pack for a foreign platform is a download that not every feed has.
-  if dotnet build src/Host -c Release -p:ServerRuntime="$rid" -p:SelfContained=false -p:UseAppHost=false -p:RunAnalyzers=false --nologo -v quiet > "$results/$rid.log" 2>&1; then
+  if dotnet build src/Host -c Release -p:ServerRuntime="$rid" -p:SelfContained=false -p:UseAppHost=false --nologo -v quiet > "$results/$rid.log" 2>&1; then
     pass "cross-build for $rid"
   else
     grep -E 'error' "$results/$rid.log" | sort -u | head -5
@@ -165,21 +197,19 @@ for rid in win-x64 osx-arm64; do
   fi
 done
 
-stop_compiler
-
 # ---- every test project -----------------------------------------------------------------------------------------
 counter() { grep -o '<Counters [^>]*>' "$2" | grep -o " $1=\"[0-9]*\"" | grep -o '[0-9]*' | head -1; }
 
 run_tests() { # project; the others give way to the simulation, which is one thread and takes longest
-  local way=(nice -n 15 env DOTNET_TC_CallCountThreshold=0x1000) name # optimize only what runs very often: most processes live for seconds
-  name=$(basename "$1" .csproj)
+  local way=(nice -n 15 env DOTNET_TC_CallCountThreshold=0x1000) name=$1 limit='' # optimize only what runs very often: most processes live for seconds
+  command -v timeout > /dev/null && limit="timeout --kill-after=10 ${MINIMILVUS_TEST_TIMEOUT:-$project_limit}"
   case "$1" in
-    *Simulation*) way=() ;;
+    *Simulation*) way=(env) ;;
     *Index*) way=(nice -n 15) ;;
   esac
-  "${way[@]}" timeout --kill-after=10 "${MINIMILVUS_TEST_TIMEOUT:-$project_limit}" \
-    dotnet test "$(dirname "$1")/bin/Release/net10.0/MiniMilvus.$name.dll" --nologo --blame-hang-timeout "$test_limit" --blame-hang-dump-type none --results-directory "$results" \
-    --logger "trx;LogFileName=$name.trx" --logger "console;verbosity=normal" > "$results/$name.log" 2>&1
+  "${way[@]}" $limit dotnet test "tests/$name/bin/Release/net10.0/MiniMilvus.$name.dll" --nologo ${filter:+--filter "$filter"} \
+    --blame-hang-timeout "$test_limit" --blame-hang-dump-type none --results-directory "$results" \
+    --logger "trx;LogFileName=$name.trx" --logger "console;verbosity=normal" > "$results/$name.out" 2>&1
 }
 
 # CI may show only the end of the output, so the final list repeats the cause of a project's first five failures: four lines of the
@@ -202,8 +232,8 @@ list_failures() { # project name, log
 }
 
 report_tests() { # project, exit code
-  local name status=$2 log trx total good bad left
-  name=$(basename "$1" .csproj) log="$results/$(basename "$1" .csproj).log" trx="$results/$(basename "$1" .csproj).trx"
+  local name=$1 status=$2 log=$results/$1.log trx=$results/$1.trx total good bad left
+  LC_ALL=C tr -d '\r' < "$results/$name.out" > "$log"
   if [ ! -s "$trx" ] || ! grep -q '<Counters ' "$trx"; then
     tail -30 "$log"
     fail "$name: no result (exit code $status)"
@@ -230,31 +260,26 @@ report_tests() { # project, exit code
   return 0
 }
 
-# Two processors are busy with the real processes, which take longest, and the simulation, which is one thread. Beside them comes
-# Conformance, which mostly waits (for etcd, radosgw, time-outs), and then the others: first what is long.
-projects() {
-  grep -rl --include='*.csproj' --exclude-dir=node_modules --exclude-dir=obj 'Microsoft.NET.Test.Sdk' tests | sort |
-    awk '/EndToEnd/{print 0, $0; next} /Simulation/{print 1, $0; next} /Conformance/{print 2, $0; next}
-      /DataNode|Fuzzing|Index|QueryNode|RagPage|Woodpecker/{print 3, $0; next} {print 4, $0}' |
-    sort -s -k1,1n | cut -d' ' -f2
-}
-collect() { # those that end first, until no more than this many run
-  local pid='' status
-  while [ ${#running[@]} -gt "$1" ]; do
-    wait -n -p pid "${!running[@]}"
-    status=$?
-    [ -n "$pid" ] || { fail "no test project to wait for (bash 5.1 or later is needed)"; finish; }
-    step "$(basename "${running[$pid]}" .csproj), $((SECONDS - begun[$pid])) s"
-    report_tests "${running[$pid]}" "$status"
-    unset "running[$pid]"
+collect() { # Reports finished projects until at most this many are running.
+  local job pid name begun status
+  while [ $(wc -w <<< "$running") -gt "$1" ]; do
+    sleep 0.3
+    for job in $running; do
+      IFS=: read -r pid name begun <<< "$job"
+      kill -0 "$pid" 2> /dev/null && continue
+      wait "$pid"
+      status=$?
+      step "$name, $((SECONDS - begun)) s"
+      report_tests "$name" "$status"
+      running=${running/ $job/}
+    done
   done
 }
-mapfile -t all < <(projects)
-[ ${#all[@]} -gt 0 ] || { fail "no test project found"; finish; }
-for project in "${all[@]}"; do
+# Three projects keep two cores busy, because many tests wait.
+for name in $projects; do
   collect 2
-  run_tests "$project" &
-  running[$!]=$project begun[$!]=$SECONDS
+  run_tests "$name" &
+  running+=" $!:$name:$SECONDS"
 done
 collect 0
 
@@ -278,7 +303,7 @@ fi
 # ---- the tests themselves ---------------------------------------------------------------------------------------
 if [ "$mutations" != 0 ]; then
   step "Mutations"
-  timeout --kill-after=30 3600 tests/Mutations/run.sh $([ "$mutations" = ci ] && echo --ci) 2>&1 | tee "$results/mutations.log"
+  timeout --kill-after=30 18000 tests/Mutations/run.sh $([ "$mutations" = ci ] && echo --ci) 2>&1 | tee "$results/mutations.log"
   count_last Mutations "$results/mutations.log" "${PIPESTATUS[0]}"
 fi
 finish

@@ -9,9 +9,11 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # The rolling upgrade builds the previous release.
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
@@ -21,25 +23,27 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for MinIO
       # As root: tests of full and failing disks mount their own.
       - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --analyzers --mutations=ci --install
-      - name: Searches by codes with narrower registers and with none
+      - name: Quantized search with narrower SIMD registers and without SIMD
         run: for off in AVX512 AVX2 HWIntrinsic; do sudo -E env "PATH=$PATH" "DOTNET_Enable$off=0" dotnet test tests/Index.Tests --filter FullyQualifiedName~Quantized || exit 1; done
 
-  build-elsewhere:
+  quick:
     strategy:
       fail-fast: false
       matrix:
-        os: [windows-latest, macos-latest]
+        os: [ubuntu-latest, windows-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
       - run: dotnet build MiniMilvus.sln -c Release
+      - run: ./test.sh --quick
+        shell: bash
       - name: The index on Arm
         if: matrix.os == 'macos-latest'
-        run: dotnet test tests/Index.Tests
+        run: dotnet test tests/Index.Tests -c Release
 
   image:
     runs-on: ubuntu-latest

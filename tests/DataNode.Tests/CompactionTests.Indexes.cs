@@ -20,6 +20,7 @@ public sealed partial class CompactionTests
     [Theory]
     [InlineData("is whole", 900), InlineData("has lost a row", 899)]
     [InlineData("has a damaged index", 300), InlineData("has no index", 900)]
+    [Trait("Speed", "Slow")]
     public async Task Index_of_an_output_goes_on_from_the_graphs_of_its_inputs(string first, int linked)
     {
         const int dim = 64;

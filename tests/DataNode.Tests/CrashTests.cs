@@ -12,6 +12,7 @@ public sealed class CrashTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Speed", "Slow")]
     public async Task Flush_after_a_crash_at_any_step_produces_the_same_segments(int seed)
     {
         var operations = await RunAsync(seed, crashAt: int.MaxValue, Fault.None);

@@ -25,6 +25,7 @@ public sealed class MinimalRagTests : IDisposable
     public void Sample_has_at_most_200_lines() => Assert.InRange(File.ReadAllLines(Path.Combine(s_sample, "Program.cs")).Length, 1, 200);
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Sample_finds_a_paraphrase_follows_edits_and_answers_through_a_chat_endpoint()
     {
         var documents = Directory.CreateDirectory(Path.Combine(_folder.Path, "documents")).FullName;

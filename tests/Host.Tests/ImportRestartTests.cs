@@ -16,6 +16,7 @@ public sealed class ImportRestartTests
     [Theory]
     [InlineData(1)]
     [InlineData(6)]
+    [Trait("Speed", "Slow")]
     public async Task Import_that_a_stop_interrupts_is_completed_by_the_next_start_with_each_row_once(int files)
     {
         var folder = new TemporaryFolder();

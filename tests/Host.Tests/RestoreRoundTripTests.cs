@@ -26,6 +26,7 @@ public sealed class RestoreRoundTripTests(RestServer server, ITestOutputHelper o
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Speed", "Slow")]
     public async Task Collection_with_a_random_schema_and_history_is_restored(int seed)
     {
         var source = new RandomCollection(server, seed);

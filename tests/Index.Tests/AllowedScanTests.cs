@@ -17,6 +17,7 @@ public sealed class AllowedScanTests
     private readonly HnswScratchPool _pool = new();
 
     [Theory, MemberData(nameof(Kernels.All), MemberType = typeof(Kernels))]
+    [Trait("Speed", "Slow")]
     public async Task The_answer_is_that_of_an_exact_scan(InstructionSet kernels)
     {
         foreach (MetricType metric in new[] { MetricType.L2, MetricType.IP, MetricType.Cosine })

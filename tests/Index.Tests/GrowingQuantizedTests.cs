@@ -90,6 +90,7 @@ public sealed class GrowingQuantizedTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Readers_beside_the_writers_find_the_nearest_rows_of_their_snapshot_with_true_distances()
     {
         float[] values = Data.Clustered(1, 3 * Rows, Dimension);

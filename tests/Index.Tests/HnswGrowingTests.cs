@@ -30,6 +30,7 @@ public sealed class HnswGrowingTests
 
     [Theory, InlineData(MetricType.L2, 1), InlineData(MetricType.Cosine, 1), InlineData(MetricType.IP, 1), InlineData(MetricType.L2, 3),
         InlineData(MetricType.Cosine, 2)]
+    [Trait("Speed", "Slow")]
     public async Task Readers_beside_the_writer_find_only_rows_of_their_snapshot_with_true_distances(MetricType metric, int workers)
     {
         const int rows = 2000;

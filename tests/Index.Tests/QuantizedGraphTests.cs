@@ -35,6 +35,7 @@ public sealed class QuantizedGraphTests
     [InlineData(MetricType.Cosine, 64, "zero vectors"), InlineData(MetricType.L2, 64, "a long row"),
         InlineData(MetricType.L2, 64, "drifting")]
     [InlineData(MetricType.IP, 64, "mostly zero vectors"), InlineData(MetricType.L2, 64, "mostly zero vectors")]
+    [Trait("Speed", "Slow")]
     public async Task It_finds_as_many_of_the_nearest_as_a_graph_of_whole_vectors(MetricType metric, int dimension, string kind)
     {
         ContiguousVectors source = Data.Flat(metric, dimension, Made(kind, 1, Rows, dimension));
@@ -52,6 +53,7 @@ public sealed class QuantizedGraphTests
     }
 
     [Theory, InlineData(65), InlineData(129), InlineData(768), InlineData(1100), InlineData(4000)]
+    [Trait("Speed", "Slow")]
     public async Task Any_dimension_is_searched(int dimension)
     {
         using QuantizedGraph graph = await BuildAsync(Data.Flat(MetricType.L2, dimension, Data.Clustered(1, 600, dimension, 5)));

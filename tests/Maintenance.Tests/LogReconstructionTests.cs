@@ -26,6 +26,7 @@ public sealed class LogReconstructionTests
     [InlineData(2, 0.4)]
     [InlineData(6, 0.3)]
     [InlineData(6, 0.6)]
+    [Trait("Speed", "Slow")]
     public async Task Every_log_with_lost_entries_can_be_read_and_its_segments_end(int partitions, double share)
     {
         var (said, givenUp) = (0, 0);

@@ -30,6 +30,7 @@ public sealed class ScrubTests : IDisposable
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task A_flipped_bit_is_found_in_the_next_round_and_no_round_is_faster_than_the_pace()
     {
         var options = new ScrubOptions { Interval = TimeSpan.FromHours(1), BytesPerSecond = 1024 * 1024 };

@@ -38,6 +38,7 @@ public sealed class BlockMaxTests
 
     [Theory]
     [InlineData(MetricType.BM25), InlineData(MetricType.IP)]
+    [Trait("Speed", "Slow")]
     public void Pruned_search_returns_the_hits_and_scores_of_the_scan(MetricType metric)
     {
         var random = new Random(1);

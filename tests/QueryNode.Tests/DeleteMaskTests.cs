@@ -56,6 +56,7 @@ public sealed class DeleteMaskTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public void Delete_mask_matches_a_list_for_any_order_and_batching()
     {
         for (var seed = 0; seed < 200; seed++)

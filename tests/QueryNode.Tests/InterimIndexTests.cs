@@ -77,6 +77,7 @@ public sealed class InterimIndexTests
     }
 
     [Theory, InlineData(31, true), InlineData(32, false)]
+    [Trait("Speed", "Slow")]
     public async Task Interim_index_ends_when_half_of_the_rows_are_deleted(int deleted, bool isKept)
     {
         var growing = GrowingSegment.Create(

@@ -26,6 +26,7 @@ public sealed class NullableVectorTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Search_finds_the_rows_that_have_a_vector_whether_their_segments_grow_or_are_flushed(bool isFlushed)
     {
         await using var world = await World.ReadyAsync();

@@ -22,6 +22,7 @@ public sealed class SavedGraphTests
     [InlineData("of other rows", false)]
     [InlineData("of more rows than there are", false)]
     [InlineData("of another metric", false)]
+    [Trait("Speed", "Slow")]
     public async Task Restarted_node_links_only_rows_that_no_saved_graph_has(string flaw, bool isUsed)
     {
         await using var world = await SavedAsync();

@@ -26,6 +26,7 @@ public sealed class SearchTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Search_over_twenty_thousand_fresh_rows_computes_under_thirty_percent_of_the_distances()
     {
         await using var world = await World.ReadyAsync();

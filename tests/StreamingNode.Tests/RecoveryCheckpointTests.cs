@@ -45,6 +45,7 @@ public sealed class RecoveryCheckpointTests : IAsyncLifetime
 
     /// <summary>S1, S10, T6, W14, Q8. Every third term belongs to a release without checkpoints.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task State_from_a_checkpoint_equals_that_of_a_full_replay()
     {
         var (random, store, resumed) = (new Random(1), World.Checkpoints, 0);

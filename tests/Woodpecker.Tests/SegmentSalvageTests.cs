@@ -187,6 +187,7 @@ public sealed class SegmentSalvageTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task A_power_cut_at_any_step_leaves_the_old_file_or_the_new_one_and_the_next_run_ends_it(bool isAfter)
     {
         var (olds, news) = (0, 0);

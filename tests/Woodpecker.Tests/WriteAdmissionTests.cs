@@ -223,6 +223,7 @@ public sealed class WriteAdmissionTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Metrics_show_unacked_bytes_and_delayed_and_refused_appends()
     {
         using var listener = new MeterListener();

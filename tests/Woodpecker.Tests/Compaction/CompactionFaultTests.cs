@@ -29,6 +29,7 @@ public sealed class CompactionFaultTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Speed", "Slow")]
     public async Task Compaction_loses_no_entry_if_any_step_fails(int kind, int fence)
     {
         var hit = new SortedSet<string>(StringComparer.Ordinal);
