@@ -1,6 +1,7 @@
 // Retrieval-augmented generation in one file: chunk, embed, upsert, search, cite, and optionally answer with a language model.
 using System.ClientModel;
 using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -15,6 +16,17 @@ if (args is not [var documents, var question] || !Directory.Exists(documents) ||
 {
     Console.Error.WriteLine("usage: MinimalRag FOLDER QUESTION, where FOLDER exists and holds .md or .txt files");
     return 2;
+}
+
+try
+{
+    MiniLm.LoadRuntimeWithoutTelemetry();
+}
+catch (TypeInitializationException)
+{
+    Console.Error.WriteLine("ONNX Runtime cannot be loaded. "
+        + "It needs Windows with the latest Microsoft Visual C++ Redistributable, Linux with glibc, or macOS on Apple silicon.");
+    return 1;
 }
 
 using var embedder = new MiniLm();
@@ -116,6 +128,18 @@ internal sealed class MiniLm : IEmbeddingGenerator<string, Embedding<float>>
     private readonly BertTokenizer _tokenizer = BertTokenizer.Create(new MemoryStream(Resource("vocab.txt")));
     private readonly InferenceSession _model = new(Resource("model.onnx"));
 
+    public static void LoadRuntimeWithoutTelemetry()
+    {
+        // Only on Windows does .NET pass its environment variables on to native code.
+        Environment.SetEnvironmentVariable("ORT_DISABLE_TELEMETRY", "1");
+        if (!OperatingSystem.IsWindows())
+        {
+            _ = SetNativeVariable("ORT_DISABLE_TELEMETRY", "1", overwrite: 1);
+        }
+
+        OrtEnv.Instance().DisableTelemetryEvents(); // The Windows build writes ETW events, which ignore the variable.
+    }
+
     public Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values, EmbeddingGenerationOptions? options = null, CancellationToken cancellationToken = default) =>
         Task.Run(() => new GeneratedEmbeddings<Embedding<float>>(values.Select(Embed)), cancellationToken);
@@ -143,6 +167,9 @@ internal sealed class MiniLm : IEmbeddingGenerator<string, Embedding<float>>
 
         return new Embedding<float>(sum);
     }
+
+    [DllImport("libc", EntryPoint = "setenv", BestFitMapping = false)]
+    private static extern int SetNativeVariable(string name, string value, int overwrite);
 
     private static byte[] Resource(string name)
     {

@@ -7,5 +7,6 @@ internal static class Allowances
 {
     public static readonly Allowance[] All =
     [
+        new("tests/Rag.Tests/Support/StartupHook.cs", "Thread.Sl" + "eep", "A startup hook is synchronous, and this one polls a file."),
     ];
 }

@@ -30,21 +30,29 @@ internal sealed class ModelSession : IDisposable
         _words = weights.Of("embeddings.word_embeddings.weight").ToArray();
         _places = weights.Of("embeddings.position_embeddings.weight").ToArray();
         _kinds = kinds ?? weights.Of("embeddings.token_type_embeddings.weight").ToArray();
-        using var options = LoadRuntime();
+        LoadRuntime();
+        using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
         _session = new InferenceSession(new BertLayers(weights, isQuantized, isFirstAlone).Write(), options);
     }
 
-    private static SessionOptions LoadRuntime()
+    /// <summary>Loads ONNX Runtime with its telemetry off. Must precede any other use of that library.</summary>
+    public static void LoadRuntime()
     {
+        // Only on Windows does .NET pass its environment variables on to native code.
+        Environment.SetEnvironmentVariable("ORT_DISABLE_TELEMETRY", "1");
+        if (!OperatingSystem.IsWindows())
+        {
+            _ = SetNativeVariable("ORT_DISABLE_TELEMETRY", "1", overwrite: 1);
+        }
         try
         {
-            return new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
+            OrtEnv.Instance().DisableTelemetryEvents(); // The Windows build writes ETW events, which ignore the variable.
         }
-        catch (TypeInitializationException e) when (e.InnerException is DllNotFoundException)
+        catch (TypeInitializationException e)
         {
             throw new InvalidOperationException(
                 $"The built-in models need ONNX Runtime, which cannot be loaded on {RuntimeInformation.RuntimeIdentifier}. "
-                + "It supports Linux with glibc and Windows (x64 and Arm64), and macOS on Apple silicon.", e);
+                + "It needs Windows with the latest Microsoft Visual C++ Redistributable, Linux with glibc, or macOS on Apple silicon.", e);
         }
     }
 
@@ -79,6 +87,9 @@ internal sealed class ModelSession : IDisposable
     }
 
     public void Dispose() => _session.Dispose();
+
+    [DllImport("libc", EntryPoint = "setenv", BestFitMapping = false)]
+    private static extern int SetNativeVariable(string name, string value, int overwrite);
 
     /// <summary>A piece begins as the sum of what it is, where it stands, and of which kind.</summary>
     private void LookUp(IReadOnlyList<int> text, int[]? kinds, Span<float> states)

@@ -22,6 +22,7 @@ public sealed class ModelSessionTests
     public void Vectors_are_those_of_the_model_as_it_was_published(bool isQuantized, double cosineMin)
     {
         var (model, texts) = (SentenceModel.Read(), Pieces());
+        ModelSession.LoadRuntime();
         using var published = new InferenceSession(model);
         using var session = new ModelSession(new ModelWeights(model), isQuantized, cores: 2);
         var vectors = session.Run(texts, Sum, t => [.. texts[t].Select((_, i) => i < SecondPart ? 0 : 1)], default);
