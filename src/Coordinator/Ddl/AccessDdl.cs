@@ -17,15 +17,18 @@ internal sealed class AccessDdl(DdlContext context)
     public async ValueTask<long> ChangeAsync(ChangeAccess command, CancellationToken ct)
     {
         var entry = await context.Meta.GetAsync(CatalogKeys.Access, ct);
-        var known = entry is null ? 0 : CatalogCodec.Access(entry).Version;
+        var before = entry is null ? null : CatalogCodec.Access(entry);
+        var known = before?.Version ?? 0;
         if (command.Record.Version == known + 1)
         {
+            // A crash may have interrupted the cleanup below, and a new user of the same name must not inherit what it left.
+            await DropOrphanedSubscriptionsAsync(before, ct);
             var result = await context.Meta.TransactAsync(
                 [new MetaCompare.ModRevision(CatalogKeys.Access, entry?.ModRevision ?? 0)],
                 [new MetaOperation.Put(CatalogKeys.Access, CatalogCodec.Encode(command.Record))], ct);
             if (result.Succeeded)
             {
-                return result.Revision;
+                return Math.Max(result.Revision, await DropOrphanedSubscriptionsAsync(command.Record, ct));
             }
         }
 
@@ -33,25 +36,32 @@ internal sealed class AccessDdl(DdlContext context)
             $"users and roles: expected a change based on version {known}, found version {command.Record.Version - 1}; reload and retry");
     }
 
-    public ValueTask<GrantChange> MoveGrantsAsync(CollectionRecord from, CollectionRecord to, CancellationToken ct) => RewriteAsync(
+    public ValueTask<CatalogChange> MoveGrantsAsync(CollectionRecord from, CollectionRecord to, CancellationToken ct) => RewriteAsync(
         g => IsOn(g, from.Database, from.Name) ? g with { Database = to.Database, ObjectName = to.Name } : g, ct);
 
     /// <param name="name">A collection or an alias.</param>
-    public ValueTask<GrantChange> DropGrantsAsync(string database, string name, CancellationToken ct) =>
+    public ValueTask<CatalogChange> DropGrantsAsync(string database, string name, CancellationToken ct) =>
         RewriteAsync(g => IsOn(g, database, name) ? null : g, ct);
 
-    public ValueTask<GrantChange> DropGrantsAsync(string database, CancellationToken ct) =>
+    public ValueTask<CatalogChange> DropGrantsAsync(string database, CancellationToken ct) =>
         RewriteAsync(g => g.Database == database ? null : g, ct);
+
+    private async ValueTask<long> DropOrphanedSubscriptionsAsync(AccessRecord? access, CancellationToken ct)
+    {
+        var orphans = (await context.Meta.RangeAsync(CatalogKeys.SubscriptionPrefix, ct)).Entries
+            .Where(e => CatalogCodec.Subscription(e).Owner is { Length: > 0 } owner && access?.Users.ContainsKey(owner) == false);
+        return await context.Meta.DeleteAsync(orphans.Select(e => e.Key), ct);
+    }
 
     private static bool IsOn(GrantRecord grant, string database, string name) =>
         grant.Object != UserObject && grant.Database == database && grant.ObjectName == name;
 
-    private async ValueTask<GrantChange> RewriteAsync(Func<GrantRecord, GrantRecord?> rewrite, CancellationToken ct)
+    private async ValueTask<CatalogChange> RewriteAsync(Func<GrantRecord, GrantRecord?> rewrite, CancellationToken ct)
     {
         if (await context.Meta.GetAsync(CatalogKeys.Access, ct) is not { } entry
             || CatalogCodec.Access(entry) is var access && access.Grants.All(g => rewrite(g) == g))
         {
-            return new GrantChange([], []);
+            return new CatalogChange([], []);
         }
 
         var changed = access with
@@ -59,10 +69,10 @@ internal sealed class AccessDdl(DdlContext context)
             Version = access.Version + 1,
             Grants = [.. access.Grants.Select(rewrite).OfType<GrantRecord>().DistinctBy(g => g with { Grantor = "" })],
         };
-        return new GrantChange(
+        return new CatalogChange(
             [new MetaCompare.ModRevision(entry.Key, entry.ModRevision)], [new MetaOperation.Put(entry.Key, CatalogCodec.Encode(changed))]);
     }
 }
 
-/// <summary>The part of a catalog transaction that updates grants; empty if none is affected.</summary>
-internal sealed record GrantChange(ImmutableArray<MetaCompare> Compares, ImmutableArray<MetaOperation> Operations);
+/// <summary>A part of a catalog transaction, possibly empty.</summary>
+internal sealed record CatalogChange(ImmutableArray<MetaCompare> Compares, ImmutableArray<MetaOperation> Operations);

@@ -9,28 +9,47 @@ namespace MiniMilvus.Coordinator.Ddl;
 internal sealed class AliasDdl(DdlContext context)
 {
     public ValueTask<long> CreateAsync(CreateAlias command, CancellationToken ct) =>
-        PutAsync(command.Database, command.Collection, command.Alias, isNew: true, ct);
+        PutAsync(command, command.Collection, command.Alias, isNew: true, ct);
 
     public ValueTask<long> AlterAsync(AlterAlias command, CancellationToken ct) =>
-        PutAsync(command.Database, command.Collection, command.Alias, isNew: false, ct);
+        PutAsync(command, command.Collection, command.Alias, isNew: false, ct);
 
     public async ValueTask<long> DropAsync(DropAlias command, CancellationToken ct)
     {
         await context.RequireDatabaseAsync(command.Database, ct);
         var key = CatalogKeys.Alias(command.Database, command.Alias);
-        var grants = await context.Meta.GetAsync(key, ct) is null
-            ? new GrantChange([], [])
+        var old = await context.Meta.GetAsync(key, ct);
+        var grants = old is null
+            ? new CatalogChange([], [])
             : await new AccessDdl(context).DropGrantsAsync(command.Database, command.Alias, ct);
-        var result = await context.Meta.TransactAsync([.. grants.Compares], [new MetaOperation.Delete(key), .. grants.Operations], ct);
+        var former = await RememberAsync(old, ct);
+        var result = await context.Meta.TransactAsync(
+            [.. grants.Compares, .. former.Compares], [new MetaOperation.Delete(key), .. grants.Operations, .. former.Operations], ct);
         return result.Succeeded
             ? result.Revision
-            : throw MiniMilvusException.Unavailable($"the grants on alias '{command.Alias}' were changed concurrently; try again");
+            : throw MiniMilvusException.Unavailable($"alias '{command.Alias}' or its grants were changed concurrently; try again");
     }
 
-    private async ValueTask<long> PutAsync(string database, string collection, string alias, bool isNew, CancellationToken ct)
+    /// <summary>Makes an alias a former name of the collection that loses it.</summary>
+    private async ValueTask<CatalogChange> RememberAsync(MetaEntry? old, CancellationToken ct)
+    {
+        var alias = old is null ? null : CatalogCodec.Alias(old);
+        if (alias is null || await context.Meta.GetAsync(CatalogKeys.Collection(alias.Collection), ct) is not { } entry)
+        {
+            return new CatalogChange([], []);
+        }
+
+        var record = FormerName.Add(CatalogCodec.Collection(entry), alias.Alias, await context.NowAsync(ct));
+        return new CatalogChange(
+            [new MetaCompare.ModRevision(entry.Key, entry.ModRevision)], [new MetaOperation.Put(entry.Key, CatalogCodec.Encode(record))]);
+    }
+
+    private async ValueTask<long> PutAsync(DdlCommand command, string collection, string alias, bool isNew, CancellationToken ct)
     {
         SchemaRules.CheckName("alias", alias);
+        var database = command.Database;
         var (record, entry) = await context.RequireAsync(database, collection, ct);
+        command.Requester?.RequireAuthorized(record);
         var named = CatalogKeys.CollectionName(database, alias);
         if (await context.Meta.GetAsync(named, ct) is not null)
         {
@@ -53,11 +72,12 @@ internal sealed class AliasDdl(DdlContext context)
             throw MiniMilvusException.NotFound(ErrorReason.AliasNotFound, $"alias not found[database={database}][alias={alias}]");
         }
 
+        var former = await RememberAsync(old, ct);
         var value = CatalogCodec.Encode(new AliasRecord(database, alias, record.Id, await context.NowAsync(ct)));
         var result = await context.Meta.TransactAsync(
             [new MetaCompare.ModRevision(key, old?.ModRevision ?? 0), MetaCompare.IsAbsent(named),
-                new MetaCompare.CreateRevision(entry.Key, entry.CreateRevision)],
-            [new MetaOperation.Put(key, value)],
+                new MetaCompare.CreateRevision(entry.Key, entry.CreateRevision), .. former.Compares],
+            [new MetaOperation.Put(key, value), .. former.Operations],
             ct);
         return result.Succeeded
             ? result.Revision

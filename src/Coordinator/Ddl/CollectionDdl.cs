@@ -59,7 +59,7 @@ internal sealed class CollectionDdl(
         if (await context.Meta.GetAsync(CatalogKeys.Collection(id), ct) is { } entry
             && CatalogCodec.Collection(entry) is { State: DdlState.Creating } record)
         {
-            await SetDroppingAsync(record, entry, new GrantChange([], []), ct);
+            await SetDroppingAsync(record, entry, new CatalogChange([], []), ct);
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class CollectionDdl(
     }
 
     private async ValueTask<(CollectionRecord Dropping, long Revision)> SetDroppingAsync(
-        CollectionRecord record, MetaEntry entry, GrantChange grants, CancellationToken ct)
+        CollectionRecord record, MetaEntry entry, CatalogChange grants, CancellationToken ct)
     {
         var dropping = record with { State = DdlState.Dropping, IsLoaded = false };
         var result = await context.Meta.TransactAsync(

@@ -219,6 +219,7 @@ internal sealed class DdlExecutor(
     {
         SchemaRules.CheckName("collection", command.NewName);
         var (record, entry) = await context.RequireAsync(command.Database, command.Name, ct);
+        command.Requester?.RequireAuthorized(record);
         var database = command.NewDatabase ?? command.Database;
         if (database != command.Database)
         {
@@ -232,12 +233,13 @@ internal sealed class DdlExecutor(
         }
 
         var to = CatalogKeys.CollectionName(database, command.NewName);
-        var renamed = record with
+        var now = await context.NowAsync(ct);
+        var renamed = FormerName.Add(record, record.Name, now) with
         {
             Database = database,
             Name = command.NewName,
             Schema = record.Schema with { Name = command.NewName },
-            UpdatedAt = await context.NowAsync(ct),
+            UpdatedAt = now,
         };
         var grants = await _access.MoveGrantsAsync(record, renamed, ct);
         var result = await context.Meta.TransactAsync(

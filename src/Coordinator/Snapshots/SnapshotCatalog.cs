@@ -20,7 +20,7 @@ internal sealed class SnapshotCatalog(DdlContext context, AbandonedData abandone
             : throw MiniMilvusException.NotFound(
                 ErrorReason.SnapshotNotFound, $"snapshot not found[collection={collection.Name}][snapshot={name}]");
 
-    public async ValueTask RequireFreeNameAsync(CollectionRecord collection, string name, CancellationToken ct)
+    public async ValueTask RequireFreeNameAsync(CollectionRecord collection, string name, Requester? requester, CancellationToken ct)
     {
         var existing = (await context.Meta.RangeAsync(CatalogKeys.Snapshots(collection.Id), ct)).Entries;
         if (existing.Any(e => CatalogKeys.LastPart(e.Key) == name))
@@ -34,6 +34,9 @@ internal sealed class SnapshotCatalog(DdlContext context, AbandonedData abandone
             throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded, $"collection '{collection.Name}': expected fewer than "
                 + $"{context.Options.SnapshotsMax} snapshots (Coordinator:SnapshotsMax), found {existing.Length}; drop one first");
         }
+
+        requester?.RequireShare(existing.Select(e => CatalogCodec.Snapshot(e).Owner), context.Options.SnapshotsMax,
+            $"snapshots of collection '{collection.Name}'", ErrorReason.CapacityExceeded);
     }
 
     public async ValueTask<long> PinAsync(PinSnapshot command, CancellationToken ct)
@@ -48,8 +51,9 @@ internal sealed class SnapshotCatalog(DdlContext context, AbandonedData abandone
                 ErrorReason.CapacityExceeded, $"snapshot '{command.Name}': expected fewer than {PinsMax} pins, found {pins.Length}");
         }
 
+        command.Requester?.RequireShare(pins.Select(p => p.Owner), PinsMax, $"pins of '{command.Name}'", ErrorReason.CapacityExceeded);
         var pin = new SnapshotPin(command.Pin, command.Duration == TimeSpan.Zero ? Timestamp.Max : now.Plus(command.Duration));
-        var pinned = CatalogCodec.Encode(snapshot with { Pins = pins.Add(pin) });
+        var pinned = CatalogCodec.Encode(snapshot with { Pins = pins.Add(pin with { Owner = command.Requester?.User }) });
         return await TryChangeAsync(entry, [new MetaOperation.Put(entry.Key, pinned)], ct) ?? throw Changed(command);
     }
 

@@ -32,13 +32,16 @@ internal sealed class SnapshotDdl(DdlContext context, CollectionDdl collections,
         }
 
         var (collection, _) = await context.RequireAsync(command.Database, command.Collection, ct);
-        await snapshots.RequireFreeNameAsync(collection, command.Name, ct);
+        await snapshots.RequireFreeNameAsync(collection, command.Name, command.Requester, ct);
         var (id, at) = (new CollectionId(await context.Ids.AllocateIdsAsync(1, ct)), await context.NowAsync(ct));
         var key = CatalogKeys.Snapshot(collection.Id, command.Name);
         return await CopyCollectionAsync(collection, id, at, isNow: true, async (copy, contents, owner) =>
         {
-            await snapshots.RequireFreeNameAsync(collection, command.Name, ct);
-            var snapshot = new SnapshotRecord(collection.Id, command.Name, command.Description, at, contents, []);
+            await snapshots.RequireFreeNameAsync(collection, command.Name, command.Requester, ct);
+            var snapshot = new SnapshotRecord(collection.Id, command.Name, command.Description, at, contents, [])
+            {
+                Owner = command.Requester?.User,
+            };
             return await copy.TryCommitAsync(owner, key, [new MetaOperation.Put(key, CatalogCodec.Encode(snapshot))], ct);
         }, ct);
     }
@@ -47,6 +50,7 @@ internal sealed class SnapshotDdl(DdlContext context, CollectionDdl collections,
     {
         SchemaRules.CheckName("collection", command.Target);
         var (collection, _) = await context.RequireAsync(command.Database, command.Collection, ct);
+        command.Requester?.RequireAuthorized(collection);
         await RequireFreeNameAsync(command.TargetDatabase, command.Target, ct);
         var started = await context.NowAsync(ct);
         CollectionRecord? fork = null;

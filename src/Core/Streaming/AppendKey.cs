@@ -12,6 +12,9 @@ public sealed record AppendKey(WriteReceipt Receipt)
     /// <summary>Only looks for the receipt, and fails with <see cref="Errors.ErrorReason.WriteConflict"/> if there is none.</summary>
     public bool IsLookup { get; init; }
 
+    /// <summary>The user whose <see cref="Catalog.FairShare"/> the key counts toward, if any. It is not logged.</summary>
+    public string? User { get; init; }
+
     /// <summary>False if no earlier attempt can have been applied.</summary>
     public bool MayBeRepeat => !Receipt.IsGenerated || SentAfter is not null;
 }

@@ -31,14 +31,15 @@ internal sealed class Login(RoleHost roles)
         try
         {
             var credentials = context.Request.Headers.Authorization.ToString();
-            var user = credentials.Length == 0
+            var login = credentials.Length == 0
                 ? null
-                : await roles.Access.AuthenticateAsync(
+                : await roles.Access.LogInAsync(
                     credentials, context.Connection.RemoteIpAddress?.ToString() ?? "", context.RequestAborted);
-            if (user is not null && (!isPage || roles.Access.IsAdministrator(user)))
+            if (login is not null && (!isPage || roles.Access.IsAdministrator(login.User)))
             {
-                context.Items[AccessInterceptor.UserKey] = user;
-                await next(context);
+                context.Items[AccessInterceptor.UserKey] = login.User;
+                context.Items[UserLogin.Key] = login;
+                await (isPage ? ServePageAsync(context, next, login) : next(context));
                 return;
             }
 
@@ -51,6 +52,20 @@ internal sealed class Login(RoleHost roles)
         {
             await RefuseAsync(context, isPage, isRest, StatusCode.Unavailable, StatusCodes.Status503ServiceUnavailable, e.Message);
         }
+    }
+
+    /// <summary>The event stream of the page stays open, so it is aborted as soon as a new request would be rejected.</summary>
+    private async Task ServePageAsync(HttpContext context, RequestDelegate next, UserLogin login)
+    {
+        using var served = new CancellationTokenSource();
+        var serving = next(context);
+        if (await Task.WhenAny(serving, roles.Access.WaitUntilNotAdministratorAsync(login, served.Token)) != serving)
+        {
+            context.Abort();
+        }
+
+        served.Cancel();
+        await serving;
     }
 
     private static Task RefuseAsync(HttpContext context, bool isPage, bool isRest, StatusCode status, int httpStatus, string reason)

@@ -27,12 +27,33 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
     /// </param>
     /// <param name="sender">Where the call comes from.</param>
     /// <returns>The user; null when the credentials are no good.</returns>
-    public async ValueTask<string?> AuthenticateAsync(string credentials, string sender, CancellationToken ct)
+    public async ValueTask<string?> AuthenticateAsync(string credentials, string sender, CancellationToken ct) =>
+        (await LogInAsync(credentials, sender, ct))?.User;
+
+    /// <inheritdoc cref="AuthenticateAsync"/>
+    public async ValueTask<UserLogin?> LogInAsync(string credentials, string sender, CancellationToken ct)
     {
         const string basic = "Basic ", bearer = "Bearer ";
         var text = credentials.StartsWith(bearer, StringComparison.OrdinalIgnoreCase) ? credentials[bearer.Length..]
             : Decode(credentials.StartsWith(basic, StringComparison.OrdinalIgnoreCase) ? credentials[basic.Length..] : credentials);
-        return text?.Split(':', 2) is [var user, var password] && await IsRightAsync(user, password, sender, ct) ? user : null;
+        if (text?.Split(':', 2) is not [var user, var password])
+        {
+            return null;
+        }
+
+        var access = Of(catalog.Current);
+        return await _passwords.IsRightAsync(password, access.Users.GetValueOrDefault(user)?.PasswordHash, sender, ct)
+            ? new UserLogin(user, password, access)
+            : null;
+    }
+
+    /// <summary>Completes when the login is no longer that of an administrator.</summary>
+    public async Task WaitUntilNotAdministratorAsync(UserLogin login, CancellationToken ct)
+    {
+        for (var snapshot = catalog.Current; IsValid(login) && IsAdministrator(login.User);)
+        {
+            snapshot = await catalog.ChangedAsync(snapshot.Revision, ct);
+        }
     }
 
     /// <summary>Whether the user may see and change everything.</summary>
@@ -50,7 +71,7 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
     internal ValueTask<bool> IsRightAsync(string user, string password, string sender, CancellationToken ct) =>
         _passwords.IsRightAsync(password, Of(catalog.Current).Users.GetValueOrDefault(user)?.PasswordHash, sender, ct);
 
-    internal bool Exists(string user) => Of(catalog.Current).Users.ContainsKey(user);
+    internal bool IsValid(UserLogin login) => login.IsValid(Of(catalog.Current));
 
     internal UserPermissions PermissionsOf(string user)
     {

@@ -17,6 +17,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
     public const string UserKey = "minimilvus-user";
 
     private const string PermissionsKey = "minimilvus-permissions";
+    private const string RequesterKey = "minimilvus-requester";
 
     /// <summary>An id that is never allocated.</summary>
     private const long UnknownId = long.MaxValue;
@@ -26,7 +27,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
     {
         var message = (IMessage)request;
-        if (!access.IsAdministrator(UserOf(context)) && AccessTarget.UsesIds(message))
+        if (!access.IsAdministrator(UserOf(context)) && (AccessTarget.UsesIds(message) || AccessTarget.SourceOf(message) is not null))
         {
             await access.RefreshAsync(context.CancellationToken);
         }
@@ -73,6 +74,10 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
     internal static UserPermissions? PermissionsOf(ServerCallContext context) =>
         context.UserState.TryGetValue(PermissionsKey, out var permissions) ? (UserPermissions)permissions : null;
 
+    /// <summary>Null for an administrator and without authentication.</summary>
+    internal static Requester? RequesterOf(ServerCallContext context) =>
+        context.UserState.TryGetValue(RequesterKey, out var requester) ? (Requester)requester : null;
+
     private static string UserOf(ServerCallContext context) => context.UserState.TryGetValue(UserKey, out var user)
         ? (string)user
         : throw new RpcException(new Status(StatusCode.Unauthenticated, "not logged in"));
@@ -80,6 +85,11 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
     internal UserPermissions? Authorize(ServerCallContext context, IMessage? request)
     {
         var user = UserOf(context);
+        if (context.UserState.TryGetValue(UserLogin.Key, out var login) && !access.IsValid((UserLogin)login))
+        {
+            throw new RpcException(new Status(StatusCode.Unauthenticated, $"user {user} has been deleted or has a new password"));
+        }
+
         if (access.IsAdministrator(user))
         {
             return null;
@@ -91,6 +101,8 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         var rpc = context.Method[(context.Method.LastIndexOf('/') + 1)..];
         var current = RpcGuard.Database(context, "");
         var database = AccessTarget.DatabaseOf(request, current) ?? current;
+        var source = permissions.Snapshot.FindCollection(database, AccessTarget.SourceOf(request) ?? "");
+        context.UserState[RequesterKey] = new Requester(user, source?.Id ?? default);
         var missing = RpcTable.Needs.TryGetValue(rpc, out var need) ? Missing(permissions, need, request, current) : "the role admin";
         return missing is null ? permissions : throw new RpcException(new Status(
             StatusCode.PermissionDenied, $"{rpc}: permission deny to {user} in the `{database}` database: expected {missing}"));
@@ -117,8 +129,8 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         {
             CreateAliasRequest r => permissions.WouldGain(new(database, r.CollectionName), new(database, r.Alias)),
             AlterAliasRequest r => permissions.WouldGain(new(database, r.CollectionName), new(database, r.Alias)),
-            RenameCollectionRequest r =>
-                permissions.WouldGain(new(database, r.OldName), new(r.NewDBName.Length > 0 ? r.NewDBName : database, r.NewName)),
+            RenameCollectionRequest r => permissions.WouldGain(new(database, r.OldName), AccessTarget.TargetOf(r, database))
+                || permissions.WouldGainReads(new(database, r.OldName), AccessTarget.TargetOf(r, database)),
             RestoreSnapshotRequest r => permissions.WouldGainReads(new(database, r.CollectionName), AccessTarget.TargetOf(r, database)),
             _ => false,
         };

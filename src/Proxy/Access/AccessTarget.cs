@@ -56,6 +56,19 @@ internal readonly record struct AccessTarget(string? Database, string? Name = nu
     public static AccessTarget TargetOf(RestoreSnapshotRequest request, string? database) =>
         new(request.TargetDbName.Length > 0 ? request.TargetDbName : database, request.TargetCollectionName);
 
+    public static AccessTarget TargetOf(RenameCollectionRequest request, string? database) =>
+        new(request.NewDBName.Length > 0 ? request.NewDBName : database, request.NewName);
+
+    /// <summary>The collection whose rows the request makes available under another name; null for other requests.</summary>
+    public static string? SourceOf(IMessage? request) => request switch
+    {
+        RenameCollectionRequest r => r.OldName,
+        CreateAliasRequest or AlterAliasRequest or RestoreSnapshotRequest => NameIn(request),
+        _ => null,
+    };
+
+    public static string NameIn(IMessage request) => CollectionsIn(request) is [var name] ? name : "";
+
     public static CollectionRecord? OwnerOf(long segment, CatalogSnapshot snapshot) =>
         snapshot.Collections.Values.FirstOrDefault(c => snapshot.FindSegment(c.Id, new SegmentId(segment)) is not null);
 

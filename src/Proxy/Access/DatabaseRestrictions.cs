@@ -12,17 +12,18 @@ internal sealed class DatabaseRestrictions(CatalogView catalog)
 
     private const string CollectionDdl = "CreateCollection DropCollection TruncateCollection RenameCollection AlterCollection "
         + "AlterCollectionField AlterCollectionSchema AddCollectionField AddCollectionFunction AlterCollectionFunction "
-        + "DropCollectionFunction LoadCollection Prewarm ReleaseCollection CreateAlias AlterAlias DropAlias RestoreSnapshot";
+        + "DropCollectionFunction LoadCollection Prewarm ReleaseCollection CreateAlias AlterAlias DropAlias RestoreSnapshot "
+        + "CreateSnapshot DropSnapshot PinSnapshotData UnpinSnapshotData";
 
     private const string PartitionDdl = "CreatePartition DropPartition LoadPartitions ReleasePartitions";
     private const string Index = "CreateIndex AlterIndex DropIndex";
-    private const string Flush = "Flush FlushAll";
+    private const string Flush = "Flush FlushAll CreateSnapshot";
     private const string Compaction = "ManualCompaction";
 
     private static readonly (string Property, string Rpcs)[] s_rows =
     [
         (Prefix + "writing", "Insert Upsert Delete Import TruncateCollection"),
-        (Prefix + "reading", "Search HybridSearch Query"),
+        (Prefix + "reading", "Search HybridSearch Query CreateSnapshot DumpMessages"),
         (Prefix + "collectionDDL", CollectionDdl),
         (Prefix + "partitionDDL", PartitionDdl),
         (Prefix + "index", Index),
@@ -48,10 +49,19 @@ internal sealed class DatabaseRestrictions(CatalogView catalog)
         }
     }
 
-    public void Check(string rpc, string database)
+    public void Check(string rpc, string database) => Check(rpc, database, ByRpc[rpc]);
+
+    /// <summary>A restore or a move reads the rows of its source and writes them to its target.</summary>
+    public void CheckTransfer(string rpc, string source, string target)
+    {
+        Check(rpc, source, [Prefix + "reading"]);
+        Check(rpc, target, [Prefix + "writing"]);
+    }
+
+    private void Check(string rpc, string database, IEnumerable<string> denying)
     {
         if (catalog.Current.FindDatabase(database) is { Properties: { IsEmpty: false } properties }
-            && ByRpc[rpc].FirstOrDefault(p => Parse(properties.GetValueOrDefault(p)) is true) is { } property)
+            && denying.FirstOrDefault(p => Parse(properties.GetValueOrDefault(p)) is true) is { } property)
         {
             throw MiniMilvusException.Invalid(ErrorReason.DeniedByAdministrator,
                 $"{rpc}: quota exceeded[reason=access has been disabled by the administrator]: database '{database}' has {property}");

@@ -56,9 +56,17 @@ internal sealed class UserPermissions
         .Any(g => RpcTable.Needs.Values.Any(
             need => need.Object == RpcNeed.Collection && Privileges.Includes(_access, g, need.Privilege) && !Permits(need, collection)));
 
-    /// <summary>Whether the user could read rows in a fork that the user may not read in its source.</summary>
-    public bool WouldGainReads(AccessTarget source, AccessTarget fork) =>
-        new[] { RpcTable.Needs["Query"], RpcTable.Needs["Search"] }.Any(need => Permits(need, fork) && !Permits(need, source));
+    /// <summary>
+    /// Whether the user could read rows in a fork or a moved collection that the user may not read in its source. A user who manages the
+    /// grants of a database can obtain any privilege there.
+    /// </summary>
+    public bool WouldGainReads(AccessTarget source, AccessTarget target)
+    {
+        return new[] { RpcTable.Needs["Query"], RpcTable.Needs["Search"] }.Any(need => Permits(need, target) && !Permits(need, source))
+            || (ManagesGrants(target) && !ManagesGrants(source) && !Permits(RpcTable.Needs["Query"], source));
+
+        bool ManagesGrants(AccessTarget place) => Permits(RpcTable.Needs["OperatePrivilege"], new(place.Database));
+    }
 
     private static bool IsInitial(GrantRecord grant) =>
         grant.Role == AccessRecord.PublicRole && PublicGrants.Contains(grant with { Grantor = AccessRecord.Root });

@@ -10,7 +10,7 @@ namespace MiniMilvus.Proxy.Ddl;
 /// <summary>Aliases: second names of collections.</summary>
 internal sealed class AliasHandler(Catalog catalog, SchemaValidator validator)
 {
-    public async ValueTask<Status> CreateAsync(string database, CreateAliasRequest request, CancellationToken ct)
+    public async ValueTask<Status> CreateAsync(string database, CreateAliasRequest request, Requester? requester, CancellationToken ct)
     {
         validator.Name("alias", request.Alias);
         var snapshot = await catalog.FreshAsync(ct);
@@ -29,16 +29,16 @@ internal sealed class AliasHandler(Catalog catalog, SchemaValidator validator)
                     $"{request.Alias} is alias to another collection: alias already exist[database={database}][alias={request.Alias}]");
         }
 
-        await catalog.ExecuteAsync(new CreateAlias(database, collection.Name, request.Alias), ct);
+        await catalog.ExecuteAsync(new CreateAlias(database, collection.Name, request.Alias) { Requester = requester }, ct);
         return StatusMapper.Success();
     }
 
-    public async ValueTask<Status> AlterAsync(string database, AlterAliasRequest request, CancellationToken ct)
+    public async ValueTask<Status> AlterAsync(string database, AlterAliasRequest request, Requester? requester, CancellationToken ct)
     {
         var snapshot = await catalog.FreshAsync(ct);
         var collection = Catalog.Require(snapshot, database, request.CollectionName);
         Require(snapshot, database, request.Alias);
-        await catalog.ExecuteAsync(new AlterAlias(database, collection.Name, request.Alias), ct);
+        await catalog.ExecuteAsync(new AlterAlias(database, collection.Name, request.Alias) { Requester = requester }, ct);
         return StatusMapper.Success();
     }
 

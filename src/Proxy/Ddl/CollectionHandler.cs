@@ -217,7 +217,7 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
         return answer;
     }
 
-    public async ValueTask<Status> RenameAsync(string database, RenameCollectionRequest request, CancellationToken ct)
+    public async ValueTask<Status> RenameAsync(string database, RenameCollectionRequest request, Requester? requester, CancellationToken ct)
     {
         validator.Name("collection", request.NewName);
         var collection = await catalog.FreshCollectionAsync(database, request.OldName, ct);
@@ -235,7 +235,13 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
                 + $"duplicated new collection name {database}:{collection.Name} with other collection name or alias");
         }
 
-        await catalog.ExecuteAsync(new RenameCollection(database, collection.Name, request.NewName) { NewDatabase = target }, ct);
+        if (target != database)
+        {
+            CheckRoom(catalog.Current, target);
+        }
+
+        await catalog.ExecuteAsync(
+            new RenameCollection(database, collection.Name, request.NewName) { NewDatabase = target, Requester = requester }, ct);
         return StatusMapper.Success();
     }
 

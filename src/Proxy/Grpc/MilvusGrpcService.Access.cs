@@ -68,6 +68,8 @@ public sealed partial class MilvusGrpcService
     public override Task<WireStatus> RestoreRBAC(RestoreRBACMetaRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.AccessBackup.RestoreAsync(request.RBACMeta, ct));
 
+    private static Requester? RequesterOf(ServerCallContext context) => AccessInterceptor.RequesterOf(context);
+
     private static bool CanSee(ServerCallContext context, string database) =>
         AccessInterceptor.PermissionsOf(context)?.CanSee(database) ?? true;
 

@@ -62,7 +62,16 @@ public sealed partial class MilvusGrpcService
             status => new ShowCollectionsResponse { Status = status });
 
     public override Task<WireStatus> RenameCollection(RenameCollectionRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Collections.RenameAsync(Database(context, request.DbName), request, ct));
+        RunStatus(context, ct =>
+        {
+            var source = Database(context, request.DbName);
+            if (request.NewDBName.Length > 0 && request.NewDBName != source)
+            {
+                _handlers.Restrictions.CheckTransfer(nameof(RenameCollection), source, Database(context, request.NewDBName));
+            }
+
+            return _handlers.Collections.RenameAsync(source, request, RequesterOf(context), ct);
+        });
 
     public override Task<WireStatus> AlterCollection(AlterCollectionRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.Collections.AlterAsync(Database(context, request.DbName), request, ct));
@@ -112,10 +121,10 @@ public sealed partial class MilvusGrpcService
             status => new GetPartitionStatisticsResponse { Status = status });
 
     public override Task<WireStatus> CreateAlias(CreateAliasRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Aliases.CreateAsync(Database(context, request.DbName), request, ct));
+        RunStatus(context, ct => _handlers.Aliases.CreateAsync(Database(context, request.DbName), request, RequesterOf(context), ct));
 
     public override Task<WireStatus> AlterAlias(AlterAliasRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Aliases.AlterAsync(Database(context, request.DbName), request, ct));
+        RunStatus(context, ct => _handlers.Aliases.AlterAsync(Database(context, request.DbName), request, RequesterOf(context), ct));
 
     public override Task<WireStatus> DropAlias(DropAliasRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.Aliases.DropAsync(Database(context, request.DbName), request, ct));

@@ -8,7 +8,7 @@ namespace MiniMilvus.Proxy.Grpc;
 public sealed partial class MilvusGrpcService
 {
     public override Task<WireStatus> CreateSnapshot(CreateSnapshotRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Snapshots.CreateAsync(Database(context, request.DbName), request, ct));
+        RunStatus(context, ct => _handlers.Snapshots.CreateAsync(Database(context, request.DbName), request, RequesterOf(context), ct));
 
     public override Task<WireStatus> DropSnapshot(DropSnapshotRequest request, ServerCallContext context) =>
         RunStatus(context, ct => _handlers.Snapshots.DropAsync(Database(context, request.DbName), request, ct));
@@ -22,18 +22,19 @@ public sealed partial class MilvusGrpcService
             status => new DescribeSnapshotResponse { Status = status });
 
     public override Task<PinSnapshotDataResponse> PinSnapshotData(PinSnapshotDataRequest request, ServerCallContext context) =>
-        Run(context, ct => _handlers.Snapshots.PinAsync(Database(context, request.DbName), request, ct),
+        Run(context, ct => _handlers.Snapshots.PinAsync(Database(context, request.DbName), request, RequesterOf(context), ct),
             status => new PinSnapshotDataResponse { Status = status });
 
     public override Task<WireStatus> UnpinSnapshotData(UnpinSnapshotDataRequest request, ServerCallContext context) =>
-        RunStatus(context, ct => _handlers.Snapshots.UnpinAsync(request, ct));
+        RunStatus(context, ct => _handlers.Snapshots.UnpinAsync(request, _handlers.Restrictions, ct));
 
     public override Task<RestoreSnapshotResponse> RestoreSnapshot(RestoreSnapshotRequest request, ServerCallContext context) =>
         Run(context, ct =>
         {
             var source = Database(context, request.DbName);
             var target = request.TargetDbName.Length > 0 ? Database(context, request.TargetDbName) : source;
-            return _handlers.Restores.RestoreAsync(source, target, request, ct);
+            _handlers.Restrictions.CheckTransfer(nameof(RestoreSnapshot), source, target);
+            return _handlers.Restores.RestoreAsync(source, target, request, RequesterOf(context), ct);
         }, status => new RestoreSnapshotResponse { Status = status });
 
     public override Task<GetRestoreSnapshotStateResponse> GetRestoreSnapshotState(

@@ -55,6 +55,10 @@ internal sealed class RestRequest(
         {
             throw new RestException(StatusMapper.UnexpectedCode, e.Status.Detail, StatusCodes.Status403Forbidden);
         }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated)
+        {
+            throw new RestException(RestException.NotAuthenticated, e.Status.Detail, StatusCodes.Status401Unauthorized);
+        }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable)
         {
             throw new RestException(StatusCodes.Status503ServiceUnavailable, e.Status.Detail, StatusCodes.Status503ServiceUnavailable);

@@ -29,6 +29,11 @@ internal sealed class RpcContext : ServerCallContext
         {
             UserState[AccessInterceptor.UserKey] = user!;
         }
+
+        if (http.Items.TryGetValue(UserLogin.Key, out var login))
+        {
+            UserState[UserLogin.Key] = login!;
+        }
     }
 
     protected override string MethodCore => $"/milvus.proto.milvus.MilvusService/{_rpc}";

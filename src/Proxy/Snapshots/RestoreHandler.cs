@@ -18,7 +18,7 @@ internal sealed class RestoreHandler(Catalog catalog, IIdAllocator ids)
     private static readonly string[] s_timeFormats = ["yyyy-MM-dd'T'HH:mm:ssK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK"];
 
     public async ValueTask<RestoreSnapshotResponse> RestoreAsync(
-        string database, string targetDatabase, RestoreSnapshotRequest request, CancellationToken ct)
+        string database, string targetDatabase, RestoreSnapshotRequest request, Requester? requester, CancellationToken ct)
     {
         if (request.RewriteData)
         {
@@ -37,8 +37,8 @@ internal sealed class RestoreHandler(Catalog catalog, IIdAllocator ids)
         var source = Catalog.Require(view, database, request.CollectionName);
         CollectionHandler.CheckRoom(view, targetDatabase);
         var id = new CollectionId(await ids.AllocateIdsAsync(1, ct));
-        await catalog.ExecuteAsync(
-            new RestoreSnapshot(database, source.Name, request.Name, targetDatabase, request.TargetCollectionName, id, at), ct);
+        var command = new RestoreSnapshot(database, source.Name, request.Name, targetDatabase, request.TargetCollectionName, id, at);
+        await catalog.ExecuteAsync(command with { Requester = requester }, ct);
         return new RestoreSnapshotResponse { Status = StatusMapper.Success(), JobId = id.Value };
     }
 

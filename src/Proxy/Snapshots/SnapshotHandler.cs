@@ -3,6 +3,7 @@ using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Storage.Catalog;
@@ -14,7 +15,7 @@ internal sealed class SnapshotHandler(Catalog catalog, IIdAllocator ids)
 {
     private const long PinSecondsMax = 100L * 365 * 24 * 3600;
 
-    public async ValueTask<Status> CreateAsync(string database, CreateSnapshotRequest request, CancellationToken ct)
+    public async ValueTask<Status> CreateAsync(string database, CreateSnapshotRequest request, Requester? requester, CancellationToken ct)
     {
         if (request.CompactionProtectionSeconds < 0)
         {
@@ -23,7 +24,8 @@ internal sealed class SnapshotHandler(Catalog catalog, IIdAllocator ids)
         }
 
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
-        await catalog.ExecuteAsync(new CreateSnapshot(database, collection.Name, request.Name, request.Description), ct);
+        await catalog.ExecuteAsync(
+            new CreateSnapshot(database, collection.Name, request.Name, request.Description) { Requester = requester }, ct);
         return StatusMapper.Success();
     }
 
@@ -62,7 +64,8 @@ internal sealed class SnapshotHandler(Catalog catalog, IIdAllocator ids)
         };
     }
 
-    public async ValueTask<PinSnapshotDataResponse> PinAsync(string database, PinSnapshotDataRequest request, CancellationToken ct)
+    public async ValueTask<PinSnapshotDataResponse> PinAsync(
+        string database, PinSnapshotDataRequest request, Requester? requester, CancellationToken ct)
     {
         if (request.TtlSeconds is < 0 or > PinSecondsMax)
         {
@@ -72,15 +75,16 @@ internal sealed class SnapshotHandler(Catalog catalog, IIdAllocator ids)
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var pin = await ids.AllocateIdsAsync(1, ct);
         var duration = TimeSpan.FromSeconds(request.TtlSeconds);
-        await catalog.ExecuteAsync(new PinSnapshot(database, collection.Name, request.Name, pin, duration), ct);
+        await catalog.ExecuteAsync(new PinSnapshot(database, collection.Name, request.Name, pin, duration) { Requester = requester }, ct);
         return new PinSnapshotDataResponse { Status = StatusMapper.Success(), PinId = pin };
     }
 
-    public async ValueTask<Status> UnpinAsync(UnpinSnapshotDataRequest request, CancellationToken ct)
+    public async ValueTask<Status> UnpinAsync(UnpinSnapshotDataRequest request, DatabaseRestrictions restrictions, CancellationToken ct)
     {
         var view = await catalog.FreshAsync(ct);
         if (PinnedBy(view, request.PinId) is { } snapshot && view.FindCollection(snapshot.Collection) is { State: DdlState.Created } owner)
         {
+            restrictions.Check("UnpinSnapshotData", owner.Database);
             await catalog.ExecuteAsync(new UnpinSnapshot(owner.Database, owner.Name, snapshot.Name, request.PinId), ct);
         }
 

@@ -17,16 +17,9 @@ internal sealed class Caller(ServerCallContext context, AccessControl access)
     /// <exception cref="RpcException">The user may no longer make this request.</exception>
     public void Authorize(IMessage request)
     {
-        if (User.Length == 0)
+        if (User.Length > 0)
         {
-            return;
+            new AccessInterceptor(access).Authorize(context, request);
         }
-
-        if (!access.Exists(User))
-        {
-            throw new RpcException(new Status(StatusCode.Unauthenticated, $"user {User} has been deleted"));
-        }
-
-        new AccessInterceptor(access).Authorize(context, request);
     }
 }

@@ -16,7 +16,7 @@ internal sealed record AppendRequest(
     /// Whether a log that is too full may refuse it. Everything but rows and deletes is small and may be what makes room: a flush or a
     /// drop, and also the first message of a collection, for until that is there nothing is truncated.
     /// </summary>
-    public bool IsRefusable => Attempt.Key is not null || Bodies.Any(b => b is InsertBody or DeleteBody);
+    public bool IsRefusable => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
 }
 
 internal sealed record SignalRequest(Timestamp AtLeast, TaskCompletionSource<Timestamp> Done) : SequencerRequest;

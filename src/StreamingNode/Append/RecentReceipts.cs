@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
@@ -8,7 +9,8 @@ using MiniMilvus.StreamingNode.Recovery;
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>A receipt and the tick of its append.</summary>
-internal readonly record struct LoggedReceipt(WriteReceipt Receipt, Timestamp Tick);
+/// <param name="User">Known only to the owner that appended it.</param>
+internal readonly record struct LoggedReceipt(WriteReceipt Receipt, Timestamp Tick, string? User = null);
 
 /// <summary>
 /// The receipts of one pchannel within the idempotency window (S14, decision 23). Memory is bounded in two ways. A key that a user chose
@@ -48,12 +50,12 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
     }
 
     /// <param name="tick">Increases with each call.</param>
-    public void Add(WriteReceipt receipt, Timestamp tick)
+    public void Add(WriteReceipt receipt, Timestamp tick, string? user = null)
     {
         _isUsed = true;
         lock (_lock)
         {
-            var logged = new LoggedReceipt(receipt, tick);
+            var logged = new LoggedReceipt(receipt, tick, user);
             (_known[receipt.Key], _newest) = (logged, tick);
             (receipt.IsGenerated ? _generated : _chosen).Enqueue(logged);
             Expire(tick);
@@ -85,9 +87,9 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
             _known.Clear();
             _chosen.Clear();
             _generated.Clear();
-            foreach (var (receipt, tick) in file.Receipts.Concat(later))
+            foreach (var (receipt, tick, user) in file.Receipts.Concat(later))
             {
-                Add(receipt, tick);
+                Add(receipt, tick, user);
             }
 
             (_evictedUntil, _lostUntil, _newest) = (Timestamp.Later(_evictedUntil, file.EvictedUntil), file.LostUntil, newest);
@@ -118,6 +120,12 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
             throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"pchannel {channel}: expected at most "
                 + $"{options.IdempotencyKeysMax} idempotency keys within {options.IdempotencyWindow} (StreamingNode:IdempotencyKeysMax); "
                 + "try again later, or write larger batches");
+        }
+
+        if (key is { Receipt.IsGenerated: false, User: { } user })
+        {
+            FairShare.Require(user, _chosen.WeightOf(user), options.IdempotencyKeysMax - _chosen.Weight,
+                "recent idempotency keys in this log (StreamingNode:IdempotencyKeysMax)", ErrorReason.RateLimited);
         }
 
         MiniMilvusException CannotTell(string reason) =>
@@ -154,31 +162,43 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
     {
         private const int BytesPerWeight = 128;
         private readonly Queue<LoggedReceipt> _items = new();
+        private readonly Dictionary<string, long> _byUser = [];
 
         public IEnumerable<LoggedReceipt> Items => _items;
 
         public long Weight { get; private set; }
+
+        public long WeightOf(string user) => _byUser.GetValueOrDefault(user);
 
         public bool HasOlder(Timestamp tick) => _items.TryPeek(out var oldest) && oldest.Tick < tick;
 
         public void Enqueue(LoggedReceipt logged)
         {
             _items.Enqueue(logged);
-            Weight += WeightOf(logged);
+            Count(logged, sign: 1);
         }
 
         public LoggedReceipt Dequeue()
         {
-            Weight -= WeightOf(_items.Peek());
+            Count(_items.Peek(), sign: -1);
             return _items.Dequeue();
         }
 
         public void Clear()
         {
             _items.Clear();
+            _byUser.Clear();
             Weight = 0;
         }
 
-        private static int WeightOf(LoggedReceipt logged) => 1 + (logged.Receipt.Result.Length / BytesPerWeight);
+        private void Count(LoggedReceipt logged, int sign)
+        {
+            var weight = sign * (1 + (logged.Receipt.Result.Length / BytesPerWeight));
+            Weight += weight;
+            if (logged.User is { } user && (_byUser[user] = WeightOf(user) + weight) == 0)
+            {
+                _byUser.Remove(user);
+            }
+        }
     }
 }

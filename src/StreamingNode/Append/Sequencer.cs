@@ -233,7 +233,7 @@ internal sealed class Sequencer(
             recent.Add(request.Attempt.Id, messages[^1].TimeTick, request.Done.Task);
             if (messages[^1].Receipt is { } receipt)
             {
-                receipts.Add(receipt, messages[^1].TimeTick);
+                receipts.Add(receipt, messages[^1].TimeTick, request.Attempt.Key?.User);
             }
 
             await unacked.WriteAsync(written, ct);

@@ -26,7 +26,7 @@ internal sealed record ReceiptFile(Timestamp Until, Timestamp EvictedUntil, Time
         Write(to, Until);
         Write(to, EvictedUntil);
         Write(to, LostUntil);
-        foreach (var (receipt, tick) in Receipts)
+        foreach (var (receipt, tick, _) in Receipts)
         {
             Write(to, tick);
             receipt.Encode(to);

@@ -51,12 +51,13 @@ internal static class StreamingWire
             {
                 SentAfter = key.HasSentAfter ? new Timestamp(key.SentAfter) : null,
                 IsLookup = key.IsLookup,
+                User = key.User.Length > 0 ? key.User : null,
             },
         };
 
     public static Idempotency ToWire(AppendKey key)
     {
-        var wire = new Idempotency { Receipt = ToWire(key.Receipt), IsLookup = key.IsLookup };
+        var wire = new Idempotency { Receipt = ToWire(key.Receipt), IsLookup = key.IsLookup, User = key.User ?? "" };
         if (key.SentAfter is { } sentAfter)
         {
             wire.SentAfter = sentAfter.Value;

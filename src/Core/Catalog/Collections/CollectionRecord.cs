@@ -11,6 +11,9 @@ public sealed record CollectionRecord
     public required CollectionId Id { get; init; }
     public required string Database { get; init; }
     public required string Name { get; init; }
+    /// <summary>Oldest first; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<FormerName>? FormerNames { get; init; }
     public required CollectionSchema Schema { get; init; }
     /// <summary>With a field that is being added: every shard has to know it before rows may have it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

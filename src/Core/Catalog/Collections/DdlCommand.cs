@@ -43,7 +43,12 @@ namespace MiniMilvus.Core.Catalog;
 [JsonDerivedType(typeof(RestoreSnapshot), "restoreSnapshot")]
 [JsonDerivedType(typeof(PinSnapshot), "pinSnapshot")]
 [JsonDerivedType(typeof(UnpinSnapshot), "unpinSnapshot")]
-public abstract record DdlCommand(string Database);
+public abstract record DdlCommand(string Database)
+{
+    /// <summary>Set for commands that depend on their user, unless that is an administrator.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Requester? Requester { get; init; }
+}
 
 public sealed record CreateDatabase(string Database, ImmutableSortedDictionary<string, string> Properties) : DdlCommand(Database);
 

@@ -1,0 +1,17 @@
+using MiniMilvus.Core.Time;
+
+namespace MiniMilvus.Core.Catalog;
+
+/// <summary>A name or alias that a collection has lost. A retry that still uses it finds its first result there (S14).</summary>
+public sealed record FormerName(string Database, string Name, Timestamp ExpiresAt)
+{
+    private const int CountMax = 64;
+    private static readonly TimeSpan s_lifetime = TimeSpan.FromDays(1);
+
+    /// <summary>Records that the collection loses a name in its current database.</summary>
+    public static CollectionRecord Add(CollectionRecord collection, string name, Timestamp now)
+    {
+        var kept = (collection.FormerNames ?? []).Where(f => f.ExpiresAt > now && (f.Database, f.Name) != (collection.Database, name));
+        return collection with { FormerNames = [.. kept.TakeLast(CountMax - 1), new(collection.Database, name, now.Plus(s_lifetime))] };
+    }
+}
