@@ -11,7 +11,7 @@ namespace MiniMilvus.Storage.S3;
 internal static class S3Client
 {
     /// <summary>The client, and what must be disposed with it.</summary>
-    public static (AmazonS3Client Client, IDisposable? Sockets) Create(S3Options options, TimeProvider time)
+    public static (AmazonS3Client Client, IDisposable? Sockets) Create(S3Options options, AWSCredentials credentials, TimeProvider time)
     {
         var config = Configure(options);
         OneHttpClient? sockets = null;
@@ -25,17 +25,15 @@ internal static class S3Client
             config.HttpClientFactory = sockets;
         }
 
-        return (Create(options, config), sockets);
+        return (new AmazonS3Client(credentials, config), sockets);
     }
 
-    private static AmazonS3Client Create(S3Options options, AmazonS3Config config) =>
-        options.Credentials switch
-        {
-            null => new AmazonS3Client(config),
-            { SessionToken: { } token } keys =>
-                new AmazonS3Client(new SessionAWSCredentials(keys.AccessKeyId, keys.SecretKey, token), config),
-            var keys => new AmazonS3Client(new BasicAWSCredentials(keys.AccessKeyId, keys.SecretKey), config),
-        };
+    public static AWSCredentials CredentialsOf(S3Options options) => options.Credentials switch
+    {
+        null => new AmbientCredentials(options.Name),
+        { SessionToken: { } token } keys => new SessionAWSCredentials(keys.AccessKeyId, keys.SecretKey, token),
+        var keys => new BasicAWSCredentials(keys.AccessKeyId, keys.SecretKey),
+    };
 
     internal static AmazonS3Config Configure(S3Options options)
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using MiniMilvus.Core.Errors;
@@ -19,6 +20,7 @@ namespace MiniMilvus.Storage.S3;
 public sealed class S3ObjectStore : IObjectStore, IDisposable
 {
     private const long UnseenBytesMax = 64 * 1024 * 1024;
+    private readonly AWSCredentials _credentials;
     private readonly AmazonS3Client _client;
     private readonly IDisposable? _sockets;
     private readonly TimeProvider _time;
@@ -27,7 +29,8 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
     {
         Options = options.Validate();
         _time = time;
-        (_client, _sockets) = S3Client.Create(options, time);
+        _credentials = S3Client.CredentialsOf(options);
+        (_client, _sockets) = S3Client.Create(options, _credentials, time);
     }
 
     public S3Options Options { get; }
@@ -267,6 +270,11 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         ct.ThrowIfCancellationRequested();
         using var deadline = new CancellationTokenSource(Options.TimeoutOf(bytes), _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
+        if (_credentials is AmbientCredentials ambient)
+        {
+            await ambient.RefreshAsync(either.Token, ct);
+        }
+
         try
         {
             return await call(either.Token);

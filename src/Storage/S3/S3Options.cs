@@ -61,6 +61,8 @@ public sealed record S3Options
     {
         Require(Bucket.Length is >= 3 and <= 63 && Bucket.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '.'),
             "Bucket", "3 to 63 of a-z, 0-9, '-' and '.'", Bucket);
+        Require(!Bucket.EndsWith("--x-s3", StringComparison.Ordinal) && !Bucket.EndsWith("--xa-s3", StringComparison.Ordinal),
+            "Bucket", "a general purpose bucket", $"the S3 Express directory bucket '{Bucket}', which cannot list keys in order");
         Require(EffectiveEndpoint is not null || !Profile.NeedsEndpoint, "Endpoint",
             "the address of the server, such as http://127.0.0.1:9000", "none");
         if (EffectiveEndpoint is { } endpoint)

@@ -138,6 +138,8 @@ public sealed class S3ProfileTests : IAsyncLifetime
             {
                 { "Bucket", good with { Bucket = "" } },
                 { "Bucket", good with { Bucket = "Upper" } },
+                { "directory bucket", good with { Bucket = "vectors--use1-az4--x-s3" } },
+                { "directory bucket", good with { Bucket = "access-point--use1-az4--xa-s3" } },
                 { "Endpoint", good with { Endpoint = null } },
                 { "Endpoint", good with { Endpoint = new Uri("ftp://127.0.0.1") } },
                 { "Endpoint", good with { Endpoint = new Uri("http://127.0.0.1/path") } },
