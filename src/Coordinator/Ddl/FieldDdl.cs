@@ -82,17 +82,35 @@ internal sealed class FieldDdl(DdlContext context)
             throw MiniMilvusException.Unavailable($"collection '{record.Name}': a field is being added; try again");
         }
 
-        var (field, given) = (Field(record.Schema, command.Field.Name), command.Field);
-        var altered = field with
+        var given = command.Field;
+        var field = record.Schema.PartsOf(given.Name).FirstOrDefault() ?? Field(record.Schema, given.Name);
+        if (given.MaxCapacity < field.MaxCapacity)
+        {
+            throw MiniMilvusException.Unavailable($"field '{given.Name}': its max_capacity was raised concurrently; try again");
+        }
+
+        var changed = record.Schema with { Fields = [.. record.Schema.Fields.Select(f => Altered(f, given))] };
+        return await context.UpdateAsync(record with { Schema = changed }, entry, ct);
+    }
+
+    /// <param name="given">A field, or an array of structs, whose members all get its capacity.</param>
+    private static FieldSchema Altered(FieldSchema field, FieldSchema given) => field switch
+    {
+        _ when field.Name == given.Name => field with
         {
             MaxLength = given.MaxLength,
             MaxCapacity = given.MaxCapacity,
             Description = given.Description,
             TypeParams = given.TypeParams,
-        };
-        var changed = record.Schema with { Fields = record.Schema.Fields.Replace(field, altered) };
-        return await context.UpdateAsync(record with { Schema = changed }, entry, ct);
-    }
+        },
+        { Struct: { } array } when array.Name == given.Name => field with
+        {
+            MaxCapacity = given.MaxCapacity,
+            TypeParams = field.TypeParams.SetItem("max_capacity", $"{given.MaxCapacity}"),
+            Struct = array with { Description = given.Description, TypeParams = given.TypeParams },
+        },
+        _ => field,
+    };
 
     private static FieldSchema Field(CollectionSchema schema, string name) => schema.Find(name)
         ?? throw MiniMilvusException.NotFound(ErrorReason.FieldNotFound, $"field {name} not exist in collection '{schema.Name}'");

@@ -5,12 +5,13 @@ namespace MiniMilvus.Core.Schema;
 
 /// <summary>
 /// Decides whether a request repeats an existing definition. Ids and schema versions are assigned by the server and are not compared.
-/// Neither are descriptions, the clustering key and <c>mmap.enabled</c>, which change no result.
+/// Neither are descriptions, the clustering key and <see cref="MemoryHints"/>, which change no result.
 /// </summary>
 public static class SchemaComparison
 {
-    /// <summary>Except for <c>mmap.enabled</c>, these are compared in their parsed form.</summary>
-    private static readonly string[] s_skippedParams = ["dim", "max_length", "max_capacity", AnalyzerVersions.Parameter, "mmap.enabled"];
+    /// <summary>Except for the hints, these are compared in their parsed form.</summary>
+    private static readonly string[] s_skippedParams =
+        ["dim", "max_length", "max_capacity", AnalyzerVersions.Parameter, .. MemoryHints.Keys];
 
     /// <returns>The first difference, worded for an error message, or null if there is none.</returns>
     public static string? Difference(CollectionSchema existing, CollectionSchema requested)

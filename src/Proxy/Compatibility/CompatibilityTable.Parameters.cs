@@ -38,7 +38,7 @@ internal static partial class CompatibilityTable
         Applied(TypeParameter, "field.description", "When a field is altered."),
         Applied(TypeParameter, "field.skipLoad", "Like leaving the field out of `load_fields`."),
         Applied(TypeParameter, "analyzer_version", "Specific to MiniMilvus: see [full-text search](full-text-search.md)."),
-        NoEffect(TypeParameter, "mmap.enabled warmup", MemoryHint),
+        NoEffect(TypeParameter, $"mmap.enabled mmap_enabled warmup {Warmup}", MemoryHint),
 
         Applied(AnalyzerOption, "type tokenizer filter stop_words dict mode hmm max language word_list analyzers by_field alias",
             "See [analyzers](full-text-search.md#analyzers). Unlike other unknown keys, an unknown analyzer option is rejected."),
@@ -63,7 +63,7 @@ internal static partial class CompatibilityTable
             + "pq_code_budget_gb_ratio search_cache_budget_gb_ratio", "They tune quantizers and disk layouts that are not used here."),
         NoEffect(IndexParameter, "drop_ratio_build inverted_index_algo", "Sparse search is exact."),
         NoEffect(IndexParameter, "min_gram max_gram bitmap_cardinality_limit", "Scalar indexes never change a result."),
-        NoEffect(IndexParameter, "mmap.enabled indexoffsetcache.enabled warmup", MemoryHint),
+        NoEffect(IndexParameter, $"mmap.enabled indexoffsetcache.enabled warmup {Warmup}", MemoryHint),
         Applied(IndexParameter, "json_cast_function", "`STRING_TO_DOUBLE`."),
 
         Applied(SearchParameter, "anns_field topk limit offset metric_type params round_decimal ignore_growing radius range_filter "

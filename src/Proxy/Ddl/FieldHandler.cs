@@ -19,7 +19,6 @@ internal sealed class FieldHandler(Catalog catalog, SchemaValidator validator)
     private const string MaxLength = "max_length";
     private const string MaxCapacity = "max_capacity";
     private const string Description = "field.description";
-    private const string MemoryMap = "mmap.enabled";
 
     public ValueTask<Status> AddAsync(string database, AddCollectionFieldRequest request, CancellationToken ct) =>
         AddAsync(database, request.CollectionName, Parse(request.Schema), ct);
@@ -68,29 +67,47 @@ internal sealed class FieldHandler(Catalog catalog, SchemaValidator validator)
     public async ValueTask<Status> AlterAsync(string database, AlterCollectionFieldRequest request, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
-        var field = collection.Schema.Find(request.FieldName)
+        var parts = collection.Schema.PartsOf(request.FieldName).ToList();
+        var field = collection.Schema.Find(request.FieldName) ?? parts.Select(WholeArray).FirstOrDefault()
             ?? throw MiniMilvusException.Invalid(
                 ErrorReason.FieldNotFound, $"field {request.FieldName} not exist in collection '{collection.Name}'");
         foreach (var (key, value) in request.Properties.ToDictionary())
         {
-            field = Changed(field, key, value);
+            field = Changed(field, Canonical(key), value);
         }
 
-        field = request.DeleteKeys.Aggregate(field, (f, key) => key == MemoryMap
+        field = request.DeleteKeys.Select(Canonical).Aggregate(field, (f, key) => MemoryHints.Keys.Contains(key)
             ? f with { TypeParams = f.TypeParams.Remove(key) }
             : throw MiniMilvusException.Invalid($"{key} is not allowed to delete in collection field param"));
-        validator.Field(field);
+        if (parts is [{ Struct: { } array }, ..])
+        {
+            validator.Struct(array, [.. parts.Select(part => part with { MaxCapacity = field.MaxCapacity })]);
+        }
+        else
+        {
+            validator.Field(field);
+        }
+
         await catalog.ExecuteAsync(new AlterField(database, collection.Name, field), ct);
         return StatusMapper.Success();
     }
 
+    /// <summary>Represents the array of structs that <paramref name="part"/> belongs to, which has no field of its own.</summary>
+    private static FieldSchema WholeArray(FieldSchema part) =>
+        part with { Name = part.Struct!.Name, Description = part.Struct.Description, TypeParams = part.Struct.TypeParams };
+
+    private static string Canonical(string key) => key == "mmap_enabled" ? MemoryHints.MemoryMap : key;
+
     private static FieldSchema Changed(FieldSchema field, string key, string value)
     {
+        var isWholeArray = field.Name == field.Struct?.Name;
         switch (key)
         {
+            case MaxLength when isWholeArray:
+                throw MiniMilvusException.Invalid($"{field.Name} can not modify {key}: alter one of its members, as '{field.Name}[NAME]'");
             case MaxLength when field.WireType == DataType.VarChar || field.ElementType == DataType.VarChar:
                 return field with { MaxLength = Raised(key, value, field.MaxLength), TypeParams = field.TypeParams.SetItem(key, value) };
-            case MaxCapacity when field.IsArray && field.Struct is null:
+            case MaxCapacity when isWholeArray || (field.IsArray && field.Struct is null):
                 return field with
                 {
                     MaxCapacity = Raised(key, value, field.MaxCapacity),
@@ -98,15 +115,15 @@ internal sealed class FieldHandler(Catalog catalog, SchemaValidator validator)
                 };
             case MaxLength or MaxCapacity:
                 throw MiniMilvusException.Invalid($"{field.Name} can not modify {key}: it is a field of type {field.WireType}"
-                    + (field.Struct is null ? "" : " in an array of structs"));
+                    + (key == MaxCapacity && field.Struct is { } array ? $" in an array of structs; alter '{array.Name}' instead" : ""));
             case Description:
                 return field with { Description = value };
-            case MemoryMap:
+            case var _ when MemoryHints.Keys.Contains(key):
                 return field with { TypeParams = field.TypeParams.SetItem(key, value) };
             default:
                 throw MiniMilvusException.Invalid(
                     $"{key} does not allow update in collection field param: "
-                    + $"expected {MaxLength}, {MaxCapacity}, {Description} or {MemoryMap}");
+                    + $"expected one of {MaxLength}, {MaxCapacity}, {Description}, {string.Join(", ", MemoryHints.Keys)}");
         }
     }
 

@@ -16,13 +16,18 @@ namespace MiniMilvus.Proxy.Ddl;
 /// </summary>
 internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
 {
-    private static readonly string[] s_alterable = ["mmap.enabled", "indexoffsetcache.enabled"];
+    private static readonly string[] s_alterable = [.. MemoryHints.Keys, "indexoffsetcache.enabled"];
 
     public async ValueTask<Status> CreateAsync(string database, CreateIndexRequest request, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var parameters = request.ExtraParams.ToDictionary();
         var field = request.FieldName;
+        if (collection.Schema.PartsOf(field).FirstOrDefault() is { } part)
+        {
+            throw MiniMilvusException.Invalid($"cannot create index on {field}, an array of structs: index a member, such as {part.Name}");
+        }
+
         if (collection.Schema.Find(field) is null)
         {
             // A key of the dynamic field is indexed by its name.
@@ -46,7 +51,7 @@ internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
         if (set.Keys.Concat(request.DeleteKeys).FirstOrDefault(key => !s_alterable.Contains(key)) is { } fixedKey)
         {
             throw MiniMilvusException.Invalid(
-                $"{fixedKey} is not a configable index property: expected {string.Join(" or ", s_alterable)}; "
+                $"{fixedKey} is not a configable index property: expected one of {string.Join(", ", s_alterable)}; "
                 + "to change others, drop the index");
         }
 

@@ -97,6 +97,12 @@ internal sealed class SchemaValidator(ProxyOptions options)
         }
     }
 
+    public void Struct(StructArray array, List<FieldSchema> parts)
+    {
+        _structs.Validate(array, parts);
+        parts.ForEach(Field);
+    }
+
     public void Field(FieldSchema field)
     {
         Name("field", field.OwnName);
