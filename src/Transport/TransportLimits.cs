@@ -14,8 +14,11 @@ internal static class TransportLimits
     /// <summary>An idle connection is pinged after this delay.</summary>
     public static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(20);
 
-    /// <summary>The connection is closed if the ping is not answered in this time.</summary>
-    public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(20);
+    /// <summary>
+    /// The connection is aborted if the ping is not answered in this time. A Node.js client cannot answer while its event loop is blocked,
+    /// and loses its next call after an abort. Kestrel's graceful close of idle connections, after 130 s, must therefore come first.
+    /// </summary>
+    public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(130);
 
     /// <summary>Shorter on the port for roles, so that a write to a lost node reaches its successor before the write times out.</summary>
     public static readonly TimeSpan RolePingDelay = TimeSpan.FromSeconds(3);
