@@ -122,6 +122,7 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
 
         var (response, gone) = (context.Response, context.RequestAborted);
         response.ContentType = "text/event-stream; charset=utf-8";
+        response.Headers["X-Accel-Buffering"] = "no"; // Otherwise nginx delays the events.
         response.Headers.CacheControl = "no-store";
         try
         {

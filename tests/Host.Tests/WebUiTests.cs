@@ -81,6 +81,7 @@ public sealed class WebUiTests : IAsyncLifetime, IDisposable
     {
         using var response = await _http.GetAsync("/webui/events", HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal("text/event-stream; charset=utf-8", response.Content.Headers.ContentType!.ToString());
+        Assert.Equal(["no"], response.Headers.GetValues("X-Accel-Buffering"));
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync());
         Assert.Equal("retry: 1000", await reader.ReadLineAsync());
         Assert.Equal("", await reader.ReadLineAsync());

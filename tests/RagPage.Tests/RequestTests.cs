@@ -45,6 +45,16 @@ public sealed class RequestTests : IAsyncLifetime
         Assert.Single(_world.Library.Notes);
     }
 
+    [Theory]
+    [InlineData("/api/events")]
+    [InlineData("/webui/events")]
+    public async Task Event_stream_tells_a_reverse_proxy_not_to_buffer_it(string path)
+    {
+        using var client = new HttpClient { BaseAddress = _world.Address };
+        using var response = await client.GetAsync(path, HttpCompletionOption.ResponseHeadersRead);
+        Assert.Equal(["no"], response.Headers.GetValues("X-Accel-Buffering"));
+    }
+
     [Fact]
     public async Task Another_site_may_link_to_the_page_but_not_load_its_scripts()
     {

@@ -19,6 +19,7 @@ internal static class PageHeaders
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
         headers.CacheControl = "no-cache";
+        headers["X-Accel-Buffering"] = "no"; // Otherwise nginx delays the event streams.
         return next(context);
     }
 }
