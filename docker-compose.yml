@@ -76,7 +76,7 @@ services:
       - --advertise-client-urls=http://etcd:2379
       - --listen-peer-urls=http://127.0.0.1:2380
       - --auto-compaction-mode=periodic
-      - --auto-compaction-retention=1h
+      - --auto-compaction-retention=5m
     volumes: ["etcd:/data"]
     healthcheck:
       <<: *check
@@ -84,8 +84,9 @@ services:
 
   minio:
     <<: *cluster
-    image: quay.io/minio/minio:RELEASE.2025-01-20T14-49-07Z
-    command: [minio, server, /data/minio, "--address=0.0.0.0:9000"]
+    # Silo is a maintained fork of MinIO, which no longer publishes images.
+    image: docker.io/pgsty/silo:RELEASE.2026-11-12T00-00-00Z
+    command: [server, /data/minio, "--address=0.0.0.0:9000"]
     environment:
       MINIO_ROOT_USER: minimilvus
       MINIO_ROOT_PASSWORD: ${MINIMILVUS_MINIO_PASSWORD:-local-minio-password}

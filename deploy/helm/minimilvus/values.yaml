@@ -44,7 +44,8 @@ s3:
   region: ""
   # A Secret with the keys accessKeyId and secretAccessKey. If empty, the server uses the AWS default credential chain.
   credentialsSecret: ""
-  image: quay.io/minio/minio:RELEASE.2025-01-20T14-49-07Z
+  # Silo is a maintained fork of MinIO, which no longer publishes images.
+  image: docker.io/pgsty/silo:RELEASE.2026-11-12T00-00-00Z
   storage: { size: 20Gi, className: "" }
   resources:
     requests: { cpu: 100m, memory: 512Mi }

@@ -144,7 +144,7 @@ internal sealed class ClusterLayout(HostOptions options, IReadOnlyList<string> s
             "etcd", "--data-dir", Path.Combine(Folder, "etcd"), "--initial-cluster", $"default={peer}",
             "--listen-client-urls", client, "--advertise-client-urls", client,
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-            "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1h",
+            "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "5m",
         ];
         return new("etcd", Stage.Storage, command, ports, new($"{client}/health"));
     }

@@ -59,7 +59,9 @@ internal sealed class ChartObjects(JsonArray items)
         return new Container(
             Name(pod),
             address,
-            [.. spec["command"] is { } command ? Words(command) : [Container.EntryPoint], .. Words(spec["args"])],
+            spec["command"] is { } command
+                ? [.. Words(command), .. Words(spec["args"])]
+                : Container.CommandOf($"{spec["image"]}", Words(spec["args"])),
             Each(spec["env"]).ToDictionary(variable => $"{variable["name"]}", Value),
             [.. Each(spec["volumeMounts"]).Select(mount => $"{mount["mountPath"]}")],
             [.. probes.OfType<JsonNode>().Select(probe => Probe(pod, probe))])

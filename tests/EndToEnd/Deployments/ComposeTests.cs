@@ -42,6 +42,16 @@ public sealed class ComposeTests
         Assert.Contains(Assert.Single(scripts.Distinct()), copy.Split(' ').Select(name => $"/app/{name}"));
     }
 
+    [Fact]
+    public void Compose_and_the_chart_agree_on_images_and_keep_minutes_of_etcd_history()
+    {
+        const string retention = "--auto-compaction-retention=5m";
+        var (services, chart) = (Read().Services, Path.Combine(Tools.Root, "deploy/helm/minimilvus"));
+        Assert.All(["etcd", "minio"], name => Assert.Contains($"image: {services[name].Image}", File.ReadAllText($"{chart}/values.yaml")));
+        Assert.Contains(retention, services["etcd"].Command);
+        Assert.Contains(retention, File.ReadAllText($"{chart}/templates/etcd.yaml"));
+    }
+
     [LongFact("docker-compose", "etcd", "etcdctl", "minio", "curl")]
     public async Task Cluster_profile_serves_and_fails_over_as_plain_processes()
     {
@@ -55,7 +65,7 @@ public sealed class ComposeTests
         {
             var declared = Read().Services[name];
             containers.Add(new Container(
-                name, host.NextAddress(), declared.Build is null ? service.Command : [Container.EntryPoint, .. service.Command],
+                name, host.NextAddress(), Container.CommandOf(declared.Image, service.Command),
                 service.Environment, [.. declared.Volumes.Select(v => v.Split(':')[1])], [service.Healthcheck!.Test[1..]]));
             foreach (var port in (int[])[2379, 9000, 19540])
             {
@@ -94,6 +104,7 @@ public sealed class ComposeTests
     private sealed record DeclaredService : Service
     {
         public string? Build { get; init; }
+        public string? Image { get; init; }
         public string[] Ports { get; init; } = [];
         public string[] Volumes { get; init; } = [];
         public string[] Networks { get; init; } = [];

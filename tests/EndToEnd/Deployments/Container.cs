@@ -13,5 +13,13 @@ internal sealed record Container(
     /// <summary>The contents of mounted secrets, by path.</summary>
     public Dictionary<string, string> Files { get; init; } = [];
 
+    /// <summary>Prepends the image's entry point. The installed MinIO stands in for its fork.</summary>
+    public static string[] CommandOf(string? image, IEnumerable<string> arguments) => image?.Split(':')[0] switch
+    {
+        "quay.io/coreos/etcd" => [.. arguments],
+        "docker.io/pgsty/silo" => ["minio", .. arguments],
+        _ => [EntryPoint, .. arguments],
+    };
+
     public bool Is(string role) => Command.Contains(role);
 }

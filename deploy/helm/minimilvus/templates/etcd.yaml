@@ -32,7 +32,7 @@ spec:
             - --advertise-client-urls=http://{{ .Release.Name }}-etcd:2379
             - --listen-peer-urls=http://127.0.0.1:2380
             - --auto-compaction-mode=periodic
-            - --auto-compaction-retention=1h
+            - --auto-compaction-retention=5m
           readinessProbe:
             httpGet: { path: /health, port: client }
             periodSeconds: 5

@@ -25,7 +25,7 @@ spec:
       containers:
         - name: minio
           image: {{ quote .Values.s3.image }}
-          command: [minio, server, /data/minio, "--address=0.0.0.0:9000", --certs-dir=/tmp/certs]
+          args: [server, /data/minio, "--address=0.0.0.0:9000", --certs-dir=/tmp/certs]
           env:
             - { name: MINIO_ROOT_USER, value: minimilvus }
             - name: MINIO_ROOT_PASSWORD
