@@ -1,9 +1,12 @@
+using System.Globalization;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Proxy.Tests.Import;
 using MiniMilvus.Proxy.Values;
 using NodaTime;
+using NodaTime.Extensions;
 using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;
@@ -18,7 +21,10 @@ public sealed class TimestampFieldTests
     [InlineData("2025-01-01T00:00:00.120Z", "UTC", "2025-01-01T00:00:00.12Z")]
     [InlineData("1969-12-31T23:59:59.999999999Z", "UTC", "1969-12-31T23:59:59.999999Z")]
     [InlineData("0000-01-01 00:00:00", "UTC", "0000-01-01T00:00:00Z")]
-    [InlineData("9999-12-31T23:46:05Z", "Asia/Shanghai", "10000-01-01T07:46:05+08:00")]
+    [InlineData("9999-12-31T23:46:05Z", "Asia/Shanghai", "9999-12-31T23:46:05Z")]
+    [InlineData("10000-01-01T07:46:05+08:00", "UTC", "9999-12-31T23:46:05Z")]
+    [InlineData("0000-12-31T08:04:00-15:56", "Asia/Manila", "0001-01-01T00:00:00Z")]
+    [InlineData("0000-01-01", "Etc/GMT-8", "0000-01-01T00:00:00+08:00")]
     [InlineData("2024-02-29T00:00:00+03:00", "UTC", "2024-02-28T21:00:00Z")]
     [InlineData("2025-11-02T01:30:00", "America/New_York", "2025-11-02T01:30:00-04:00")] // repeated
     [InlineData("2025-03-30T02:30:00", "Europe/Berlin", "2025-03-30T03:30:00+02:00")] // skipped
@@ -32,9 +38,56 @@ public sealed class TimestampFieldTests
     }
 
     [Theory]
+    [InlineData("0001-01-01T00:00:00Z")]
+    [InlineData("0001-01-01T00:00:00+14:00")]
+    [InlineData("1800-01-01T00:00:00Z")]
+    [InlineData("9999-12-31T23:59:59.9999999Z")]
+    [InlineData("9999-12-31T23:59:59-12:00")]
+    public void Result_in_every_zone_is_portable_and_can_be_written_back(string text)
+    {
+        var instant = TimestampText.Parse(text, DateTimeZone.Utc);
+        Assert.All(DateTimeZoneProviders.Tzdb.GetAllZones(), zone =>
+        {
+            var result = TimestampText.Format(instant, zone);
+            Assert.Equal(instant, TimestampText.Parse(result, zone));
+            Assert.Matches("^(?!0000)[0-9]{4}-", result);
+            Assert.Equal(IsDotNetTime(text), IsDotNetTime(result));
+        });
+
+        static bool IsDotNetTime(string time) => DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out _);
+    }
+
+    [Theory]
+    [InlineData("2025-05-01T10:00:00.1234567+02:00", "2025-05-01T08:00:00.123456Z")] // .NET
+    [InlineData("2025-05-01 10:00:00.0000000 +02:00", "2025-05-01T08:00:00Z")] // SQL Server
+    [InlineData("2025-05-01T10:00+02:00", "2025-05-01T08:00:00Z")] // Java
+    [InlineData("2025-05-01 10:00:00 UTC", "2025-05-01T10:00:00Z")] // BigQuery
+    [InlineData("1880-01-01 00:53:28+00:53:28", "1880-01-01T00:00:00Z")] // PostgreSQL
+    [InlineData(" 2025-05-01 10:00 ", "2025-05-01T10:00:00Z")]
+    [InlineData("2025-05-01", "2025-05-01T00:00:00Z")]
+    public async Task Inserts_defaults_filters_templates_and_imports_read_the_same_instant(string text, string expected)
+    {
+        await using var world = new Harness();
+        await world.LoadedAsync(Collection(new ValueField { StringData = text }));
+        Ok((await world.Service.Insert(Times(text, null), world.Call())).Status);
+        var query = QueryOf("c", $"at == ISO '{text}' and at == '{text}' and at == {{time}} and at in {{times}}", "at");
+        query.ExprTemplateValues["time"] = new() { StringVal = text };
+        query.ExprTemplateValues["times"] = new() { ArrayVal = new() { StringData = new() { Data = { text } } } };
+        var answer = await world.Service.Query(query, world.Call());
+        Ok(answer.Status);
+        Assert.Equal([expected, expected], answer.FieldsData.Single(f => f.FieldName == "at").Scalars.StringData.Data);
+
+        var reader = new ImportReader("at:Timestamptz");
+        var numpy = ImportReader.Numpy($"<U{text.Length}", "1,", text.Select(c => (int)c).ToArray());
+        Assert.Equal([$"at={expected}"], await reader.ReadAsync("a.csv", $"at\n{text}"));
+        Assert.Equal([$"at={expected}"], await reader.ReadAsync("a.json", $$"""{"at": "{{text}}"}"""));
+        Assert.Equal([$"at={expected}"], await reader.ReadAsync(("at.npy", numpy)));
+    }
+
+    [Theory]
     [InlineData("yesterday", "ISO 8601")]
-    [InlineData("2025-01-01", "ISO 8601")]
-    [InlineData("2025-01-01T00:00:00Z\n", "ISO 8601")]
+    [InlineData("2025-01", "ISO 8601")]
+    [InlineData("2025-01-01T00:00:00 CET", "ISO 8601")]
     [InlineData("2025-04-31 00:00:00", "existing date")]
     [InlineData("2025-02-29 00:00:00", "existing date")]
     [InlineData("2025-01-01T24:00:00Z", "existing date")]

@@ -95,6 +95,7 @@ internal static partial class CompatibilityTable
             "highlight_search_text highlight_query queries pre_tags post_tags fragment_offset fragment_size num_of_fragments"),
 
         Applied(ImportOption, "timeout sep nullkey"),
+        Applied(ImportOption, "decimal", "Specific to MiniMilvus: see [numbers in text](import.md#numbers-in-text)."),
         NoEffect(ImportOption, "skip_disk_quota_check", "There is no disk quota."),
         Rejected(ImportOption, "backup l0_import start_ts end_ts storage_version", "Milvus's binlog files cannot be imported."),
     ];

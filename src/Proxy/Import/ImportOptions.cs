@@ -8,9 +8,10 @@ namespace MiniMilvus.Proxy.Import;
 /// <param name="Timeout">Counted from the request on; null = none.</param>
 /// <param name="Separator">The separator of CSV files; null to detect it from the header.</param>
 /// <param name="NullKey">What stands for null in CSV files.</param>
-internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator, string NullKey)
+/// <param name="DecimalMark">The decimal mark of numbers in text; null to infer it. Milvus has no such option.</param>
+internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator, string NullKey, char? DecimalMark = null)
 {
-    private const string Names = "timeout, sep and nullkey";
+    private const string Names = "timeout, sep, nullkey and decimal";
 
     public static ImportOptions Of(IEnumerable<KeyValuePair<string, string>> given)
     {
@@ -22,6 +23,8 @@ internal sealed partial record ImportOptions(TimeSpan? Timeout, char? Separator,
                 "timeout" => options with { Timeout = Duration(value) },
                 "sep" => options with { Separator = Character(value) },
                 "nullkey" => options with { NullKey = value },
+                "decimal" when value is "." or "," => options with { DecimalMark = value[0] },
+                "decimal" => throw MiniMilvusException.Invalid($"option decimal: expected '.' or ',', found '{value}'"),
                 // Of Milvus's quota, which this server does not have.
                 "skip_disk_quota_check" => options,
                 "backup" or "l0_import" when value.Equals("false", StringComparison.OrdinalIgnoreCase) => options,

@@ -56,7 +56,7 @@ public sealed class ParquetTypeTests
     [InlineData("timestamp_us", "timestamp(micros)", "Int64=1704164645000006", "VarChar='2024-01-02T03:04:05.000006'",
         "Json=\"2024-01-02T03:04:05.000006\"", "Timestamptz=2024-01-02T03:04:05.000006Z")]
     [InlineData("timestamp_ns", "timestamp(nanos)", "Int64=1704164645000000007", "VarChar='2024-01-02T03:04:05.000000007Z'",
-        "Json=\"2024-01-02T03:04:05.000000007Z\"")]
+        "Json=\"2024-01-02T03:04:05.000000007Z\"", "Timestamptz=2024-01-02T03:04:05Z")]
     [InlineData("duration", "int64", "Int8 Int16 Int32 Int64 Float Double Json=90")]
     [InlineData("floats", "list<float>", $"{Floats}=[0.5,1.25]")]
     [InlineData("fixed_doubles", "list<double>", $"{Floats} Int8Vector Array/Int64=[1,-2]")]

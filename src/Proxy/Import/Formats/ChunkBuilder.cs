@@ -22,6 +22,8 @@ internal sealed class ChunkBuilder(ImportFields fields)
     private readonly JSONArray _dynamic = new();
     private long _bytes;
 
+    public TextNumbers Numbers { get; init; } = fields.Numbers;
+
     public int Count { get; private set; }
 
     public bool IsFull => _bytes >= IRowSource.ChunkBytes || Count >= IRowSource.ChunkRows;
@@ -35,7 +37,7 @@ internal sealed class ChunkBuilder(ImportFields fields)
             {
                 AddKeys(FieldValues.Interpret(fields[field], value));
             }
-            else if (!FieldValues.TryAdd(_columns[field], value))
+            else if (!FieldValues.TryAdd(_columns[field], value, Numbers))
             {
                 AddNull(field);
             }
@@ -83,9 +85,15 @@ internal sealed class ChunkBuilder(ImportFields fields)
     public MiniMilvusException Error(string? column, string message) =>
         MiniMilvusException.Invalid(column is null ? $"row {Count}: {message}" : $"row {Count}, '{Shorten(column)}': {message}");
 
-    /// <summary>Returns null if there are no rows.</summary>
+    /// <summary>Returns null if there are no rows, which is the end of the file.</summary>
     public RowChunk? Build()
     {
+        if (Count == 0)
+        {
+            Numbers.RequireUnambiguous();
+            return null;
+        }
+
         // A column that no row names is omitted, so that the validator generates or fills it.
         var columns = _columns.Where(c => c.Named > 0).Select(c => c.ToWire()).ToList();
         if (fields.HasDynamicField)
@@ -99,7 +107,7 @@ internal sealed class ChunkBuilder(ImportFields fields)
             });
         }
 
-        return Count == 0 ? null : new RowChunk(columns, Count);
+        return new RowChunk(columns, Count);
     }
 
     private void AddNull(int field)

@@ -19,13 +19,12 @@ internal sealed class CsvRows : IRowSource
     private readonly int[] _matches;
     private readonly byte[] _null;
     private readonly CsvReader _reader;
-    private readonly CsvNumbers _numbers;
 
     private CsvRows(Stream file, Stream? transcoded, ImportFields fields, CsvHeader header, int[] matches, string nullKey)
     {
         (_file, _transcoded, _fields, _header, _matches) = (file, transcoded, fields, header, matches);
         _null = Encoding.UTF8.GetBytes(nullKey);
-        _numbers = new CsvNumbers(header.Separator);
+        fields.Numbers.ImpliesPoint = header.Separator == ',';
         var options = CsvHeader.Options(file, header.Separator, header.IsPadded) with { OnMalformedRecord = RejectBadQuotes };
         _reader = CsvReader.Create(transcoded ?? file, options, leaveOpen: true);
     }
@@ -54,14 +53,8 @@ internal sealed class CsvRows : IRowSource
     public async ValueTask<RowChunk?> ReadAsync(CancellationToken ct)
     {
         var rows = new ChunkBuilder(_fields);
-        while (!rows.IsFull)
+        while (!rows.IsFull && await _reader.ReadAsync(ct))
         {
-            if (!await _reader.ReadAsync(ct))
-            {
-                _numbers.RequireUnambiguous();
-                break;
-            }
-
             if (_reader.LineNumber == _header.Line || IsBlank())
             {
                 continue;
@@ -69,7 +62,7 @@ internal sealed class CsvRows : IRowSource
 
             if (_reader.LineNumber > _header.Line)
             {
-                AddRow(rows, _numbers);
+                AddRow(rows);
             }
             else if (IsValidRow())
             {
@@ -108,7 +101,7 @@ internal sealed class CsvRows : IRowSource
     {
         try
         {
-            AddRow(new ChunkBuilder(_fields), new CsvNumbers(_header.Separator));
+            AddRow(new ChunkBuilder(_fields) { Numbers = new TextNumbers(null) });
             return true;
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
@@ -117,9 +110,10 @@ internal sealed class CsvRows : IRowSource
         }
     }
 
-    private void AddRow(ChunkBuilder rows, CsvNumbers numbers)
+    private void AddRow(ChunkBuilder rows)
     {
         string? column = null;
+        rows.Numbers.Line = _reader.LineNumber;
         try
         {
             if (_reader.FieldCount != _matches.Length)
@@ -132,7 +126,7 @@ internal sealed class CsvRows : IRowSource
                 column = _header.Names[i];
                 if (_matches[i] != ImportFields.None)
                 {
-                    rows.Add(_matches[i], Cell(i, _fields[_matches[i]], numbers));
+                    AddCell(rows, _matches[i], Cell(i, _fields[_matches[i]]));
                 }
                 else if (column.Length > 0 && _fields.HasDynamicField) // pandas saves its index in a column without a name.
                 {
@@ -149,7 +143,19 @@ internal sealed class CsvRows : IRowSource
         }
     }
 
-    private FileValue.Text? Cell(int at, FieldSchema field, CsvNumbers numbers)
+    private static void AddCell(ChunkBuilder rows, int field, FileValue.Text? cell)
+    {
+        try
+        {
+            rows.Add(field, cell);
+        }
+        catch (FormatException e) when (!e.Message.Contains(FileValue.Show(cell), StringComparison.Ordinal))
+        {
+            throw new FormatException($"{e.Message}; the cell is {FileValue.Show(cell)}", e);
+        }
+    }
+
+    private FileValue.Text? Cell(int at, FieldSchema field)
     {
         var cell = _reader.GetSpan(at);
         if (cell.SequenceEqual(_null) && ImportFields.AcceptsNull(field) && !(field.DataType == DataType.VarChar && IsEmptyString(at)))
@@ -157,11 +163,7 @@ internal sealed class CsvRows : IRowSource
             return null;
         }
 
-        var text = TextFile.Decode(cell);
-        var isInteger = field.DataType is DataType.Int8 or DataType.Int16 or DataType.Int32 or DataType.Int64;
-        return new FileValue.Text(isInteger || field.DataType is DataType.Float or DataType.Double
-            ? numbers.Normalize(text, isInteger, _reader.LineNumber, _header.Names[at])
-            : text);
+        return new FileValue.Text(TextFile.Decode(cell));
     }
 
     /// <summary>

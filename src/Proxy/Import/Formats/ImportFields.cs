@@ -16,9 +16,10 @@ internal sealed class ImportFields
     private readonly Dictionary<string, int> _byName;
     private readonly ILookup<string, int> _byAnyCase;
 
-    public ImportFields(CollectionSchema schema)
+    public ImportFields(CollectionSchema schema, char? decimalMark = null)
     {
         _schema = schema;
+        Numbers = new TextNumbers(decimalMark);
         FieldSchema[] dynamic = [new() { Name = CoreSchema.DynamicFieldName, DataType = DataType.Json, IsDynamic = true, Nullable = true }];
         _fields =
         [
@@ -31,6 +32,8 @@ internal sealed class ImportFields
         _byAnyCase = _fields.Index().Where(f => !IsGenerated(f.Item))
             .ToLookup(f => f.Item.Name, f => f.Index, StringComparer.OrdinalIgnoreCase);
     }
+
+    public TextNumbers Numbers { get; }
 
     public bool HasDynamicField => _schema.EnableDynamicField;
 

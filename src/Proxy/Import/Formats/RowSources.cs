@@ -50,7 +50,7 @@ internal static class RowSources
     {
         try
         {
-            var fields = new ImportFields(schema);
+            var fields = new ImportFields(schema, options.DecimalMark);
             var separators = options.Separator?.ToString() ?? (ExtensionOf(paths[0]) == ".tsv" ? "\t,;|" : ",;\t|");
             return ExtensionOf(paths[0]) switch
             {

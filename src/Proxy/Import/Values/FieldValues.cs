@@ -14,13 +14,15 @@ namespace MiniMilvus.Proxy.Import.Values;
 internal static class FieldValues
 {
     /// <summary>Returns false and adds nothing if the value is null.</summary>
-    public static bool TryAdd(RowColumn column, FileValue? value)
+    /// <param name="isInText">The value is part of a list that the file has as text.</param>
+    public static bool TryAdd(RowColumn column, FileValue? value, TextNumbers numbers, bool isInText = false)
     {
         if (Interpret(column.Field, value) is not { } given)
         {
             return false;
         }
 
+        var isText = value is Text or Bytes or Json { Value.Span: [(byte)'"', ..] };
         switch (column.Field.DataType)
         {
             case DataType.Json:
@@ -28,10 +30,13 @@ internal static class FieldValues
                 (column.AddScalar().JsonData ??= new JSONArray()).Data.Add(document);
                 break;
             case DataType.Array:
-                AddArray(column, given);
+                AddArray(column, given, numbers, isText || isInText);
                 break;
             case DataType.ArrayOfStruct:
-                AddStructs((StructColumn)column, given);
+                AddStructs((StructColumn)column, given, numbers, isText);
+                break;
+            case var type when TextNumbers.IsNumeric(type) && (isText || isInText) && ScalarValues.Digits(given) is { } digits:
+                ScalarValues.Add(column, new Text(numbers.Normalize(digits, column.Field, isInText)) { Original = digits });
                 break;
             case var type when VectorText.IsVector(type):
                 VectorValues.Add(column, given);
@@ -100,17 +105,22 @@ internal static class FieldValues
                 : JsonValues.TryParse(text.Value) ?? throw Unexpected(field.DataType, text);
         }
 
+        if (field.DataType == DataType.Array && TextNumbers.IsNumeric(field.ElementType))
+        {
+            TextNumbers.RequireOneSeparator(text.Value);
+        }
+
         var hasStrings = field.DataType == DataType.ArrayOfStruct || field is { DataType: DataType.Array, ElementType: DataType.VarChar };
         return JsonValues.TryParse(text.Value) ?? LiteralParser.Parse(text.Value, allowsUnquotedStrings: hasStrings);
     }
 
-    private static void AddArray(RowColumn column, FileValue value)
+    private static void AddArray(RowColumn column, FileValue value, TextNumbers numbers, bool isInText)
     {
         var type = column.Field.ElementType;
         var elements = new RowColumn(new FieldSchema { Name = column.Name, DataType = type });
         foreach (var item in (value as Sequence ?? throw Unexpected(DataType.Array, value)).Items)
         {
-            if (!TryAdd(elements, item))
+            if (!TryAdd(elements, item, numbers, isInText))
             {
                 throw NullElement(elements.Count);
             }
@@ -121,7 +131,7 @@ internal static class FieldValues
 
     public static FormatException NullElement(int at) => new($"expected no null within a list, found one at element {at}");
 
-    private static void AddStructs(StructColumn column, FileValue value)
+    private static void AddStructs(StructColumn column, FileValue value, TextNumbers numbers, bool isInText)
     {
         var parts = column.NewParts();
         var at = 0;
@@ -137,7 +147,7 @@ internal static class FieldValues
 
             foreach (var (name, member) in members.Items)
             {
-                if (!TryAdd(parts.First(p => p.Name == name), member))
+                if (!TryAdd(parts.First(p => p.Name == name), member, numbers, isInText))
                 {
                     throw new FormatException($"expected a value for '{name}' at element {at}, found null");
                 }

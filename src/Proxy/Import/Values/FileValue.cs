@@ -23,7 +23,7 @@ internal abstract record FileValue
         Integer integer => integer.Value.ToString(CultureInfo.InvariantCulture),
         Real real => real.Value.ToString(CultureInfo.InvariantCulture),
         Number number => Shorten(number.Digits),
-        Text text => $"'{Shorten(text.Value)}'",
+        Text text => $"'{Shorten(text.Original ?? text.Value)}'",
         Formatted formatted => formatted.Value,
         Bytes bytes => $"{bytes.Value.Length} bytes",
         Json json => JsonText.Show(json.Value.Span),
@@ -47,7 +47,11 @@ internal abstract record FileValue
 
     /// <summary>A string. A field of another type parses it.</summary>
     /// <param name="IsJson">The file declares that the string is a JSON document.</param>
-    public sealed record Text(string Value, bool IsJson = false) : FileValue;
+    public sealed record Text(string Value, bool IsJson = false) : FileValue
+    {
+        /// <summary>The spelling in the file, if the value was rewritten.</summary>
+        public string? Original { get; init; }
+    }
 
     /// <summary>A date, time, timestamp, interval or UUID in its standard notation. It is never parsed as a number or as JSON.</summary>
     /// <param name="Ticks">For a timestamp, the count since 1970 in the unit of its column.</param>

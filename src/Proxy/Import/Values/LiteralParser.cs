@@ -108,6 +108,7 @@ internal sealed partial class LiteralParser
         "null" => null,
         "True" or "true" => new Flag(true),
         "False" or "false" => new Flag(false),
+        ['0', >= '0' and <= '9', ..] => throw Unexpected("a number without thousands separators or leading zeros", word.Length),
         _ when JsonNumber().IsMatch(word) => new Number(word),
         _ when double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var real) => new Real(real),
         _ => throw Unexpected("a number or a quoted string", word.Length),

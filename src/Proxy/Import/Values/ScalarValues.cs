@@ -3,6 +3,7 @@ using System.Numerics;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Proxy.Rest.Rows;
 using MiniMilvus.Proxy.Values;
+using NodaTime;
 using static MiniMilvus.Proxy.Import.Values.FileValue;
 
 namespace MiniMilvus.Proxy.Import.Values;
@@ -39,7 +40,9 @@ internal static class ScalarValues
                 (column.AddScalar().StringData ??= new StringArray()).Data.Add(text);
                 break;
             case DataType.Timestamptz when ToText(value) is { } timestamp:
-                (column.AddScalar().StringData ??= new StringArray()).Data.Add(TimeValues.ToTimestampText(timestamp));
+                // Parsed here only to locate an error. It remains text, because the collection's time zone applies if it has no offset.
+                TimestampText.Parse(timestamp, DateTimeZone.Utc);
+                (column.AddScalar().StringData ??= new StringArray()).Data.Add(timestamp);
                 break;
             case DataType.Geometry when value is Text { Value: var geometry }:
                 // PostGIS writes WKB into text files in hexadecimal.
@@ -67,7 +70,7 @@ internal static class ScalarValues
 
     private static string? ToText(FileValue value) => (value as Text)?.Value ?? (value as Formatted)?.Value;
 
-    private static string? Digits(FileValue value) => (value as Number)?.Digits ?? (value as Text)?.Value;
+    public static string? Digits(FileValue value) => (value as Number)?.Digits ?? (value as Text)?.Value;
 
     private static bool? ToBool(FileValue value) => (value as Flag)?.Value ?? (value as Text)?.Value.Trim().ToUpperInvariant() switch
     {

@@ -1,13 +1,10 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
-using MiniMilvus.Proxy.Values;
-using NodaTime;
 using static MiniMilvus.Proxy.Import.Values.FileValue;
 
 namespace MiniMilvus.Proxy.Import.Values;
 
 /// <summary>Formats the temporal values of files in ISO 8601, without dropping digits.</summary>
-internal static partial class TimeValues
+internal static class TimeValues
 {
     public const long SecondsPerDay = 86_400;
     public const long NanosecondsPerSecond = 1_000_000_000;
@@ -30,20 +27,6 @@ internal static partial class TimeValues
     public static Formatted Interval(uint months, uint days, uint milliseconds) =>
         new(FormattableString.Invariant($"P{months}M{days}DT{milliseconds / 1000m}S"));
 
-    /// <summary>
-    /// Checks the text for a Timestamptz field. It remains text, because the collection's time zone applies if it has no offset.
-    /// </summary>
-    public static string ToTimestampText(string text)
-    {
-        // pandas omits the time if it is midnight in every row, and spreadsheets omit the seconds.
-        text = text.Trim();
-        text += !WithoutSeconds().IsMatch(text) ? "" : text.Contains(':', StringComparison.Ordinal) ? ":00" : "T00:00:00";
-        TimestampText.Parse(text, DateTimeZone.Utc);
-        return Nanoseconds().IsMatch(text)
-            ? throw new FormatException($"expected a timestamp in whole microseconds, found {text}; round the column to microseconds")
-            : text;
-    }
-
     private static string Format(Int128 ticks, long ticksPerSecond, string pattern)
     {
         var fraction = (long)(((ticks % ticksPerSecond) + ticksPerSecond) % ticksPerSecond);
@@ -56,10 +39,4 @@ internal static partial class TimeValues
         return DateTimeOffset.FromUnixTimeSeconds((long)seconds).ToString(pattern, CultureInfo.InvariantCulture)
             + ((decimal)fraction / ticksPerSecond).ToString(".#########", CultureInfo.InvariantCulture);
     }
-
-    [GeneratedRegex(@"^[0-9]{4}-[0-9]{2}-[0-9]{2}([T ][0-9]{2}:[0-9]{2})?\z")]
-    private static partial Regex WithoutSeconds();
-
-    [GeneratedRegex("[.,][0-9]{6}0*[1-9]")]
-    private static partial Regex Nanoseconds();
 }
