@@ -45,7 +45,7 @@ public sealed class SettingBoundsTests
     public void A_time_that_would_be_taken_for_days_is_refused(string value)
     {
         var e = Assert.Throws<MiniMilvusException>(() => Load(("Proxy:ReadTimeout", value)));
-        Assert.EndsWith($"expected a time, [days.]hours:minutes:seconds, found '{value}'", e.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"expected a duration such as 30s, or [days.]hours:minutes:seconds, found '{value}'", e.Message);
     }
 
     [Fact]
@@ -106,7 +106,9 @@ public sealed class SettingBoundsTests
         }
         else if (type.IsValueType)
         {
-            var expected = type == typeof(TimeSpan) ? "a time, [days.]hours:minutes:seconds"
+            var expected = type == typeof(TimeSpan) ? "a duration such as 30s, or [days.]hours:minutes:seconds"
+                : property.Name.Contains("Bytes", StringComparison.Ordinal)
+                    ? $"a whole number of bytes or a size such as 64MiB{(type == typeof(int) ? ", below 2GiB" : "")}"
                 : type == typeof(int) || type == typeof(long) ? "a whole number"
                 : "a number";
             yield return ("many", expected);

@@ -34,10 +34,7 @@ internal static partial class CommandLine
     private static Command Restore(Func<ParseResult, Settings> load)
     {
         var from = new Option<string>("--from") { Description = "The backup folder", Required = true };
-        var to = new Option<string?>("--to")
-        {
-            Description = "HOST:PORT of the server, https://HOST:PORT with TLS (default: as in the settings)",
-        };
+        var to = ServerAddress("--to");
         var collection = new Option<string?>("--collection") { Description = "Target collection (default: the original name)" };
         var database = Database("Target database (default: the original database)");
         var check = new Option<bool>("--check") { Description = "Verify the backup without restoring it" };
@@ -60,6 +57,9 @@ internal static partial class CommandLine
         }, Unreachable));
         return restore;
     }
+
+    private static Option<string?> ServerAddress(params string[] aliases) =>
+        new("--address", aliases) { Description = "HOST:PORT of the server, https://HOST:PORT with TLS (default: as in the settings)" };
 
     private static string AddressOf(HostOptions options) =>
         FormattableString.Invariant($"{(options.Security.TlsMode == 0 ? "" : "https://")}{options.Listen}:{options.GrpcPort}");

@@ -67,19 +67,27 @@ internal static partial class CommandLine
     private static Command InspectCluster(Func<ParseResult, Settings> load)
     {
         var json = new Option<bool>("--json") { Description = "Print the snapshot as JSON, with all recent events" };
+        var address = CoordinatorAddress();
         var cluster = new Command(
             "cluster",
-            "Print the nodes, channels, shards, lag and recent moves of the cluster at --coordinator, or of the `cluster up` in --data. "
+            "Print the nodes, channels, shards, lag and recent moves of the cluster at --address, or of the `cluster up` in --data. "
             + "Exit codes: 0 success; 2 invalid arguments; 3 no leader answers")
         {
-            json,
+            address, json,
         };
         cluster.TreatUnmatchedTokensAsErrors = false;
         cluster.SetAction((parsed, ct) => GuardAsync(
-            () => InspectClusterVerb.RunAsync(load(parsed).Options, parsed.GetValue(json), Console.Out, TimeProvider.System, ct),
+            () => InspectClusterVerb.RunAsync(
+                WithCoordinator(load(parsed).Options, parsed.GetValue(address)), parsed.GetValue(json), Console.Out, TimeProvider.System, ct),
             Unreachable));
         return cluster;
     }
+
+    private static Option<string?> CoordinatorAddress() =>
+        new("--address") { Description = "HOST:PORT of the server or its coordinator; with standbys, a comma-separated list" };
+
+    private static HostOptions WithCoordinator(HostOptions options, string? address) =>
+        options with { CoordinatorAddress = address ?? options.CoordinatorAddress };
 
     /// <summary>Null without the option, empty without a value.</summary>
     private static string? AddressOf(ParseResult parsed, Option<string?> option) =>

@@ -17,10 +17,7 @@ internal static partial class CommandLine
             Required = true,
         };
         var to = new Option<string>("--to") { Description = "Name of the new collection", Required = true };
-        var address = new Option<string?>("--address")
-        {
-            Description = "HOST:PORT of the server, https://HOST:PORT with TLS (default: as in the settings)",
-        };
+        var address = ServerAddress();
         var database = Database("The database of both collections (default 'default')");
         var (certificate, key) = ClientCertificateOptions();
         var fork = new Command("fork", "Create a collection with the rows that another one had at a given time, on a running server. "

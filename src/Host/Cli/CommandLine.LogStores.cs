@@ -14,16 +14,17 @@ internal static partial class CommandLine
     private static Command RemoveLogStore(Func<ParseResult, Settings> load)
     {
         var id = new Argument<string>("id") { Description = "The log store's ID, as shown by `inspect log` and `doctor`" };
+        var address = CoordinatorAddress();
         var remove = new Command(
             "remove-log-store",
             "Remove a permanently lost log store from the metadata of a running deployment. Exit codes: 0 success; "
             + "1 the store is up or log segments still need it; 2 invalid arguments or no such store; 3 coordinator unreachable")
         {
-            id,
+            id, address,
         };
         remove.TreatUnmatchedTokensAsErrors = false;
-        remove.SetAction((parsed, ct) =>
-            GuardAsync(() => RemoveLogStoreAsync(load(parsed).Options, parsed.GetValue(id)!, Console.Out, ct), Unreachable));
+        remove.SetAction((parsed, ct) => GuardAsync(() => RemoveLogStoreAsync(
+            WithCoordinator(load(parsed).Options, parsed.GetValue(address)), parsed.GetValue(id)!, Console.Out, ct), Unreachable));
         return remove;
     }
 

@@ -17,20 +17,13 @@ internal static partial class CommandLine
     private static Command Tail(Func<ParseResult, Settings> load)
     {
         var collection = new Argument<string>("collection") { Description = "Collection name or alias" };
-        var address = new Option<string?>("--address")
-        {
-            Description = "HOST:PORT of the server, https://HOST:PORT with TLS (default: as in the settings)",
-        };
+        var address = ServerAddress();
         var from = new Option<string?>("--from")
         {
             Description = "now (the default), snapshot (the existing rows first), the token of a line, or a time (2026-11-30T12:00:00Z)",
         };
         var database = Database("The collection's database (default 'default')");
-        var certificate = new Option<string?>("--client-cert")
-        {
-            Description = "PEM file with the client certificate, for a server that requires one",
-        };
-        var key = new Option<string?>("--client-key") { Description = "PEM file with the client key (default: the certificate file)" };
+        var (certificate, key) = ClientCertificateOptions();
         var tail = new Command("tail", "Print the changes of a collection as JSON lines. Exit codes: 0 interrupted, output closed or "
             + "collection dropped; 2 invalid arguments, access denied or position too old; 3 server unreachable")
         {
@@ -40,8 +33,7 @@ internal static partial class CommandLine
         tail.SetAction((parsed, _) => GuardAsync(async () =>
         {
             var options = load(parsed).Options;
-            var scheme = options.Security.TlsMode == 0 ? "" : "https://";
-            var server = parsed.GetValue(address) ?? FormattableString.Invariant($"{scheme}{options.Listen}:{options.GrpcPort}");
+            var server = parsed.GetValue(address) ?? AddressOf(options);
             var request = new SubscribeRequest { DbName = parsed.GetValue(database) ?? "", CollectionName = parsed.GetValue(collection)! };
             SubscriptionText.SetStart(request, parsed.GetValue(from) ?? "now");
             var login = ClientToken.FromEnvironment() is { } token

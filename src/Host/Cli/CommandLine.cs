@@ -36,13 +36,7 @@ internal static partial class CommandLine
     {
         var (settings, rest) = TakeSettings(args);
         var isAsked = rest.Any(t => t is "--help" or "-h" or "-?" or "--version");
-        var root = Build(settings);
-        if (isAsked)
-        {
-            TakeNoMore(root);
-        }
-
-        var parsed = root.Parse(rest);
+        var parsed = isAsked ? ParseForHelp(rest) : Build(settings).Parse(rest);
         return parsed.Errors.Count > 0 && !isAsked
             ? RefuseAsync(parsed)
             : parsed.InvokeAsync(new()
@@ -51,6 +45,16 @@ internal static partial class CommandLine
                 // A server hears signals by itself, and what only looks ends at once.
                 ProcessTerminationTimeout = parsed.CommandResult.Command.Name is "backup" or "restore" ? s_cleaningTimeMax : null,
             });
+    }
+
+    internal static ParseResult ParseForHelp(IReadOnlyList<string> args)
+    {
+        var root = Build([]);
+        TakeNoMore(root);
+        var parsed = root.Parse(args);
+        var globals = root.Options.Where(option => Known.Any(k => k.Option == option.Name));
+        HelpPages.Prepare(PathOf(parsed.CommandResult), parsed.CommandResult.Command, globals);
+        return parsed;
     }
 
     /// <summary>Else the help would offer "additional arguments", which are there only to be refused with a hint.</summary>

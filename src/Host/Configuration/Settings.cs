@@ -156,9 +156,11 @@ internal sealed class Settings
             return text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         }
 
+        var isSize = property.Name.Contains("Bytes", StringComparison.Ordinal);
         try
         {
-            var value = type == typeof(TimeSpan) ? Time(text) : TypeDescriptor.GetConverter(type).ConvertFromInvariantString(text)!;
+            var value = type == typeof(TimeSpan) ? Quantities.Duration(text)
+                : TypeDescriptor.GetConverter(type).ConvertFromInvariantString(isSize ? Quantities.InBytes(text) : text)!;
             var isOutOfBounds = value is int and < 0 or long and < 0 or float and (< 0 or float.NaN) or double and (< 0 or double.NaN)
                     or decimal and < 0 or TimeSpan { Ticks: < 0 }
                 || (key.EndsWith("Port", StringComparison.Ordinal) && value is > 65_535);
@@ -170,25 +172,14 @@ internal sealed class Settings
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException or NotSupportedException)
         {
-            throw MiniMilvusException.Invalid($"setting {key} ({source}): expected {Kind(type)}, found '{text}'");
+            throw MiniMilvusException.Invalid($"setting {key} ({source}): expected {Kind(type, isSize)}, found '{text}'");
         }
     }
 
-    /// <summary>
-    /// 0, or with all its parts: .NET takes "60" for sixty days, and "24:00:00" for 24.
-    /// </summary>
-    private static TimeSpan Time(string text)
-    {
-        var parts = text.Split(':');
-        var hasHours = int.TryParse(parts[0].Split('.')[^1], CultureInfo.InvariantCulture, out var hours) && hours < 24;
-        return text == "0" || parts.Length > 3 || (parts.Length > 1 && hasHours)
-            ? TimeSpan.Parse(text, CultureInfo.InvariantCulture)
-            : throw new FormatException("an ambiguous time");
-    }
-
-    private static string Kind(Type type) => type.IsEnum ? $"one of {string.Join(", ", Enum.GetNames(type))}"
+    private static string Kind(Type type, bool isSize) => type.IsEnum ? $"one of {string.Join(", ", Enum.GetNames(type))}"
         : type == typeof(bool) ? "true or false"
-        : type == typeof(TimeSpan) ? "a time, [days.]hours:minutes:seconds"
+        : type == typeof(TimeSpan) ? "a duration such as 30s, or [days.]hours:minutes:seconds"
+        : isSize ? $"a whole number of bytes or a size such as 64MiB{(type == typeof(int) ? ", below 2GiB" : "")}"
         : type == typeof(int) || type == typeof(long) ? "a whole number"
         : "a number";
 

@@ -60,7 +60,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
             if (node == "logstore-2")
             {
                 var view = await Tools.RunAsync(
-                    TimeSpan.FromMinutes(1), "dotnet", [Current, "inspect", "cluster", "--coordinator", cluster.Coordinators]);
+                    TimeSpan.FromMinutes(1), "dotnet", [Current, "inspect", "cluster", "--address", cluster.Coordinators]);
                 foreach (var (name, version) in new[] { ("logstore-1", New), ("logstore-3", old), ("querynode-1", old) })
                 {
                     Assert.Matches($@"{cluster.AddressOf(name)} +\w+ +{version} ", view.Output);
