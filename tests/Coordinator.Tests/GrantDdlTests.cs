@@ -39,6 +39,26 @@ public sealed class GrantDdlTests
     }
 
     [Fact]
+    public async Task Command_is_rejected_if_its_name_no_longer_means_the_authorized_collection()
+    {
+        using var world = new World();
+        var role = await StartAsync(world);
+        await role.ExecuteAsync(World.Collection("own"), default);
+        var requester = new Requester("ann", (await world.FindAsync("own"))!.Id);
+        DdlCommand[] commands =
+        [
+            new CreateAlias("default", "books", "a"), new AlterAlias("default", "books", "a"),
+            new RenameCollection("default", "books", "b"), new RestoreSnapshot("default", "books", "s", "default", "c", new(999), null),
+        ];
+        foreach (var command in commands)
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(
+                () => role.ExecuteAsync(command with { Requester = requester }, default).AsTask());
+            Assert.Contains("reassigned", error.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Failed_rename_and_drops_of_absent_objects_keep_the_grants()
     {
         using var world = new World();

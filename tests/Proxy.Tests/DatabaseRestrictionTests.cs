@@ -16,9 +16,12 @@ public sealed class DatabaseRestrictionTests
     [InlineData("writing", "True", "Insert Upsert Delete Import TruncateCollection", "Query CreateCollection")]
     [InlineData("reading", "1", "Search HybridSearch Query", "Insert DescribeCollection")]
     [InlineData("collectionDDL", "true", "CreateCollection DropCollection RenameCollection LoadCollection", "CreatePartition")]
+    [InlineData("reading", "true", "CreateSnapshot RestoreSnapshot", "DropSnapshot")]
+    [InlineData("writing", "true", "RestoreSnapshot", "CreateSnapshot")]
+    [InlineData("collectionDDL", "true", "CreateSnapshot DropSnapshot PinSnapshotData RestoreSnapshot", "ListSnapshots")]
     [InlineData("partitionDDL", "true", "CreatePartition DropPartition LoadPartitions ReleasePartitions", "CreateIndex")]
     [InlineData("index", "true", "CreateIndex DropIndex", "DescribeIndex")]
-    [InlineData("flush", "true", "Flush FlushAll", "ManualCompaction")]
+    [InlineData("flush", "true", "Flush FlushAll CreateSnapshot", "ManualCompaction")]
     [InlineData("compaction", "true", "ManualCompaction", "Flush")]
     [InlineData("ddl", "true", "DropCollection DropPartition DropIndex Flush ManualCompaction", "Insert Search AlterDatabase")]
     public async Task Property_denies_its_RPCs_in_its_database_until_it_is_false(string name, string value, string denied, string others)
@@ -31,6 +34,34 @@ public sealed class DatabaseRestrictionTests
         property.Value = "false";
         Ok(await world.Service.AlterDatabase(new AlterDatabaseRequest { DbName = "a", Properties = { property } }, world.Call()));
         Assert.Empty(await DeniedAsync(world, "a", denied));
+    }
+
+    [Theory]
+    [InlineData("reading", true, false)]
+    [InlineData("writing", false, true)]
+    [InlineData("ddl", true, true)]
+    public async Task Restore_and_move_read_their_source_and_write_their_target(string name, bool deniesSource, bool deniesTarget)
+    {
+        await using var world = new Harness();
+        var property = Pair($"database.force.deny.{name}", "true");
+        Ok(await world.Service.CreateDatabase(new CreateDatabaseRequest { DbName = "a", Properties = { property } }, world.Call()));
+        foreach (var (source, target, isDenied) in new[] { ("a", "default", deniesSource), ("default", "a", deniesTarget) })
+        {
+            var restored = await world.Service.RestoreSnapshot(new() { DbName = source, TargetDbName = target }, world.Call());
+            var moved = await world.Service.RenameCollection(new() { DbName = source, NewDBName = target }, world.Call());
+            Assert.Equal((isDenied, isDenied), (restored.Status.Code == Denied, moved.Code == Denied));
+        }
+    }
+
+    [Fact]
+    public async Task Move_obeys_the_collection_limit_of_its_target()
+    {
+        await using var world = new Harness();
+        var limit = Pair("database.max.collections", "0");
+        Ok(await world.Service.CreateDatabase(new() { DbName = "a", Properties = { limit } }, world.Call()));
+        Ok(await world.Service.CreateCollection(Create("c"), world.Call()));
+        var moved = await world.Service.RenameCollection(new() { OldName = "c", NewName = "c", NewDBName = "a" }, world.Call());
+        Assert.Contains("limit=0", moved.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

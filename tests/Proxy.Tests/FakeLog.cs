@@ -24,9 +24,14 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
     /// <summary>Like <see cref="Fate"/>, for each insert message.</summary>
     public Func<VChannel, InsertBody, MiniMilvusException?> InsertFate { get; set; } = (_, _) => null;
 
+    /// <summary>Rejects keyed appends before their receipts are consulted.</summary>
+    public MiniMilvusException? Backpressure { get; set; }
+
     public Func<CancellationToken, Task> BeforeSignal { get; set; } = _ => Task.CompletedTask;
 
     public ImmutableArray<SegmentId> Sealed { get; set; } = [];
+
+    public IEnumerable<ulong> Fingerprints => _repeats.Values.Select(r => r.Earlier!.Fingerprint);
 
     public IEnumerable<MessageBody> Bodies => Appends.SelectMany(a => a.Messages);
 
@@ -49,9 +54,16 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
     public async ValueTask<AppendResult> AppendKeyedAsync(
         VChannel channel, ImmutableArray<MessageBody> messages, AppendKey key, CancellationToken ct)
     {
+        if (Backpressure is not null && !key.IsLookup)
+        {
+            throw Backpressure;
+        }
+
         if (_repeats.TryGetValue(key.Receipt.Key, out var repeat))
         {
-            return repeat.Earlier!.Fingerprint == key.Receipt.Fingerprint ? repeat : throw MiniMilvusException.Invalid("idempotency key");
+            return repeat.Earlier!.Fingerprint == key.Receipt.Fingerprint
+                ? repeat
+                : throw MiniMilvusException.Invalid("idempotency key: expected the request that first used the key");
         }
 
         var result = key.IsLookup

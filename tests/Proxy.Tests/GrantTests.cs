@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Proxy.Tests.Wire;
@@ -183,6 +184,25 @@ public sealed class GrantTests : IAsyncLifetime
             Assert.Equal(isOwn, await MayAsync("AlterAlias", new AlterAliasRequest { CollectionName = name, Alias = "future" }));
             Assert.Equal(isOwn, await MayAsync("RenameCollection", new RenameCollectionRequest { OldName = name, NewName = "future" }));
         }
+    }
+
+    [Theory]
+    [InlineData("books", true)]
+    [InlineData("current", false)]
+    public async Task Query_is_checked_against_a_collection_that_had_its_alias_only_briefly(string granted, bool isDenied)
+    {
+        Ok(await _world.Service.CreateAlias(new() { CollectionName = "books", Alias = "current" }, _world.Call()));
+        Ok(await GrantAsync(null, granted, "Query"));
+        var error = await Record.ExceptionAsync(() => _world.CallAsAsync(Ann, "Query", QueryOf("current", ""), async (request, _) =>
+        {
+            Ok(await _world.Service.AlterAlias(new() { CollectionName = "secrets", Alias = "current" }, _world.Call()));
+            var lost = FormerName.Add(_world.Catalog.Current.FindCollection("default", "secrets")!, "current", _world.Coordinator.Now());
+            await _world.Meta.TransactAsync(
+                [], [new MetaOperation.Put(CatalogKeys.Collection(lost.Id), CatalogCodec.Encode(lost))], default);
+            Ok(await _world.Service.AlterAlias(new() { CollectionName = "books", Alias = "current" }, _world.Call()));
+            return request;
+        }));
+        Assert.Equal(isDenied ? typeof(global::Grpc.Core.RpcException) : null, error?.GetType());
     }
 
     [Fact]

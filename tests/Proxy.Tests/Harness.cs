@@ -31,9 +31,10 @@ internal sealed class Harness : IAsyncDisposable
             Coordinator, Catalog, Access = new AccessControl(Catalog, "Milvus", Time), Log, router?.Invoke(this)
                 ?? new SingleQueryNode(Node), Time, Stations,
                     LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Trace).AddProvider(Lines)), options
-                ?? new ProxyOptions()));
+                ?? new ProxyOptions()) { ReadClusterVersion = _ => new(ClusterVersion) });
     }
 
+    public int? ClusterVersion { get; set; }
     public ManualTime Time { get; } = new();
     public MemoryMetaStore Meta { get; }
     /// <summary>The metadata as the proxy's picture of the catalog follows it.</summary>

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Common;
@@ -171,7 +172,7 @@ public sealed class IdempotencyTests : IAsyncLifetime
     [Fact]
     public async Task Keys_are_rejected_until_the_cluster_version_allows_them_and_then_read_no_metadata()
     {
-        var versions = new Queue<int?>([1, 1, 2]);
+        var versions = new Queue<int?>([1, 1, 3]);
         var keys = new IdempotencyKeys(_ => new(versions.Dequeue()));
         Assert.False(await keys.AreSupportedAsync(default));
         Assert.Null(await keys.OfAsync(_world.Call(), "", default));
@@ -179,6 +180,93 @@ public sealed class IdempotencyTests : IAsyncLifetime
         Assert.Equal(ErrorReason.NotSupported, error.Reason);
         Assert.True(await keys.AreSupportedAsync(default));
         Assert.Equal("k", (await keys.OfAsync(Call("k"), "", default))!.Text);
+    }
+
+    /// <summary>The values are stored in receipts and must never change. Those of version 2 were computed by 81b20938.</summary>
+    [Theory]
+    [InlineData(2, "7558FB1AE5AAFE7B CA4C75DEDCC7D7BB 85D6A2656C40D7F9 C49D07BBF37498FD")]
+    [InlineData(3, "9B49016AF3F8F1A7 BEFE8B280EB492BB 755C1F8FCC49DE1D C49D07BBF37498FD")]
+    public async Task Fingerprints_follow_the_cluster_version_and_match_after_it_rises(int version, string expected)
+    {
+        await _world.LoadedAsync(Create("c", dynamic: true));
+        FieldData[] columns = [.. Rows("c", 0, 1).FieldsData, Json("$meta", true, """{"a": [1, 0.5, true, null], "b": {"c": "d"}}""")];
+        _world.ClusterVersion = version;
+        var first = await WriteAsync();
+        Assert.Equal(expected, string.Join(' ', _world.Log.Fingerprints.Select(f => $"{f:X}")));
+        _world.ClusterVersion = ProtocolVersion.Current;
+        Assert.Equal(first, await WriteAsync());
+
+        async Task<MutationResult[]> WriteAsync() =>
+        [
+            await _world.Service.Insert(InsertOf("c", 1, columns), Call("insert")),
+            await _world.Service.Upsert(UpsertOf("c", 1, columns), Call("upsert")),
+            await DeleteAsync("id<5", "filter"),
+            await DeleteAsync("id in [1,2]", "keys"),
+        ];
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Retry_after_a_key_became_a_field_matches_in_the_old_and_the_new_encoding(bool isGenerated)
+    {
+        await _world.LoadedAsync(Create("c", Shards, dynamic: true));
+        var old = InsertOf("c", 2, [.. Rows("c", 0, 2).FieldsData, Json("$meta", true, """{"x": 1}""", """{"page": 7, "x": 2}""")]);
+        old.SchemaTimestamp = (await _world.Coordinator.FindAsync("default", "c")).UpdatedAt.Value;
+        var first = await SendAsync(old, IdempotencyHeaders.FirstAttempt);
+        Ok(first.Status);
+        var field = Scalar("page", DataType.Int32, nullable: true).ToByteString();
+        Ok(await _world.Service.AddCollectionField(new() { CollectionName = "c", Schema = field }, _world.Call()));
+
+        Assert.Equal(first, await SendAsync(old, "1"));
+        Assert.Equal(first.IDs, (await SendAsync(Rebuilt(Ints("page", DataType.Int32, 7).WithValid(false, true)), "1")).IDs);
+        var moved = await SendAsync(Rebuilt(Ints("page", DataType.Int32, 7).WithValid(true, false)), "1");
+        Assert.Equal(isGenerated ? 0 : 1100, moved.Status.Code);
+        Assert.Equal(2, _world.Log.Bodies.OfType<InsertBody>().Sum(insert => insert.Rows.Count));
+
+        static InsertRequest Rebuilt(FieldData page) =>
+            InsertOf("c", 2, [page, Json("", true, """{"x":1}""", """{"x":2}"""), .. Rows("c", 0, 2).FieldsData]);
+
+        Task<MutationResult> SendAsync(InsertRequest request, string sentAfter)
+        {
+            var call = Call("k");
+            if (isGenerated)
+            {
+                call.RequestHeaders.Add(IdempotencyHeaders.SentAfter, sentAfter);
+            }
+
+            return _world.Service.Insert(request, call);
+        }
+    }
+
+    [Theory]
+    [InlineData("""{"a": 1, "b": 2}""", """{"a": 2, "b": 1}""")]
+    [InlineData("""{"a": [1, 2]}""", """{"a": [2, 1]}""")]
+    [InlineData("""{"a": [[1], 2]}""", """{"a": [[1, 2]]}""")]
+    [InlineData("""{"a": 1}""", """{"a": "1"}""")]
+    [InlineData("""{"a": {"b": null}}""", """{"a": {}}""")]
+    [InlineData("""{"a": 0.1}""", """{"a": 0.10000000001}""")]
+    [InlineData("""{"a": 18446744073709551614}""", """{"a": 18446744073709551615}""")]
+    [InlineData("{}", "{")]
+    public async Task Similar_values_are_different_requests(string first, string second)
+    {
+        await _world.LoadedAsync(Create("c", dynamic: true));
+        Assert.Equal((0, 1100), (await SendAsync(first), await SendAsync(second)));
+
+        async Task<int> SendAsync(string json) =>
+            (await _world.Service.Insert(InsertOf("c", 1, [.. Rows("c", 0, 1).FieldsData, Json("", true, json)]), Call("k"))).Status.Code;
+    }
+
+    [Theory]
+    [InlineData(ErrorReason.RateLimited)]
+    [InlineData(ErrorReason.DiskFull)]
+    public async Task Retry_is_answered_while_the_log_rejects_appends(ErrorReason reason)
+    {
+        await _world.LoadedAsync(Create("c", Shards));
+        var first = await _world.Service.Insert(Rows("c", 0, 9), Call("k"));
+        _world.Log.Backpressure = MiniMilvusException.Unavailable(reason, "full");
+        Assert.Equal(first, await _world.Service.Insert(Rows("c", 0, 9), Call("k")));
+        Assert.Contains("full", (await _world.Service.Insert(Rows("c", 0, 9), Call("new"))).Status.Reason, StringComparison.Ordinal);
     }
 
     private ServerCallContext Call(string key)

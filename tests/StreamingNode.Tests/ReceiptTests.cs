@@ -164,6 +164,20 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         await AssertRepeatAsync(await AppendAsync(Key(1)), Key(1) with { IsLookup = true });
     }
 
+    [Fact]
+    public async Task Share_of_a_user_is_freed_when_its_keys_expire()
+    {
+        for (var key = 0; key < 6; key += 3)
+        {
+            var first = await AppendAsync(Key(key) with { User = "ann" });
+            await AppendAsync(Key(key + 1) with { User = "ann" });
+            await AssertRejectedAsync(ErrorReason.RateLimited, Key(key + 2) with { User = "ann" });
+            await AssertRepeatAsync(first, Key(key) with { User = "ann" });
+            await AppendAsync(Key(key + 2) with { User = "bob" });
+            _world.Coordinator.Advance(_world.Options.IdempotencyWindow + TimeSpan.FromSeconds(1));
+        }
+    }
+
     /// <summary>The golden file follows docs/formats/receipts.md and must never change.</summary>
     [Fact]
     public async Task Version_1_is_read_and_written_as_documented()

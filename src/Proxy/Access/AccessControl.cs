@@ -3,6 +3,7 @@ using System.Text;
 using Grpc.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Proxy.Idempotency;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Access;
@@ -21,6 +22,8 @@ public sealed class AccessControl(CatalogView catalog, string rootPassword, Time
         Grants = UserPermissions.PublicGrants,
         PrivilegeGroups = ImmutableSortedDictionary<string, ImmutableSortedSet<string>>.Empty,
     });
+
+    internal FormerOwners FormerOwners { get; } = new(catalog, time);
 
     /// <param name="credentials">
     /// What clients send as "authorization": user:password in Base64, with or without "Basic ", or as it is behind "Bearer ".

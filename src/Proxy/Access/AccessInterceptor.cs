@@ -4,6 +4,7 @@ using Grpc.Core.Interceptors;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Proxy.Grpc;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Access;
 
@@ -18,6 +19,7 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
 
     private const string PermissionsKey = "minimilvus-permissions";
     private const string RequesterKey = "minimilvus-requester";
+    private const string DenialKey = "minimilvus-denial";
 
     /// <summary>An id that is never allocated.</summary>
     private const long UnknownId = long.MaxValue;
@@ -36,8 +38,8 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         var response = await continuation(request, context);
         if (before is not null && request is SearchRequest or HybridSearchRequest or QueryRequest && access.HaveNamesChanged(before))
         {
-            // The handler resolves the name again, and may have found another collection under it.
-            Authorize(context, message);
+            // The handler resolves the name again, and may have found another collection under it, even if only briefly.
+            Authorize(context, message, since: before);
         }
 
         return response;
@@ -78,11 +80,21 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
     internal static Requester? RequesterOf(ServerCallContext context) =>
         context.UserState.TryGetValue(RequesterKey, out var requester) ? (Requester)requester : null;
 
+    /// <summary>Throws if the call was let through only to look up the result of an earlier attempt.</summary>
+    internal static void RequireMayWrite(ServerCallContext context)
+    {
+        if (context.UserState.TryGetValue(DenialKey, out var denial))
+        {
+            throw (RpcException)denial;
+        }
+    }
+
     private static string UserOf(ServerCallContext context) => context.UserState.TryGetValue(UserKey, out var user)
         ? (string)user
         : throw new RpcException(new Status(StatusCode.Unauthenticated, "not logged in"));
 
-    internal UserPermissions? Authorize(ServerCallContext context, IMessage? request)
+    /// <param name="since">If set, the user also needs the privilege on each collection that has lost the name since then.</param>
+    internal UserPermissions? Authorize(ServerCallContext context, IMessage? request, CatalogSnapshot? since = null)
     {
         var user = UserOf(context);
         if (context.UserState.TryGetValue(UserLogin.Key, out var login) && !access.IsValid((UserLogin)login))
@@ -104,8 +116,26 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         var source = permissions.Snapshot.FindCollection(database, AccessTarget.SourceOf(request) ?? "");
         context.UserState[RequesterKey] = new Requester(user, source?.Id ?? default);
         var missing = RpcTable.Needs.TryGetValue(rpc, out var need) ? Missing(permissions, need, request, current) : "the role admin";
-        return missing is null ? permissions : throw new RpcException(new Status(
+        if (since is not null && AccessTarget.NameIn(request!) is var name && !permissions.PermitsAnyOwner(need, new(database, name))
+            && access.FormerOwners.Of(database, name).Any(c => since.FindCollection(c.Id)?.FormerNames?[^1] != c.FormerNames?[^1]
+                && !permissions.Permits(need, new(c.Database, c.Name))))
+        {
+            missing = $"the privilege {need.Privilege}";
+        }
+
+        if (missing is null)
+        {
+            return permissions;
+        }
+
+        var denial = new RpcException(new Status(
             StatusCode.PermissionDenied, $"{rpc}: permission deny to {user} in the `{database}` database: expected {missing}"));
+
+        // Grants stay with a collection that loses its name, but a retry still uses that name (S14).
+        var mayBeRetry = request is InsertRequest or UpsertRequest or DeleteRequest or ImportRequest
+            && access.FormerOwners.Of(database, AccessTarget.NameIn(request)).Any(c => permissions.Permits(need, new(c.Database, c.Name)));
+        context.UserState[DenialKey] = mayBeRetry ? denial : throw denial;
+        return permissions;
     }
 
     /// <summary>What the user lacks; null if the call is permitted.</summary>

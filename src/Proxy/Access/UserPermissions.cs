@@ -50,6 +50,10 @@ internal sealed class UserPermissions
             g => IsInScope(g, need.Scope, target.Database) && Names(g, need, target) && Privileges.Includes(_access, g, need.Privilege));
     }
 
+    /// <summary>Whether the grants permit a request by this name, whichever collection has it.</summary>
+    public bool PermitsAnyOwner(RpcNeed need, AccessTarget name) =>
+        new UserPermissions(_user, _access, CatalogSnapshot.Empty).Permits(need, name);
+
     /// <summary>Whether a grant on the new name or alias of a collection would give the user a further privilege on it.</summary>
     public bool WouldGain(AccessTarget collection, AccessTarget newName) => _grants
         .Where(g => g.ObjectName == newName.Name && IsIn(g, newName.Database))

@@ -28,15 +28,49 @@ internal sealed class DeleteHandler(
     Catalog catalog, ITimestampOracle oracle, ReadTimestampResolver timestamps, Retriever retriever, RowRouter router,
     ShardWriter writer, OptimisticWriter optimisticWriter, RowLocks locks, ProxyMetrics metrics, ProxyOptions options)
 {
-    public async ValueTask<MutationResult> DeleteAsync(string database, DeleteRequest request, IdempotencyKey? key, CancellationToken ct)
+    public async ValueTask<MutationResult> DeleteAsync(WriteCall call, DeleteRequest request, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
-        var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
-        var filter = FilterText.Parse(request.Expr, collection, request.ExprTemplateValues, TimeZones.Of(collection))
+        var collection = await catalog.CollectionAsync(call.Database, request.CollectionName, ct);
+        var filter = Parse(request, collection);
+        return await call.ApplyAsync(collection, keyed => DeleteAsync(collection, request, filter, keyed, ct), ct);
+    }
+
+    /// <summary>Null if the filter is not valid for the collection.</summary>
+    public static FilterExpression? TryParse(DeleteRequest request, CollectionRecord collection)
+    {
+        try
+        {
+            return Parse(request, collection);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Null unless the filter is a list of primary keys.</summary>
+    public static Column? KeysOf(CollectionRecord collection, FilterExpression filter) =>
+        FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is { } keys ? Column(collection.Schema.PrimaryKey, keys) : null;
+
+    public static MutationResult Result(CollectionRecord collection, int count, Timestamp tick) => new()
+    {
+        Status = StatusMapper.Success(),
+        IDs = Column(collection.Schema.PrimaryKey, []).ToIds(),
+        DeleteCnt = count,
+        Acknowledged = true,
+        Timestamp = tick.Value,
+    };
+
+    private static FilterExpression Parse(DeleteRequest request, CollectionRecord collection) =>
+        FilterText.Parse(request.Expr, collection, request.ExprTemplateValues, TimeZones.Of(collection))
             ?? throw MiniMilvusException.Invalid("delete: expected an expression, found an empty one");
-        var keyed = KeyedRequest.Of(key, () => Fingerprint.Of(["delete", request.PartitionName, filter.ToText()]));
-        var (tick, count) = FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is { } named
-            ? await DeleteKeysAsync(collection, request.PartitionName, Column(collection.Schema.PrimaryKey, named), keyed, ct)
+
+    private async ValueTask<MutationResult> DeleteAsync(
+        CollectionRecord collection, DeleteRequest request, FilterExpression filter, KeyedRequest? keyed, CancellationToken ct)
+    {
+        var (tick, count) = KeysOf(collection, filter) is { } keys
+            ? await DeleteKeysAsync(collection, request.PartitionName, keys, keyed, ct)
             : await DeleteMatchesAsync(collection, request.PartitionName, filter, keyed, ct);
         if (tick == Timestamp.Zero)
         {
@@ -44,14 +78,7 @@ internal sealed class DeleteHandler(
         }
 
         metrics.Deleted(keyed is { IsRepeat: true } ? 0 : count);
-        return new MutationResult
-        {
-            Status = StatusMapper.Success(),
-            IDs = Column(collection.Schema.PrimaryKey, []).ToIds(),
-            DeleteCnt = count,
-            Acknowledged = true,
-            Timestamp = tick.Value,
-        };
+        return Result(collection, count, tick);
     }
 
     private async ValueTask<(Timestamp Tick, int Rows)> DeleteKeysAsync(
@@ -70,7 +97,7 @@ internal sealed class DeleteHandler(
         IDisposable? held = null;
         try
         {
-            var (tick, rows) = await optimisticWriter.WriteAsync(collection, keyed, async (current, shards) =>
+            return await optimisticWriter.WriteAsync(collection, keyed, async (current, shards) =>
             {
                 if (matched is not null)
                 {
@@ -85,7 +112,6 @@ internal sealed class DeleteHandler(
                 writes = [.. writes.Where(w => shards.Contains(w.Channel))];
                 return keyed?.Attach(current.Channels.Where(shards.Contains), writes, EncodeRows) ?? writes;
             }, ct);
-            return (tick, keyed?.Results.Sum(DecodeRows) ?? rows);
         }
         finally
         {
@@ -101,7 +127,7 @@ internal sealed class DeleteHandler(
         return result;
     }
 
-    private static int DecodeRows(ReadOnlyMemory<byte> result) => result.IsEmpty ? 0 : BinaryPrimitives.ReadInt32LittleEndian(result.Span);
+    public static int DecodeRows(ReadOnlyMemory<byte> result) => result.IsEmpty ? 0 : BinaryPrimitives.ReadInt32LittleEndian(result.Span);
 
     private static PartitionId Partition(CollectionRecord collection, string name) =>
         name.Length > 0 ? Catalog.Partition(collection, name).Id : PartitionId.All;

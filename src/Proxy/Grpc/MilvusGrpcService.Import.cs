@@ -20,10 +20,18 @@ public sealed partial class MilvusGrpcService
     /// <summary>As the REST API asks, which says what is read together.</summary>
     internal Task<ImportResponse> ImportAsync(
         ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, ServerCallContext context) =>
-        Run(context, async ct => await _handlers.Importing.ImportAsync(
-                Database(context, request.DbName, nameof(Import)), request, groups,
-                await _handlers.Keys.OfAsync(context, request.IdempotencyKey, ct), ct),
-            status => new ImportResponse { Status = status }, nameof(Import));
+        Run(context, async ct =>
+        {
+            var database = RpcGuard.Database(context, request.DbName);
+            var key = await _handlers.Keys.OfAsync(context, request.IdempotencyKey, ct);
+            if (key is not null && await _handlers.Importing.FindFirstAsync(database, request, groups, key, ct) is { } first)
+            {
+                return first;
+            }
+
+            AdmitWrite(context, database, nameof(Import));
+            return await _handlers.Importing.ImportAsync(database, request, groups, key, RequesterOf(context), ct);
+        }, status => new ImportResponse { Status = status }, nameof(Import));
 
     /// <summary>What gRPC's messages have no place for. Whoever asks has been let through by <see cref="GetImportState"/>.</summary>
     internal ValueTask<(ImportRecord Import, CollectionRecord Collection)> FindImportAsync(long id, CancellationToken ct) =>

@@ -22,6 +22,7 @@ internal sealed record ProxyHandlers(
     RpcGuard Guard,
     DatabaseRestrictions Restrictions,
     IdempotencyKeys Keys,
+    Func<string, IMessage, IdempotencyKey?, RequestConverter?, WriteCall> NewWrite,
     SystemHandler System,
     CollectionHandler Collections,
     FieldHandler Fields,
@@ -64,16 +65,13 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
     internal MilvusGrpcService(ProxyHandlers handlers) => _handlers = handlers;
 
     public override Task<MutationResult> Insert(InsertRequest request, ServerCallContext context) =>
-        Run(context, async ct => await _handlers.Inserting.InsertAsync(
-            Database(context, request.DbName), request, await _handlers.Keys.OfAsync(context, "", ct), ct), FailedMutation);
+        RunWrite(context, request.DbName, request, _handlers.Inserting.InsertAsync);
 
     public override Task<MutationResult> Upsert(UpsertRequest request, ServerCallContext context) =>
-        Run(context, async ct => await _handlers.Inserting.UpsertAsync(
-            Database(context, request.DbName), request, await _handlers.Keys.OfAsync(context, "", ct), ct), FailedMutation);
+        RunWrite(context, request.DbName, request, _handlers.Inserting.UpsertAsync);
 
     public override Task<MutationResult> Delete(DeleteRequest request, ServerCallContext context) =>
-        Run(context, async ct => await _handlers.Deleting.DeleteAsync(
-            Database(context, request.DbName), request, await _handlers.Keys.OfAsync(context, "", ct), ct), FailedMutation);
+        RunWrite(context, request.DbName, request, _handlers.Deleting.DeleteAsync);
 
     public override Task<SearchResults> Search(SearchRequest request, ServerCallContext context) =>
         Run(
@@ -126,6 +124,27 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         _handlers.Restrictions.Check(rpc, database);
         return database;
     }
+
+    /// <summary>These checks apply to a new write, but not to the repeat of one that was applied.</summary>
+    private void AdmitWrite(ServerCallContext context, string database, string rpc)
+    {
+        AccessInterceptor.RequireMayWrite(context);
+        _handlers.Restrictions.Check(rpc, database);
+    }
+
+    private Task<MutationResult> RunWrite<TRequest>(
+        ServerCallContext context, string inMessage, TRequest request,
+        Func<WriteCall, TRequest, CancellationToken, ValueTask<MutationResult>> handle, [CallerMemberName] string rpc = "")
+        where TRequest : IMessage => Run(context, async ct =>
+        {
+            var key = await _handlers.Keys.OfAsync(context, "", ct);
+            var call = _handlers.NewWrite(RpcGuard.Database(context, inMessage), request, key, (context as Rest.RpcContext)?.Converter);
+            return await call.RunAsync(() =>
+            {
+                AdmitWrite(context, call.Database, rpc);
+                return handle(call, request, ct);
+            }, ct);
+        }, FailedMutation, rpc);
 
     private Task<TResponse> Run<TResponse>(
         ServerCallContext context, Func<CancellationToken, ValueTask<TResponse>> work, Func<WireStatus, TResponse> failed,

@@ -1,25 +1,31 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Expressions;
+using MiniMilvus.Proxy.Delete;
+using MiniMilvus.Proxy.Insert;
 
 namespace MiniMilvus.Proxy.Idempotency;
 
 /// <summary>
-/// Hashes the payload of a request, to detect a key that is used for two different ones. It omits what may differ between attempts: the
-/// name by which the collection is addressed, the schema timestamp and the order of the columns. A fingerprint is never zero.
+/// Hashes the payload of a request, to detect a key that is used for two different ones. It omits what may differ between attempts, such
+/// as the name by which the collection is addressed and the schema timestamp. A fingerprint is never zero.
 /// </summary>
-internal static class Fingerprint
+internal static partial class Fingerprint
 {
-    public static ulong Of(InsertRequest request) =>
-        Of(["insert", Partition(request.PartitionName)], Columns(request.FieldsData, isPartial: false));
-
-    public static ulong Of(UpsertRequest request, bool isPartial) => Of(
-        [isPartial ? "partial upsert" : "upsert", Partition(request.PartitionName)],
-        [.. request.FieldOps.OrderBy(o => o.FieldName, StringComparer.Ordinal), .. Columns(request.FieldsData, isPartial)]);
+    /// <param name="request">An insert, upsert or delete.</param>
+    /// <param name="isByValue">False for the form of cluster version 2, which depends on the encoding and on the schema.</param>
+    public static ulong Of(IMessage request, CollectionRecord collection, bool isByValue) => request switch
+    {
+        InsertRequest r => Of(["insert", Partition(r.PartitionName)], Rows(r.FieldsData, r.NumRows, isPartial: false, isByValue)),
+        UpsertRequest r => Of(r, InsertHandler.IsPartial(r), isByValue),
+        _ => Of((DeleteRequest)request, collection, isByValue),
+    };
 
     public static ulong Of(CreateImport import) => Of(
         [import.Partition, .. import.Options.SelectMany(option => new[] { option.Key, option.Value })],
@@ -43,8 +49,32 @@ internal static class Fingerprint
 
     private static string Partition(string name) => name.Length > 0 ? name : CollectionRecord.DefaultPartition;
 
-    /// <summary>A field added between attempts appears as a column of nulls, which matters only in a partial upsert.</summary>
-    private static IEnumerable<IMessage> Columns(IEnumerable<FieldData> columns, bool isPartial) => columns
-        .Where(c => isPartial || c.ValidData.Count == 0 || c.ValidData.Contains(true))
-        .OrderBy(c => c.FieldName, StringComparer.Ordinal);
+    private static ulong Of(UpsertRequest request, bool isPartial, bool isByValue) => Of(
+        [isPartial ? "partial upsert" : "upsert", Partition(request.PartitionName)],
+        request.FieldOps.OrderBy(o => o.FieldName, StringComparer.Ordinal)
+            .Concat(Rows(request.FieldsData, request.NumRows, isPartial, isByValue)));
+
+    /// <summary>A parsed filter changes with fields, indexes and the time zone, unless it only lists primary keys.</summary>
+    private static ulong Of(DeleteRequest request, CollectionRecord collection, bool isByValue)
+    {
+        if (DeleteHandler.TryParse(request, collection) is { } filter
+            && (!isByValue || FilterExpression.TryGetPrimaryKeys(filter, collection.Schema) is not null))
+        {
+            return Of(["delete", request.PartitionName, filter.ToText()]);
+        }
+
+        var templates = request.ExprTemplateValues.OrderBy(t => t.Key, StringComparer.Ordinal).ToList();
+        return Of(
+            ["delete", request.PartitionName, Token().Replace(request.Expr.Trim(), "$1 "), .. templates.Select(t => t.Key)],
+            templates.Select(t => t.Value));
+    }
+
+    private static IEnumerable<IMessage> Rows(IEnumerable<FieldData> columns, uint count, bool isPartial, bool isByValue) => isByValue
+        ? [new LongArray { Data = { count, unchecked((long)RowHash.Of(columns, countsNulls: isPartial)) } }]
+        : columns.Where(c => isPartial || c.ValidData.Count == 0 || c.ValidData.Contains(true))
+            .OrderBy(c => c.FieldName, StringComparer.Ordinal).ToList<IMessage>();
+
+    /// <summary>A string, word or symbol of a filter, and the white space after it.</summary>
+    [GeneratedRegex("""("(?>\\.|[^"\\]+)*"?|'(?>\\.|[^'\\]+)*'?|\w+|\S)\s*""")]
+    private static partial Regex Token();
 }

@@ -4,6 +4,7 @@ using MiniMilvus.Contracts;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Grpc;
 
 namespace MiniMilvus.Proxy.Idempotency;
@@ -11,7 +12,17 @@ namespace MiniMilvus.Proxy.Idempotency;
 /// <summary>The idempotency key of a call.</summary>
 /// <param name="IsGenerated">Whether a client library generated it for this call.</param>
 /// <param name="SentAfter">In a retry with a generated key: a timestamp from before the first attempt.</param>
-internal sealed record IdempotencyKey(string Text, bool IsGenerated, Timestamp? SentAfter);
+internal sealed record IdempotencyKey(string Text, bool IsGenerated, Timestamp? SentAfter)
+{
+    /// <summary>Whether every proxy of the cluster computes fingerprints by value.</summary>
+    public bool IsByValue { get; init; }
+
+    /// <summary>The user whose <see cref="FairShare"/> the key counts toward, if any.</summary>
+    public string? User { get; init; }
+
+    /// <summary>False if no earlier attempt can have been applied.</summary>
+    public bool MayBeRepeat => !IsGenerated || SentAfter is not null;
+}
 
 /// <summary>Reads the idempotency keys of calls. They are rejected while the cluster may have a process that would ignore them.</summary>
 /// <param name="readClusterVersion">Null if every process is of this release.</param>
@@ -19,18 +30,9 @@ internal sealed class IdempotencyKeys(Func<CancellationToken, ValueTask<int?>>? 
 {
     private const int LengthMax = 256;
 
-    private volatile bool _areSupported = readClusterVersion is null;
+    private volatile int _version = readClusterVersion is null ? ProtocolVersion.Current : ProtocolVersion.First;
 
-    /// <summary>The cluster version never decreases, so the metadata is read only until the answer is yes.</summary>
-    public async ValueTask<bool> AreSupportedAsync(CancellationToken ct)
-    {
-        if (!_areSupported && await readClusterVersion!(ct) is null or >= ProtocolVersion.Second)
-        {
-            _areSupported = true;
-        }
-
-        return _areSupported;
-    }
+    public ValueTask<bool> AreSupportedAsync(CancellationToken ct) => HasVersionAsync(ProtocolVersion.Second, ct);
 
     /// <param name="inMessage">The key in a field of the request, or an empty string.</param>
     /// <returns>Null if the call has no key.</returns>
@@ -63,8 +65,16 @@ internal sealed class IdempotencyKeys(Func<CancellationToken, ValueTask<int?>>? 
         }
 
         var sentAfter = headers.GetValue(IdempotencyHeaders.SentAfter);
-        return new IdempotencyKey(text, sentAfter is not null, Parse(sentAfter));
+        return new IdempotencyKey(text, sentAfter is not null, Parse(sentAfter))
+        {
+            IsByValue = sentAfter is null && await HasVersionAsync(ProtocolVersion.Third, ct),
+            User = AccessInterceptor.RequesterOf(call)?.User,
+        };
     }
+
+    /// <summary>The cluster version never decreases, so the metadata is read only until the answer is yes.</summary>
+    private async ValueTask<bool> HasVersionAsync(int version, CancellationToken ct) =>
+        _version >= version || (_version = await readClusterVersion!(ct) ?? ProtocolVersion.Current) >= version;
 
     private static Timestamp? Parse(string? sentAfter) => sentAfter is null or IdempotencyHeaders.FirstAttempt ? null
         : ulong.TryParse(sentAfter, NumberStyles.None, CultureInfo.InvariantCulture, out var value) ? new Timestamp(value)

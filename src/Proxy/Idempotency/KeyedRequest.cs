@@ -4,8 +4,10 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Insert;
 
 namespace MiniMilvus.Proxy.Idempotency;
@@ -21,27 +23,35 @@ namespace MiniMilvus.Proxy.Idempotency;
 // need no coordination, and concurrent attempts get the same reply.
 
 /// <summary>One attempt of a write with an idempotency key (S14, decision 23). It collects the result of each shard.</summary>
-internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint)
+/// <param name="otherFingerprints">Those that an earlier attempt may have had, under an older schema or cluster version.</param>
+internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint, Lazy<ulong[]> otherFingerprints)
 {
-    private readonly ConcurrentDictionary<VChannel, (ReadOnlyMemory<byte> Result, bool IsRepeat)> _shards = [];
+    private readonly ConcurrentDictionary<VChannel, (ReadOnlyMemory<byte> Result, bool IsRepeat, Timestamp Tick)> _shards = [];
 
-    /// <summary>False if no earlier attempt can have been applied.</summary>
-    public bool MayBeRepeat => !key.IsGenerated || key.SentAfter is not null;
+    public bool MayBeRepeat => key.MayBeRepeat;
 
     /// <summary>Whether some shard had already applied the request.</summary>
     public bool IsRepeat => _shards.Any(shard => shard.Value.IsRepeat);
 
+    /// <summary>Whether some shard was unreachable or could not tell the outcome.</summary>
+    public bool IsUnanswered { get; private set; }
+
     /// <summary>The result in the receipt of each shard that replied.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Results => _shards.Select(shard => shard.Value.Result);
 
-    /// <param name="fingerprint">Not called for a generated key, which is never used with another payload.</param>
-    public static KeyedRequest? Of(IdempotencyKey? key, Func<ulong> fingerprint) =>
-        key is null ? null : new(key, key.IsGenerated ? 0 : fingerprint());
+    public Timestamp Tick => _shards.Max(shard => shard.Value.Tick);
 
-    /// <summary>The result of an earlier attempt, if the shard applied that instead of this one.</summary>
+    /// <summary>Whether a shard has a receipt with the same key and another fingerprint.</summary>
+    private static bool IsMismatch(MiniMilvusException e) =>
+        e.Kind == ErrorKind.Invalid && e.Message.Contains("idempotency key: expected the request", StringComparison.Ordinal);
+
+    public bool HasReceipt(VChannel shard) => _shards.ContainsKey(shard);
+
+    /// <summary>Whether the shard applied an earlier attempt instead of this one.</summary>
+    /// <param name="result">The result of the attempt that it applied.</param>
     public bool TryGetEarlier(VChannel shard, out ReadOnlyMemory<byte> result)
     {
-        (result, var isRepeat) = _shards.GetValueOrDefault(shard);
+        (result, var isRepeat, _) = _shards.GetValueOrDefault(shard);
         return isRepeat;
     }
 
@@ -70,10 +80,44 @@ internal sealed class KeyedRequest(IdempotencyKey key, ulong fingerprint)
         IStreamingClient streaming, ShardWrite write, ImmutableArray<MessageBody> messages, CancellationToken ct)
     {
         var receipt = new WriteReceipt(Hash(write.Channel.Name), fingerprint, write.Result);
-        var appended = await streaming.AppendKeyedAsync(
-            write.Channel, messages, new AppendKey(receipt) { SentAfter = key.SentAfter, IsLookup = write.IsLookup }, ct);
-        _shards[write.Channel] = ((appended.Earlier ?? receipt).Result, appended.Earlier is not null);
-        return appended;
+        var sent = new AppendKey(receipt) { SentAfter = key.SentAfter, IsLookup = write.IsLookup, User = key.User };
+        for (var other = 0; ; other++)
+        {
+            try
+            {
+                var appended = await streaming.AppendKeyedAsync(write.Channel, sent.IsLookup ? [] : messages, sent, ct);
+                _shards[write.Channel] = ((appended.Earlier ?? receipt).Result, appended.Earlier is not null, appended.Tick);
+                return appended;
+            }
+            catch (MiniMilvusException e) when (IsMismatch(e))
+            {
+                if (other == otherFingerprints.Value.Length)
+                {
+                    throw;
+                }
+
+                sent = sent with { Receipt = receipt with { Fingerprint = otherFingerprints.Value[other] }, IsLookup = true };
+            }
+            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.OutcomeUnknown)
+            {
+                IsUnanswered |= e.Reason is not (ErrorReason.RateLimited or ErrorReason.DiskFull);
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Collects the receipt of a shard, if it has one. Nothing is written.</summary>
+    public async Task<bool> LookUpAsync(IStreamingClient streaming, VChannel shard, CancellationToken ct)
+    {
+        try
+        {
+            await AppendAsync(streaming, WithoutRows(shard) with { IsLookup = true }, [], ct);
+            return true;
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.WriteConflict)
+        {
+            return false;
+        }
     }
 
     private UInt128 Hash(string scope) =>

@@ -39,32 +39,23 @@ internal static class RepeatableIds
         }
     }
 
-    /// <summary>The keys to return: for the rows of a shard that applied an earlier attempt, those of that attempt.</summary>
-    /// <param name="written">The keys of this attempt.</param>
+    /// <summary>The keys that were stored: for each shard, those of the attempt that it applied.</summary>
     /// <param name="given">The keys in the request, if it has any.</param>
-    public static Column Restore(KeyedRequest? request, CollectionRecord collection, Column written, Column? given)
+    public static Column Restore(KeyedRequest request, CollectionRecord collection, int[] shardOfRow, Column? given)
     {
-        if (request is not { IsRepeat: true })
+        List<Column> sources = given is null ? [] : [given];
+        var picks = new RowPick[shardOfRow.Length];
+        foreach (var rows in Enumerable.Range(0, picks.Length).GroupBy(row => shardOfRow[row]))
         {
-            return written;
-        }
-
-        var shardOfRow = ShardsOf(collection, written);
-        List<Column> sources = [written, given ?? written];
-        var picks = Enumerable.Range(0, written.Count).Select(row => new RowPick(0, row)).ToArray();
-        foreach (var rows in Enumerable.Range(0, written.Count).GroupBy(row => shardOfRow[row]))
-        {
-            if (request.TryGetEarlier(collection.Channels[rows.Key], out var result))
+            _ = request.TryGetEarlier(collection.Channels[rows.Key], out var result);
+            if (!result.IsEmpty)
             {
-                if (!result.IsEmpty)
-                {
-                    sources.Add(Derive(collection, BinaryPrimitives.ReadInt64LittleEndian(result.Span), shardOfRow).Keys);
-                }
+                sources.Add(Derive(collection, BinaryPrimitives.ReadInt64LittleEndian(result.Span), shardOfRow).Keys);
+            }
 
-                foreach (var row in rows)
-                {
-                    picks[row] = new RowPick(IsGenerated(result.Span, row) ? sources.Count - 1 : 1, row);
-                }
+            foreach (var row in rows)
+            {
+                picks[row] = new RowPick(IsGenerated(result.Span, row) ? sources.Count - 1 : 0, row);
             }
         }
 

@@ -18,11 +18,43 @@ using WireState = MiniMilvus.Contracts.Wire.Common.ImportState;
 namespace MiniMilvus.Proxy.Import;
 
 /// <summary>Imports: asked for, looked up, listed. <see cref="ImportRunner"/> carries them out.</summary>
-internal sealed class ImportHandler(Catalog catalog, IIdAllocator ids, ImportPlace? place, ProxyOptions options)
+internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAllocator ids, ImportPlace? place, ProxyOptions options)
 {
     /// <param name="groups">Which files are read together; null = as their names say.</param>
     public async ValueTask<ImportResponse> ImportAsync(
-        string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey? key, CancellationToken ct)
+        string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey? key, Requester? requester,
+        CancellationToken ct)
+    {
+        var command = CommandOf(database, request, groups);
+        var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
+        Catalog.Partition(collection, command.Partition);
+        var id = await ids.AllocateIdsAsync(1, ct);
+        var keyed = key is null ? null : new ImportKey(key.Text, Fingerprint.Of(command));
+        await catalog.ExecuteAsync(command with { Collection = collection.Name, Id = id, Key = keyed, Requester = requester }, ct);
+
+        // A concurrent attempt may have created the import (S14).
+        return Created(key is null ? id : FindKeyed(collection, key)?.Id ?? id);
+    }
+
+    /// <summary>The reply to an earlier attempt, even if the request would now be rejected (S14). Null if there was none.</summary>
+    public async ValueTask<ImportResponse?> FindFirstAsync(
+        string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey key, CancellationToken ct)
+    {
+        await catalog.FreshAsync(ct);
+        var earlier = owners.WithCurrent(database, request.CollectionName).Select(c => FindKeyed(c, key)).OfType<ImportRecord>().ToList();
+        return earlier.Count == 0 ? null
+            : earlier.Find(i => i.Key!.Fingerprint == Fingerprint.Of(CommandOf(database, request, groups))) is { } first ? Created(first.Id)
+            : throw MiniMilvusException.Invalid(
+                $"idempotency key: expected the request that created import {earlier[0].Id}, found a different one");
+    }
+
+    private static ImportResponse Created(long id) => new() { Status = StatusMapper.Success(), Tasks = { id } };
+
+    private ImportRecord? FindKeyed(CollectionRecord collection, IdempotencyKey key) =>
+        catalog.Current.Imports.Values.FirstOrDefault(i => i.Collection == collection.Id && i.Key?.Text == key.Text);
+
+    /// <summary>Validates the request. The command has no collection and no id yet.</summary>
+    private CreateImport CommandOf(string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups)
     {
         if (place is null)
         {
@@ -49,20 +81,8 @@ internal sealed class ImportHandler(Catalog catalog, IIdAllocator ids, ImportPla
         }
 
         ImportOptions.Of(pairs);
-        var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var partition = request.PartitionName.Length == 0 ? CollectionRecord.DefaultPartition : request.PartitionName;
-        Catalog.Partition(collection, partition);
-        var id = await ids.AllocateIdsAsync(1, ct);
-        var command = new CreateImport(
-            database, collection.Name, partition, id, [.. given.Select(g => new ImportFile(g))], pairs.ToImmutableSortedDictionary());
-        await catalog.ExecuteAsync(command with { Key = key is null ? null : new ImportKey(key.Text, Fingerprint.Of(command)) }, ct);
-        if (key is not null)
-        {
-            // The import may be that of an earlier attempt (S14).
-            id = ImportsOf(catalog.Current, database, collection.Name).FirstOrDefault(i => i.Key?.Text == key.Text)?.Id ?? id;
-        }
-
-        return new ImportResponse { Status = StatusMapper.Success(), Tasks = { id } };
+        return new CreateImport(database, "", partition, 0, [.. given.Select(g => new ImportFile(g))], pairs.ToImmutableSortedDictionary());
     }
 
     /// <summary>An import and its collection; NotFound when there is none.</summary>

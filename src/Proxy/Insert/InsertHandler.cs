@@ -29,12 +29,11 @@ internal sealed class InsertHandler(
     ProxyMetrics metrics,
     IStationSink stations)
 {
-    public async ValueTask<MutationResult> InsertAsync(string database, InsertRequest request, IdempotencyKey? key, CancellationToken ct)
+    public async ValueTask<MutationResult> InsertAsync(WriteCall call, InsertRequest request, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
-        var keyed = KeyedRequest.Of(key, () => Fingerprint.Of(request));
-        return await WithCollectionAsync(
-            database, request.CollectionName, request.SchemaTimestamp, c => InsertAsync(c, request, keyed, ct), ct);
+        return await WithCollectionAsync(call.Database, request.CollectionName, request.SchemaTimestamp,
+            c => call.ApplyAsync(c, keyed => InsertAsync(c, request, keyed, ct), ct), ct);
     }
 
     private async ValueTask<MutationResult> InsertAsync(
@@ -50,7 +49,7 @@ internal sealed class InsertHandler(
         writes = keyed?.Attach(collection.Channels, writes, _ => result) ?? writes;
         var tick = await writer.WriteAsync(collection, writes, IsSchemaBound(collection, request.SchemaTimestamp), ct);
         metrics.Inserted(keyed is { IsRepeat: true } ? 0 : rows.Count);
-        return Result(RepeatableIds.Restore(keyed, collection, keys, rows.Keys), tick, new MutationResult { InsertCnt = rows.Count });
+        return Result(keys, tick, isUpsert: false);
     }
 
     private async ValueTask<(Column Keys, byte[] Result)> NewKeysAsync(
@@ -67,19 +66,20 @@ internal sealed class InsertHandler(
     /// One atomic append per shard: the delete of the given keys, then the new rows (S6). With an auto-id key a full upsert gives the rows
     /// new keys, as in Milvus. Rows with the same keys in other partitions are not affected.
     /// </summary>
-    public async ValueTask<MutationResult> UpsertAsync(string database, UpsertRequest request, IdempotencyKey? key, CancellationToken ct)
+    public async ValueTask<MutationResult> UpsertAsync(WriteCall call, UpsertRequest request, CancellationToken ct)
     {
         RowScope.RequireWhole(request.Namespace, request.RlsPrincipal);
-        var isPartial = request.PartialUpdate || request.FieldOps.Any(o => o.Op != Operation.Replace);
+        var isPartial = IsPartial(request);
         if (isPartial)
         {
             await catalog.FreshAsync(ct); // A stale catalog could hide imported rows (S12), and no shard would detect that.
         }
 
-        var keyed = KeyedRequest.Of(key, () => Fingerprint.Of(request, isPartial));
-        return await WithCollectionAsync(
-            database, request.CollectionName, request.SchemaTimestamp, c => UpsertAsync(c, request, isPartial, keyed, ct), ct);
+        return await WithCollectionAsync(call.Database, request.CollectionName, request.SchemaTimestamp,
+            c => call.ApplyAsync(c, keyed => UpsertAsync(c, request, isPartial, keyed, ct), ct), ct);
     }
+
+    public static bool IsPartial(UpsertRequest request) => request.PartialUpdate || request.FieldOps.Any(o => o.Op != Operation.Replace);
 
     private async ValueTask<MutationResult> UpsertAsync(
         CollectionRecord collection, UpsertRequest request, bool isPartial, KeyedRequest? keyed, CancellationToken ct)
@@ -91,11 +91,10 @@ internal sealed class InsertHandler(
         var oldKeys = rows.Keys ?? throw MiniMilvusException.Internal("an upsert passed validation without keys");
         RejectDuplicates(collection.Schema.PrimaryKey, oldKeys);
         var (keys, tick) = isPartial
-            ? await partialUpdate.UpsertAsync(collection, NameOrDefault(request.PartitionName), rows, operations, keyed, ct)
+            ? await partialUpdate.UpsertAsync(collection, request.PartitionName, rows, operations, keyed, ct)
             : await ReplaceAsync(collection, request, oldKeys, rows, keyed, ct);
         metrics.Inserted(keyed is { IsRepeat: true } ? 0 : rows.Count);
-        keys = RepeatableIds.Restore(keyed, collection, keys, oldKeys);
-        return Result(keys, tick, new MutationResult { UpsertCnt = rows.Count, InsertCnt = rows.Count, DeleteCnt = rows.Count });
+        return Result(keys, tick, isUpsert: true);
     }
 
     private async ValueTask<(Column Keys, Timestamp Tick)> ReplaceAsync(
@@ -161,10 +160,8 @@ internal sealed class InsertHandler(
                 + $"but it changed at {collection.UpdatedAt.Value}; describe the collection again");
     }
 
-    private static PartitionId Partition(CollectionRecord collection, string name) =>
-        Catalog.Partition(collection, NameOrDefault(name)).Id;
-
-    private static string NameOrDefault(string partition) => partition.Length > 0 ? partition : CollectionRecord.DefaultPartition;
+    public static PartitionId Partition(CollectionRecord collection, string name) =>
+        Catalog.Partition(collection, name.Length > 0 ? name : CollectionRecord.DefaultPartition).Id;
 
     private static RowBatch Batch(CollectionRecord collection, ValidRows rows, Column keys) =>
         new(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]);
@@ -182,15 +179,17 @@ internal sealed class InsertHandler(
         }
     }
 
-    private static MutationResult Result(Column keys, Timestamp tick, MutationResult result)
+    public static MutationResult Result(Column keys, Timestamp tick, bool isUpsert) => new()
     {
-        result.Status = StatusMapper.Success();
-        result.IDs = keys.ToIds();
-        result.Acknowledged = true;
-        result.Timestamp = tick.Value;
-        result.SuccIndex.AddRange(Enumerable.Range(0, keys.Count).Select(i => (uint)i));
-        return result;
-    }
+        Status = StatusMapper.Success(),
+        IDs = keys.ToIds(),
+        InsertCnt = keys.Count,
+        UpsertCnt = isUpsert ? keys.Count : 0,
+        DeleteCnt = isUpsert ? keys.Count : 0,
+        Acknowledged = true,
+        Timestamp = tick.Value,
+        SuccIndex = { Enumerable.Range(0, keys.Count).Select(i => (uint)i) },
+    };
 
     private void Emit(Station station, CollectionRecord collection, long rows)
     {

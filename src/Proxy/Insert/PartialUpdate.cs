@@ -37,7 +37,7 @@ internal sealed class PartialUpdate(
         async ValueTask<ImmutableArray<ShardWrite>> PlanAsync(CollectionRecord current, IReadOnlySet<VChannel> shards)
         {
             Retriever.CheckLoaded(current);
-            var partition = Catalog.Partition(current, partitionName).Id;
+            var partition = InsertHandler.Partition(current, partitionName);
             var rows = Enumerable.Range(0, given.Count)
                 .Where(row => shards.Contains(current.Channels[RowRouter.ShardOf(RowBatch.KeyOf(givenKeys, row), current.Channels.Length)]))
                 .ToArray();

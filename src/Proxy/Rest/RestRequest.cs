@@ -1,12 +1,14 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Grpc;
+using MiniMilvus.Proxy.Idempotency;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
 namespace MiniMilvus.Proxy.Rest;
@@ -19,6 +21,7 @@ internal sealed class RestRequest(
 {
     private const string DatabaseHeader = "DB-Name";
     private const string Int64Header = "Accept-Type-Allow-Int64";
+    private const int InvalidParameterCode = 1100;
 
     public MilvusGrpcService Service => service;
 
@@ -40,11 +43,11 @@ internal sealed class RestRequest(
     /// <summary>Calls the service as gRPC does. Throws when the answer's status is no success.</summary>
     /// <param name="name">Of the method whose privileges it needs, where that is another one.</param>
     public async ValueTask<TResponse> CallAsync<TRequest, TResponse>(
-        UnaryServerMethod<TRequest, TResponse> rpc, TRequest request, string? name = null)
+        UnaryServerMethod<TRequest, TResponse> rpc, TRequest request, string? name = null, RequestConverter? converter = null)
         where TRequest : class, IMessage
         where TResponse : class, IMessage
     {
-        var context = new RpcContext(name ?? rpc.Method.Name, http, ct);
+        var context = new RpcContext(name ?? rpc.Method.Name, http, ct) { Converter = converter };
         try
         {
             var response = await (access?.UnaryServerHandler(request, context, rpc) ?? rpc(request, context));
@@ -86,12 +89,62 @@ internal sealed class RestRequest(
     /// </summary>
     public async ValueTask<CollectionSchema> KnownSchemaAsync() => (await DescribeKnownAsync()).Schema;
 
+    /// <summary>Sends a write whose rows or keys are converted with the collection's schema.</summary>
+    /// <param name="empty">The request without them.</param>
+    /// <param name="fill">Adds them, given the schema and its timestamp.</param>
+    public async ValueTask<MutationResult> WriteAsync<TRequest>(
+        UnaryServerMethod<TRequest, MutationResult> rpc, TRequest empty, Action<TRequest, CollectionSchema, ulong> fill)
+        where TRequest : class, IMessage<TRequest>
+    {
+        var isSent = false;
+        try
+        {
+            return await WriteRowsAsync((schema, timestamp) =>
+            {
+                var request = Convert(schema, timestamp);
+                isSent = true;
+                return CallAsync(rpc, request, converter: TryConvert);
+            });
+        }
+        catch (RestException unconverted) when (!isSent && http.Request.Headers.ContainsKey(IdempotencyHeaders.Key))
+        {
+            // The empty request is invalid, so it succeeds only as the repeat of a write that fitted an earlier schema or name (S14).
+            try
+            {
+                return await CallAsync(rpc, empty, converter: TryConvert);
+            }
+            catch (RestException e) when (e.Code == InvalidParameterCode)
+            {
+                throw new RestException(unconverted.Code, unconverted.Message, unconverted.HttpStatus);
+            }
+        }
+
+        TRequest Convert(CollectionSchema schema, ulong timestamp)
+        {
+            var request = empty.Clone();
+            fill(request, schema, timestamp);
+            return request;
+        }
+
+        IMessage? TryConvert(CollectionSchema schema)
+        {
+            try
+            {
+                return Convert(schema, 0);
+            }
+            catch (Exception e) when (e is RestException || JsonText.IsFaulty(e))
+            {
+                return null;
+            }
+        }
+    }
+
     /// <summary>
     /// Converts and writes rows with the cached schema. If they do not fit it, or the shards have a newer one (S11), nothing was written,
     /// and they are converted again with the current schema.
     /// </summary>
     /// <param name="write">Receives the schema and its timestamp.</param>
-    public async ValueTask<MutationResult> WriteRowsAsync(Func<CollectionSchema, ulong, ValueTask<MutationResult>> write)
+    private async ValueTask<MutationResult> WriteRowsAsync(Func<CollectionSchema, ulong, ValueTask<MutationResult>> write)
     {
         for (var used = await DescribeKnownAsync(); ;)
         {

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using MiniMilvus.Contracts;
 using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Idempotency;
 
 namespace MiniMilvus.Proxy.Rest;
 
@@ -35,6 +36,9 @@ internal sealed class RpcContext : ServerCallContext
             UserState[UserLogin.Key] = login!;
         }
     }
+
+    /// <summary>Set for a write whose message depends on the schema.</summary>
+    public RequestConverter? Converter { get; init; }
 
     protected override string MethodCore => $"/milvus.proto.milvus.MilvusService/{_rpc}";
     protected override string HostCore { get; }

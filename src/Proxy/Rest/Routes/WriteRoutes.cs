@@ -17,18 +17,12 @@ internal static class WriteRoutes
 
     private static async ValueTask<RestAnswer> InsertAsync(RestRequest r)
     {
-        var result = await r.WriteRowsAsync((schema, timestamp) =>
+        var empty = new InsertRequest { DbName = r.Database, CollectionName = r.Collection, PartitionName = r.Body.Text("partitionName") };
+        var result = await r.WriteAsync(r.Service.Insert, empty, (request, schema, timestamp) =>
         {
-            var (columns, rows) = RowReader.Read(r.Body, schema);
-            return r.CallAsync(r.Service.Insert, new InsertRequest
-            {
-                DbName = r.Database,
-                CollectionName = r.Collection,
-                PartitionName = r.Body.Text("partitionName"),
-                SchemaTimestamp = timestamp,
-                NumRows = rows,
-                FieldsData = { columns },
-            });
+            (var columns, request.NumRows) = RowReader.Read(r.Body, schema);
+            request.FieldsData.AddRange(columns);
+            request.SchemaTimestamp = timestamp;
         });
         return Written(r, "insertCount", result.InsertCnt, "insertIds", result.IDs);
     }
@@ -37,20 +31,19 @@ internal static class WriteRoutes
     {
         var operations = r.Body.Objects("fieldOps").Select(Operation).ToList();
         var isPartial = r.Body.Flag("partialUpdate") || operations.Exists(o => o.Op != FieldPartialUpdateOp.Types.OpType.Replace);
-        var result = await r.WriteRowsAsync((schema, timestamp) =>
+        var empty = new UpsertRequest
         {
-            var (columns, rows) = RowReader.Read(r.Body, schema, isPartial);
-            return r.CallAsync(r.Service.Upsert, new UpsertRequest
-            {
-                DbName = r.Database,
-                CollectionName = r.Collection,
-                PartitionName = r.Body.Text("partitionName"),
-                SchemaTimestamp = timestamp,
-                NumRows = rows,
-                PartialUpdate = isPartial,
-                FieldsData = { columns },
-                FieldOps = { operations },
-            });
+            DbName = r.Database,
+            CollectionName = r.Collection,
+            PartitionName = r.Body.Text("partitionName"),
+            PartialUpdate = isPartial,
+            FieldOps = { operations },
+        };
+        var result = await r.WriteAsync(r.Service.Upsert, empty, (request, schema, timestamp) =>
+        {
+            (var columns, request.NumRows) = RowReader.Read(r.Body, schema, isPartial);
+            request.FieldsData.AddRange(columns);
+            request.SchemaTimestamp = timestamp;
         });
         return Written(r, "upsertCount", result.UpsertCnt, "upsertIds", result.IDs);
     }
@@ -69,21 +62,25 @@ internal static class WriteRoutes
         {
             DbName = r.Database, CollectionName = r.Collection, PartitionName = r.Body.Text("partitionName"), Expr = r.Body.Text("filter"),
         };
+        MutationResult result;
         if (request.Expr.Length > 0)
         {
             request.ExprTemplateValues.Add(TemplateText.Values(r.Body));
+            result = await r.CallAsync(r.Service.Delete, request);
         }
         else if (r.Body.Has("id"))
         {
-            (request.Expr, var keys) = KeyFilter.Of(r.Body, await r.KnownSchemaAsync());
-            request.ExprTemplateValues.Add(KeyFilter.Keys, keys);
+            result = await r.WriteAsync(r.Service.Delete, request, (filled, schema, _) =>
+            {
+                (filled.Expr, var keys) = KeyFilter.Of(r.Body, schema);
+                filled.ExprTemplateValues.Add(KeyFilter.Keys, keys);
+            });
         }
         else
         {
             throw r.Body.Missing("filter");
         }
 
-        var result = await r.CallAsync(r.Service.Delete, request);
         return RestAnswer.Object(json => json.WriteNumber("deleteCount", result.DeleteCnt), NoCost);
     }
 

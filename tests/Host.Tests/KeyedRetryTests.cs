@@ -1,0 +1,132 @@
+using System.Text.Json;
+
+namespace MiniMilvus.Host.Tests;
+
+/// <summary>S14: every kind of write returns its first result, whatever has happened since.</summary>
+public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServer>
+{
+    private const string Row = """
+        "vector": [1, 2], "page": "seven", "score": 0.123456789012, "size": "12", "doc": {"a": 1, "b": [{"c": 2, "d": "é"}]}
+        """;
+
+    private const string Reordered = """
+        "doc": {"b":[{"d":"\u00e9","c":2}],"a":1.0}, "size": "12", "score": 0.123456789012, "page": "seven", "vector": [1.0, 2]
+        """;
+
+    /// <summary>Each has the text "12", which becomes "13" in a different request.</summary>
+    private static readonly (string Route, string Members)[] s_writes =
+    [
+        ("entities/insert", $$""" "data": [{ {{Row}} }, { {{Row}} }, { {{Row}} }] """),
+        ("entities/delete", """ "filter": "size == '12' and page == {p}", "exprParams": {"p": "seven"} """),
+        ("entities/upsert", $$""" "data": [{"id": -1, {{Row}} }, {"id": -2, {{Row}} }] """),
+        ("entities/upsert", $$""" "partialUpdate": true, "data": [{"id": -3, {{Row}} }] """),
+        ("entities/delete", """ "id": [-12, -5] """),
+        ("jobs/import/create", """ "files": [["missing12.json"]] """),
+    ];
+
+    private string _database = "";
+
+    [Theory]
+    [InlineData("nothing")]
+    [InlineData("fields_added")]
+    [InlineData("renamed")]
+    [InlineData("name_reused")]
+    [InlineData("alias_moved")]
+    [InlineData("alias_dropped")]
+    [InlineData("partition_dropped")]
+    [InlineData("writing_denied")]
+    public async Task Retry_returns_the_first_result_and_a_different_request_is_rejected(string change)
+    {
+        await server.GetAsync("databases/create", $$"""{"dbName": "{{_database = change}}"}""");
+        await CreateAsync("c");
+        await DoAsync("aliases/create", new { collectionName = "c", aliasName = "a" });
+        var name = change.StartsWith("alias", StringComparison.Ordinal) ? "a" : "c";
+        var first = await WriteAllAsync(name, members => members);
+        Assert.All(first, answer => Assert.StartsWith("""{"code":0""", answer, StringComparison.Ordinal));
+        Assert.Contains("\"deleteCount\":3", first[1], StringComparison.Ordinal);
+
+        await ChangeAsync(change);
+        Assert.Equal(first, await WriteAllAsync(name, members => members));
+        Assert.Equal(first, await WriteAllAsync(
+            name, members => members.Replace(Row, Reordered, StringComparison.Ordinal).Replace(" == ", "==", StringComparison.Ordinal)));
+        Assert.All(await WriteAllAsync(name, members => members.Replace("12", "13", StringComparison.Ordinal)),
+            answer => Assert.DoesNotContain("""{"code":0""", answer, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Partial_upsert_that_changes_the_partition_key_keeps_one_row()
+    {
+        await server.GetAsync("collections/create", """
+            {"collectionName": "tenants", "indexParams": [{"fieldName": "v", "metricType": "L2"}], "schema": {"fields": [
+                {"fieldName": "id", "dataType": "Int64", "isPrimary": true}, {"fieldName": "year", "dataType": "Int64", "nullable": true},
+                {"fieldName": "tenant", "dataType": "Int64", "isPartitionKey": true},
+                {"fieldName": "v", "dataType": "FloatVector", "elementTypeParams": {"dim": 2}}]}}
+            """);
+        await server.GetAsync(
+            "entities/insert", """{"collectionName": "tenants", "data": [{"id": 1, "tenant": 1, "year": 1999, "v": [1, 0]}]}""");
+        await server.GetAsync(
+            "entities/upsert", """{"collectionName": "tenants", "partialUpdate": true, "data": [{"id": 1, "tenant": 2, "v": [0, 1]}]}""");
+        var rows = await DoAsync("entities/query", new { collectionName = "tenants", filter = "year > 0", consistencyLevel = "Strong" });
+        Assert.Equal(2, Assert.Single(rows.EnumerateArray()).GetProperty("tenant").GetInt32());
+    }
+
+    private async Task ChangeAsync(string change)
+    {
+        const string collectionName = "c";
+        switch (change)
+        {
+            case "fields_added":
+                foreach (var (fieldName, dataType) in new[] { ("score", "Float"), ("size", "Int64"), ("doc", "JSON"), ("page", "Bool") })
+                {
+                    var before = await WriteAllAsync(collectionName, members => members);
+                    await DoAsync("collections/fields/add", new { collectionName, schema = new { fieldName, dataType, nullable = true } });
+                    Assert.Equal(before, await WriteAllAsync(collectionName, members => members));
+                }
+
+                break;
+            case "renamed" or "name_reused":
+                await DoAsync("collections/rename", new { collectionName, newCollectionName = "d" });
+                await DoAsync("collections/rename", new { collectionName = "d", newCollectionName = "e" });
+                await (change == "name_reused" ? CreateAsync(collectionName) : Task.CompletedTask);
+                break;
+            case "alias_moved":
+                await CreateAsync("d");
+                await DoAsync("aliases/alter", new { collectionName = "d", aliasName = "a" });
+                break;
+            case "alias_dropped":
+                await DoAsync("aliases/drop", new { aliasName = "a" });
+                break;
+            case "partition_dropped":
+                await DoAsync("collections/release", new { collectionName });
+                await DoAsync("partitions/drop", new { collectionName, partitionName = "p" });
+                break;
+            case "writing_denied":
+                var properties = new Dictionary<string, string> { ["database.force.deny.writing"] = "true" };
+                await DoAsync("databases/alter", new { dbName = _database, properties });
+                break;
+        }
+    }
+
+    private async Task<List<string>> WriteAllAsync(string name, Func<string, string> spell)
+    {
+        List<string> answers = [];
+        foreach (var (route, members) in s_writes)
+        {
+            var answer = await server.AskAsync(route, $$"""{"collectionName": "{{name}}", "partitionName": "p", {{spell(members)}} }""",
+                ("DB-Name", _database), ("Idempotency-Key", $"k{answers.Count}"), ("Request-Timeout", "120"));
+            answers.Add(answer.GetRawText());
+        }
+
+        return answers;
+    }
+
+    private async Task CreateAsync(string collectionName, bool autoID = true)
+    {
+        var @params = new { shardsNum = 2, consistencyLevel = "Strong" };
+        await DoAsync("collections/create", new { collectionName, dimension = 2, autoID, @params });
+        await DoAsync("partitions/create", new { collectionName, partitionName = "p" });
+    }
+
+    private Task<JsonElement> DoAsync(string route, object body) =>
+        server.GetAsync(route, JsonSerializer.Serialize(body), ("DB-Name", _database), ("Request-Timeout", "120"));
+}
