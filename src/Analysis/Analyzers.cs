@@ -1,10 +1,11 @@
 using MiniMilvus.Analysis.Filters;
+using MiniMilvus.Analysis.Normalization;
 using MiniMilvus.Analysis.Tokenizers;
 using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Analysis;
 
-/// <summary>Builds an analyzer from <c>analyzer_params</c>: a tokenizer, followed by filters in the given order.</summary>
+/// <summary>Builds an analyzer from <c>analyzer_params</c>: normalization, a tokenizer, and filters in the given order.</summary>
 internal static class Analyzers
 {
     private const int FiltersMax = 100;
@@ -21,14 +22,16 @@ internal static class Analyzers
     public static IEnumerable<AnalyzerComponent> Describe() =>
         s_builtIn.Keys.Select(name => new AnalyzerComponent("analyzer", name, [.. s_options]));
 
-    public static TextAnalyzer Create(AnalyzerOptions options)
+    public static TextAnalyzer Create(AnalyzerOptions options, int version)
     {
         options.RejectOtherThan(["type", .. s_options]);
         var (tokenizer, filters) = Base(options);
-        var pipeline = filters.Concat(options.Find("filter")?.Items() ?? []).Select(FilterTable.Components.Create).ToList();
+        var context = new AnalyzerContext(version);
+        var pipeline = filters.Concat(options.Find("filter")?.Items() ?? []).Take(FiltersMax + 1)
+            .Select(filter => FilterTable.Components.Create(filter, context)).ToList();
         if (options.Find("stop_words") is { } stopWords)
         {
-            pipeline.Add(FilterTable.Stop(stopWords));
+            pipeline.Add(FilterTable.Stop(stopWords, context));
         }
 
         // Each filter nests an enumerator, so their number bounds the stack depth.
@@ -37,8 +40,17 @@ internal static class Analyzers
             throw options.Unexpected($"at most {FiltersMax} filters");
         }
 
-        var tokenize = TokenizerTable.Components.Create(tokenizer);
-        return new TextAnalyzer(text => pipeline.Aggregate(tokenize(text), (tokens, filter) => filter(tokens)));
+        var tokenize = TokenizerTable.Components.Create(tokenizer, context);
+        var words = new TextAnalyzer(text => Analyze(text, normalized => DictionaryPhrases.Renumber(normalized, tokenize)));
+        return new TextAnalyzer(text => Analyze(text, tokenize))
+        {
+            Phrases = context is { Normalizes: true, UsesDictionary: true }
+                ? new PhraseRules(words, DictionaryPhrases.CharacterTerms, text => DictionaryPhrases.Delimit(context.Respell(text)))
+                : null,
+        };
+
+        IEnumerable<TextToken> Analyze(string text, Tokenizer split) => pipeline.Aggregate(
+            context.Normalizes ? Spellings.Normalized.Tokenize(text, split) : split(text), (tokens, filter) => filter(tokens));
     }
 
     /// <summary>The tokenizer, and the filters that a built-in analyzer applies before any given ones.</summary>

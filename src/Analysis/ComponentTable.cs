@@ -1,7 +1,7 @@
 namespace MiniMilvus.Analysis;
 
 /// <summary>A tokenizer or a filter: its name, its options besides <c>type</c>, and its factory.</summary>
-internal sealed record Component<T>(string Name, string[] Options, Func<AnalyzerOptions, T> Create)
+internal sealed record Component<T>(string Name, string[] Options, Func<AnalyzerOptions, AnalyzerContext, T> Create)
 {
     /// <summary>If set, only these options are rejected, and other unknown ones have no effect.</summary>
     public string[]? RejectedOptions { get; init; }
@@ -12,7 +12,7 @@ internal sealed class ComponentTable<T>(string kind, params Component<T>[] compo
 {
     public IEnumerable<AnalyzerComponent> Describe() => components.Select(c => new AnalyzerComponent(kind, c.Name, [.. c.Options]));
 
-    public T Create(AnalyzerOptions given)
+    public T Create(AnalyzerOptions given, AnalyzerContext context)
     {
         var name = NameOf(given);
         var component = Array.Find(components, c => c.Name == name) ?? throw given.Unsupported(kind, name, components.Select(c => c.Name));
@@ -26,7 +26,7 @@ internal sealed class ComponentTable<T>(string kind, params Component<T>[] compo
             throw options.Unsupported("option", rejected, component.Options);
         }
 
-        return component.Create(options);
+        return component.Create(options, context);
     }
 
     private static string NameOf(AnalyzerOptions given) => (given.IsText ? given : given.Get("type")).AsText();

@@ -25,11 +25,11 @@ public sealed class FieldAnalyzers
 
     private FieldAnalyzers(TextAnalyzer only) => _default = only;
 
-    private FieldAnalyzers(AnalyzerOptions multi)
+    private FieldAnalyzers(AnalyzerOptions multi, int version)
     {
         multi.RejectOtherThan(AnalyzerComponents.MultiAnalyzerOptions);
         ByField = multi.Get("by_field").AsText();
-        var analyzers = multi.Get("analyzers").Members().ToDictionary(m => m.Name, m => Analyzers.Create(m.Value));
+        var analyzers = multi.Get("analyzers").Members().ToDictionary(m => m.Name, m => Analyzers.Create(m.Value, version));
         _default = analyzers.GetValueOrDefault(DefaultName) ?? throw multi.Get("analyzers").Unexpected($"an analyzer named {DefaultName}");
         var named = new Dictionary<string, TextAnalyzer>(analyzers);
         foreach (var (alias, target) in multi.Find("alias")?.Members() ?? [])
@@ -68,7 +68,8 @@ public sealed class FieldAnalyzers
 
     private static FieldAnalyzers Create(FieldSchema field)
     {
-        if (field.AnalyzerVersion != AnalyzerVersions.Current)
+        var version = field.AnalyzerVersion;
+        if (version is < AnalyzerVersions.Second or > AnalyzerVersions.Current)
         {
             return new FieldAnalyzers(TextAnalyzer.Of(field));
         }
@@ -76,11 +77,12 @@ public sealed class FieldAnalyzers
         var single = Parameter(field, SingleKey);
         if (Parameter(field, MultiKey) is not { } multi)
         {
-            return new FieldAnalyzers(Analyzers.Create(AnalyzerOptions.Parse(single ?? "{}", $"field '{field.Name}': {SingleKey}")));
+            var options = AnalyzerOptions.Parse(single ?? "{}", $"field '{field.Name}': {SingleKey}");
+            return new FieldAnalyzers(Analyzers.Create(options, version));
         }
 
         return single is null && !field.IsMatched
-            ? new FieldAnalyzers(AnalyzerOptions.Parse(multi, $"field '{field.Name}': {MultiKey}"))
+            ? new FieldAnalyzers(AnalyzerOptions.Parse(multi, $"field '{field.Name}': {MultiKey}"), version)
             : throw MiniMilvusException.Invalid(
                 $"field '{field.Name}': {MultiKey} cannot be combined with {(single is null ? "enable_match" : SingleKey)}");
     }

@@ -1,5 +1,4 @@
 using MiniMilvus.Core.Texts;
-using static MiniMilvus.Analysis.Tests.Fields;
 
 namespace MiniMilvus.Analysis.Tests;
 
@@ -119,4 +118,7 @@ public sealed class TokenTests
         var texts = Enumerable.Range(0, 2000).Select(i => $"taloissa {i} aarteeseen 東京で寿司").ToList();
         Assert.Equal(texts.Select(analyzer.Join), texts.AsParallel().AsOrdered().Select(analyzer.Join));
     }
+
+    private static TextAnalyzer Analyzer(string parameters) =>
+        FieldAnalyzers.DefaultOf(Fields.Text(parameters, version: AnalyzerVersions.Second));
 }

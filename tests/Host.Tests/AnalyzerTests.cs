@@ -31,6 +31,22 @@ public sealed class AnalyzerTests(RestServer server) : IClassFixture<RestServer>
                 .Select(token => string.Join(' ', token.EnumerateObject().Select(p => p.Value.ToString()))));
     }
 
+    [Theory]
+    [InlineData("standard")]
+    [InlineData("whitespace")]
+    [InlineData("icu")]
+    [InlineData("jieba")]
+    public async Task Other_spellings_are_searched_matched_and_highlighted(string tokenizer)
+    {
+        await server.PostAsync("collections/create", tokenizer,
+            Bm25Schema($"'enable_match': true, 'analyzer_params': {{'tokenizer': '{tokenizer}', 'filter': ['lowercase']}}"));
+        await server.PostAsync("entities/insert", tokenizer,
+            "'data': [{'id': 1, 'text': '\uFB01x gro\u00ADßes  Cafe\u0301'}, {'id': 2, 'text': 'cafe'}]");
+        Assert.Equal([1], await server.SearchTextAsync(tokenizer, "CAFÉ"));
+        Assert.Equal([1], await server.MatchAsync(tokenizer, "text_match(text, 'ｆｉｘ') and phrase_match(text, 'GROSSES café')"));
+        Assert.Equal(["<em>gro\u00ADßes</em>  Cafe\u0301"], await HighlightAsync(tokenizer, "GROSSES", ""));
+    }
+
     [Fact]
     public async Task Each_row_uses_the_analyzer_that_by_field_names()
     {
@@ -58,7 +74,7 @@ public sealed class AnalyzerTests(RestServer server) : IClassFixture<RestServer>
     [Theory]
     [InlineData("'enable_match': true, 'analyzer_params': {'tokenizer': 'lindera'}", 3000, "unsupported tokenizer: lindera")]
     [InlineData("'multi_analyzer_params': {'by_field': 'id', 'analyzers': {'default': {}}}", 1100, "by_field: expected a VarChar field")]
-    [InlineData("'enable_match': true, 'analyzer_version': 3", 1100, "analyzer_version: expected 1 to 2, found '3'")]
+    [InlineData("'enable_match': true, 'analyzer_version': 4", 1100, "analyzer_version: expected 1 to 3, found '4'")]
     public async Task Invalid_analyzers_are_rejected_when_a_collection_or_field_is_created(string parameters, int code, string message)
     {
         await server.PostAsync("collections/create", "existing", Bm25Schema("'enable_match': true"));

@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using Google.Protobuf;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
@@ -22,17 +21,7 @@ public sealed class AnalyzerUpgradeTests : IAsyncLifetime
     private readonly RestServer _server = new();
     private readonly TemporaryFolder _archive = new();
 
-    public async Task InitializeAsync()
-    {
-        await ZipFile.ExtractToDirectoryAsync(Path.Combine(AppContext.BaseDirectory, "Golden", "analyzer-version-1.zip"), _archive.Path);
-        Directory.CreateDirectory(_server.Folder);
-        foreach (var folder in new DirectoryInfo(Path.Combine(_archive.Path, "data")).GetDirectories())
-        {
-            folder.MoveTo(Path.Combine(_server.Folder, folder.Name));
-        }
-
-        await _server.InitializeAsync();
-    }
+    public Task InitializeAsync() => _server.StartFromAsync("analyzer-version-1.zip", _archive.Path);
 
     public async Task DisposeAsync()
     {

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text.Json;
 
 namespace MiniMilvus.Host.Tests;
@@ -5,6 +6,19 @@ namespace MiniMilvus.Host.Tests;
 /// <summary>REST requests of the full-text tests. Bodies are JSON with single quotes.</summary>
 internal static class TextRequests
 {
+    /// <summary>Extracts a golden archive and starts the server on its folder "data".</summary>
+    public static async Task StartFromAsync(this RestServer server, string archive, string extractTo)
+    {
+        await ZipFile.ExtractToDirectoryAsync(Path.Combine(AppContext.BaseDirectory, "Golden", archive), extractTo);
+        Directory.CreateDirectory(server.Folder);
+        foreach (var folder in new DirectoryInfo(Path.Combine(extractTo, "data")).GetDirectories())
+        {
+            folder.MoveTo(Path.Combine(server.Folder, folder.Name));
+        }
+
+        await server.InitializeAsync();
+    }
+
     public static Task<JsonElement> PostAsync(this RestServer server, string route, string collection, string members = "") =>
         server.GetAsync(route, Body(collection, members));
 

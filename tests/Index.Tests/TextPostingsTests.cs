@@ -41,6 +41,16 @@ public sealed class TextPostingsTests
     }
 
     [Fact]
+    public void Character_terms_are_indexed_beside_the_tokens()
+    {
+        var analyzer = new TextAnalyzer(s_analyzer.Analyze) { Phrases = new(s_analyzer, text => text.Select(c => $"#{c}"), text => text) };
+        var numbers = new TokenNumbers();
+        string[] texts = ["abc"];
+        Assert.Equal(4, new TextTerms(analyzer, numbers).Of(new StringColumn(default, texts), 0).Length);
+        Assert.All(TextQuery.Phrase(analyzer, "bc", 0).Tokens, term => Assert.NotNull(numbers.Find(term.Token)));
+    }
+
+    [Fact]
     public async Task File_has_its_documented_bytes_and_another_version_is_rejected()
     {
         byte[] golden = Golden;

@@ -86,7 +86,7 @@ internal sealed class TextLanguage
 
     private static TextAnalyzer Analyzer(string tokenizer, string filters) => FieldAnalyzers.DefaultOf(new FieldSchema
     {
-        Id = default, Name = "text", Type = DataType.VarChar, AnalyzerVersion = AnalyzerVersions.Current,
+        Id = default, Name = "text", Type = DataType.VarChar, AnalyzerVersion = AnalyzerVersions.Second, // Stored terms depend on it.
         TypeParams = ImmutableSortedDictionary<string, string>.Empty
             .Add("analyzer_params", $$"""{"tokenizer": "{{tokenizer}}", "filter": [{{filters}}]}"""),
     });

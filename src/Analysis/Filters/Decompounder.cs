@@ -11,9 +11,9 @@ internal sealed class Decompounder
     private readonly HashSet<string> _words;
     private readonly int[] _lengths;
 
-    public Decompounder(AnalyzerOptions wordList)
+    public Decompounder(AnalyzerOptions wordList, AnalyzerContext context)
     {
-        _words = [.. wordList.Items().Select(item => item.AsWord()).Where(word => word.Length > 0)];
+        _words = [.. wordList.Items().Select(item => context.Respell(item.AsWord())).Where(word => word.Length > 0)];
         _lengths = _words.Count > 0
             ? [.. _words.Select(word => word.Length).Distinct().OrderDescending()]
             : throw wordList.Unexpected("at least one word");

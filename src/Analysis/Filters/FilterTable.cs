@@ -1,5 +1,6 @@
 using System.Text;
 using Lucene.Net.Analysis.Miscellaneous;
+using MiniMilvus.Analysis.Normalization;
 using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Analysis.Filters;
@@ -11,22 +12,28 @@ internal static class FilterTable
 {
     public static ComponentTable<TokenFilter> Components { get; } = new(
         "filter",
-        new("lowercase", [], _ => Map(ToLower)),
-        new("asciifolding", [], _ => Map(FoldToAscii)),
-        new("alphanumonly", [], _ => Keep(token => token.All(char.IsAsciiLetterOrDigit))),
-        new("cncharonly", [], _ => Keep(token => token.EnumerateRunes().Any(IsHan))),
-        new("cnalphanumonly", [], _ => Keep(token => token.Any(char.IsAsciiLetterOrDigit) || token.EnumerateRunes().Any(IsHan))),
-        new("removepunct", [], _ => Keep(token => !token.EnumerateRunes().Any(r => Rune.IsPunctuation(r) || Rune.IsWhiteSpace(r)))),
-        new("length", ["max"], options => Length(options.Get("max").AsCount())),
-        new("stop", ["stop_words"], options => Stop(options.Find("stop_words"))),
-        new("stemmer", ["language"], options => Map(Stemmers.Of(options.Get("language")))),
-        new("decompounder", ["word_list"], options => new Decompounder(options.Get("word_list")).Filter));
+        new("lowercase", [], (_, context) => Lowercase(context)),
+        new("asciifolding", [], (_, context) => Map(context.AddFolding(context.Normalizes ? FoldWithMarks : FoldToAscii))),
+        new("alphanumonly", [], (_, _) => Keep(token => token.All(char.IsAsciiLetterOrDigit))),
+        new("cncharonly", [], (_, _) => Keep(token => token.EnumerateRunes().Any(IsHan))),
+        new("cnalphanumonly", [], (_, _) => Keep(token => token.Any(char.IsAsciiLetterOrDigit) || token.EnumerateRunes().Any(IsHan))),
+        new("removepunct", [], (_, _) => Keep(token => !token.EnumerateRunes().Any(r => Rune.IsPunctuation(r) || Rune.IsWhiteSpace(r)))),
+        new("length", ["max"], (options, _) => Length(options.Get("max").AsCount())),
+        new("stop", ["stop_words"], (options, context) => Stop(options.Find("stop_words"), context)),
+        new("stemmer", ["language"], (options, context) => Map(Stemmers.Of(options.Get("language"), context))),
+        new("decompounder", ["word_list"], (options, context) => new Decompounder(options.Get("word_list"), context).Filter));
 
     /// <param name="words">Null selects the English list.</param>
-    public static TokenFilter Stop(AnalyzerOptions? words)
+    public static TokenFilter Stop(AnalyzerOptions? words, AnalyzerContext context)
     {
-        var stopWords = words is null ? StopWords.English : StopWords.Of(words);
+        var stopWords = (words is null ? StopWords.English : StopWords.Of(words)).Select(context.Respell).ToHashSet();
         return Keep(token => !stopWords.Contains(token));
+    }
+
+    private static TokenFilter Lowercase(AnalyzerContext context)
+    {
+        context.IgnoresCase = context.Normalizes;
+        return Map(context.AddFolding(context.Normalizes ? Spellings.CaseFolded.Apply : ToLower));
     }
 
     private static TokenFilter Length(long bytesMax) => Keep(token => Encoding.UTF8.GetByteCount(token) <= bytesMax);
@@ -38,6 +45,10 @@ internal static class FilterTable
 
     /// <summary>Unicode maps the dotted capital I to two characters. .NET leaves it unchanged.</summary>
     private static string ToLower(string token) => token.ToLowerInvariant().Replace("\u0130", "i\u0307", StringComparison.Ordinal);
+
+    /// <summary>Also removes accents that have no precomposed form.</summary>
+    private static string FoldWithMarks(string token) =>
+        Ascii.IsValid(token) ? token : string.Concat(FoldToAscii(token).Where(c => c is < '\u0300' or > '\u036F'));
 
     private static string FoldToAscii(string token)
     {

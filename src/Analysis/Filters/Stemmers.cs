@@ -45,8 +45,9 @@ internal static class Stemmers
 
     public static IEnumerable<string> Languages => s_stemmers.Keys;
 
-    public static Func<string, string> Of(AnalyzerOptions language) =>
-        s_stemmers.GetValueOrDefault(language.AsText()) ?? throw language.Unsupported("language", language.AsText(), Languages);
+    public static Func<string, string> Of(AnalyzerOptions language, AnalyzerContext context) =>
+        context.IgnoresCase && s_stemmers.Comparer.Equals(language.AsText(), "turkish") ? FoldedTurkish
+        : s_stemmers.GetValueOrDefault(language.AsText()) ?? throw language.Unsupported("language", language.AsText(), Languages);
 
     private static string Stem(SnowballProgram stemmer, string word)
     {
@@ -92,6 +93,27 @@ internal static class Stemmers
         }
 
         return Stem(new PortugueseStemmer(), word);
+    }
+
+    /// <summary>
+    /// Case folding merges ı with i, but the stemmer checks vowel harmony. An i is read as ı if the next other vowel, or else the last one,
+    /// is a back vowel. The suffix -ki never changes.
+    /// </summary>
+    private static string FoldedTurkish(string word)
+    {
+        const string Back = "aou", Vowels = Back + "eöü";
+        var letters = word.ToCharArray();
+        var vowel = word.LastOrDefault(Vowels.Contains);
+        for (var at = letters.Length - 1; at >= 0; at--)
+        {
+            vowel = Vowels.Contains(word[at], StringComparison.Ordinal) ? word[at] : vowel;
+            if (word[at] == 'i' && Back.Contains(vowel, StringComparison.Ordinal) && word.AsSpan(0, at) is not [.., 'd' or 't', 'a', 'k'])
+            {
+                letters[at] = 'ı';
+            }
+        }
+
+        return Stem(new TurkishStemmer(), new string(letters)).Replace('ı', 'i');
     }
 
     private static string Arabic(string word)

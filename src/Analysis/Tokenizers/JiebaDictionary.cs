@@ -10,6 +10,7 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
 
     // Prefixes of words are present with frequency 0, so a scan can stop at the first miss.
     private readonly Dictionary<string, long> _frequencies = new(StringComparer.Ordinal);
+    private readonly List<string> _withCapitals = [];
     private long _total = parent?._total ?? 0;
 
     /// <summary>Jieba's Simplified Chinese dictionary, loaded on first use.</summary>
@@ -28,8 +29,13 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
         Set(word, Math.Max((long)Math.Exp(logProbability + LogTotal) + 1, Frequency(word) ?? 1));
     }
 
+    /// <summary>Adds the lower-case forms of the parent's words, such as T恤.</summary>
+    public void AddLowerCaseForms() => parent?._withCapitals.ForEach(
+        word => Set(string.Concat(word.Select(c => char.IsAscii(c) ? char.ToLowerInvariant(c) : c)), parent._frequencies[word]));
+
     /// <summary>The sequence of words with the highest product of probabilities. An unknown character is a word of frequency 1.</summary>
-    public IEnumerable<string> Segment(string text)
+    /// <param name="isAllowed">Whether a dictionary word may have this start and end.</param>
+    public IEnumerable<string> Segment(string text, Func<int, int, bool>? isAllowed = null)
     {
         var logTotal = LogTotal;
         var best = new (double LogProbability, int WordEnd)[text.Length + 1];
@@ -38,7 +44,8 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
             for (var end = start + 1; end <= text.Length && Frequency(text.AsSpan(start..end)) is { } frequency; end++)
             {
                 var candidate = Math.Log(frequency) - logTotal + best[end].LogProbability;
-                if (frequency > 0 && (best[start].WordEnd == 0 || candidate >= best[start].LogProbability))
+                if (frequency > 0 && isAllowed?.Invoke(start, end) != false
+                    && (best[start].WordEnd == 0 || candidate >= best[start].LogProbability))
                 {
                     best[start] = (candidate, end);
                 }
@@ -82,6 +89,10 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
         while (reader.ReadLine()?.Split(' ') is { } columns)
         {
             dictionary.Set(columns[0], long.Parse(columns[1], CultureInfo.InvariantCulture));
+            if (columns[0].AsSpan().ContainsAnyInRange('A', 'Z'))
+            {
+                dictionary._withCapitals.Add(columns[0]);
+            }
         }
 
         return dictionary;

@@ -9,9 +9,18 @@ internal static class TokenizerTable
 {
     public static ComponentTable<Tokenizer> Components { get; } = new(
         "tokenizer",
-        new("standard", [], _ => WordSplitter.Standard),
-        new("whitespace", [], _ => text => WordSplitter.At(text, rune => rune.Value is ' ' or '\t' or '\n' or '\f' or '\r')),
-        new("icu", [], _ => IcuTokenizer.Tokenize),
+        new("standard", [], (_, _) => WordSplitter.Standard),
+        new("whitespace", [], (_, _) => text => WordSplitter.At(text, rune => rune.Value is ' ' or '\t' or '\n' or '\f' or '\r')),
+        new("icu", [], (_, context) => ByDictionary(context, IcuTokenizer.Tokenize)),
         // Milvus's test suite requires this tokenizer to accept options that Milvus does not define.
-        new("jieba", ["dict", "mode", "hmm"], options => new JiebaTokenizer(options).Tokenize) { RejectedOptions = ["extra_dict_file"] });
+        new("jieba", ["dict", "mode", "hmm"], (options, context) => ByDictionary(context, new JiebaTokenizer(options, context).Tokenize))
+        {
+            RejectedOptions = ["extra_dict_file"],
+        });
+
+    private static Tokenizer ByDictionary(AnalyzerContext context, Tokenizer tokenizer)
+    {
+        context.UsesDictionary = true;
+        return tokenizer;
+    }
 }

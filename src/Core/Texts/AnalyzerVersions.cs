@@ -12,6 +12,12 @@ public static class AnalyzerVersions
     /// <summary>The version of fields that record none. Implemented in Core.</summary>
     public const int First = 1;
 
-    /// <summary>The version of new fields. Implemented in the Analysis project.</summary>
-    public const int Current = 2;
+    /// <summary>Milvus's analyzers. Implemented in the Analysis project, like later versions.</summary>
+    public const int Second = 2;
+
+    /// <summary>Adds Unicode normalization, case folding and <see cref="PhraseRules"/>.</summary>
+    public const int Third = 3;
+
+    /// <summary>The version of new fields, once the cluster version allows it.</summary>
+    public const int Current = Third;
 }

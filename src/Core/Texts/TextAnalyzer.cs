@@ -16,9 +16,15 @@ public sealed class TextAnalyzer(Func<string, IEnumerable<TextToken>> analyze)
         : throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
             $"field '{field.Name}': expected analyzer version {AnalyzerVersions.First}, found {field.AnalyzerVersion}");
 
+    /// <summary>Null if phrases simply compare the positions of the tokens.</summary>
+    public PhraseRules? Phrases { get; init; }
+
     public IEnumerable<TextToken> Analyze(string text) => analyze(text);
 
     public IEnumerable<string> Tokens(string text) => analyze(text).Select(t => t.Text);
+
+    /// <summary>What the index of a field with enable_match stores for a text.</summary>
+    public IEnumerable<string> IndexTerms(string text) => Tokens(text).Concat(Phrases?.CharacterTerms(text) ?? []);
 
     /// <summary>The tokens with their positions.</summary>
     public IEnumerable<(string Token, int Place)> Places(string text) => analyze(text).Select(t => (t.Text, t.Position));

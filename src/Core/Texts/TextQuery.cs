@@ -12,8 +12,10 @@ public sealed class TextQuery
     private readonly FrozenDictionary<string, ImmutableArray<int>> _places;
     private readonly FrozenDictionary<string, int>? _numbers;
     private readonly PhraseWindow? _phrase;
+    private readonly Func<string, bool>? _occursIn;
+    private readonly int _minimum;
 
-    private TextQuery(TextAnalyzer analyzer, string text, int minimum, long? slop)
+    private TextQuery(TextAnalyzer analyzer, string text, int minimum, long? slop, PhraseRules? rules = null)
     {
         _analyzer = analyzer;
         var tokens = analyzer.Places(text).ToList();
@@ -21,30 +23,40 @@ public sealed class TextQuery
         _places = tokens.GroupBy(t => t.Token, StringComparer.Ordinal)
             .ToFrozenDictionary(g => g.Key, g => g.Select(t => t.Place).ToImmutableArray(), StringComparer.Ordinal);
         Tokens = [.. _places.Select(p => (p.Key, slop is null ? p.Value.Length : 1))];
-        Minimum = slop is null ? minimum : Tokens.Length;
+        Minimum = _minimum = slop is null ? minimum : Tokens.Length;
         if (slop is { } most)
         {
             _numbers = Tokens.Select((t, number) => (t.Token, number)).ToFrozenDictionary(
                 t => t.Token, t => t.number, StringComparer.Ordinal);
             _phrase = new PhraseWindow(Tokens.Select(t => _places[t.Token]), most);
         }
+
+        if (rules is not null && _places.Keys.SelectMany(rules.CharacterTerms).Distinct().ToList() is [_, ..] characters)
+        {
+            var literal = rules.Literal(text);
+            _occursIn = other => rules.Literal(other).Contains(literal, StringComparison.Ordinal);
+            Tokens = [.. characters.Select(term => (term, 1))];
+            Minimum = Tokens.Length;
+        }
     }
 
-    /// <summary>Each token once, with what it counts: one that the query names twice counts twice.</summary>
+    /// <summary>The terms to look up in the index, with their weights. A token that the query names twice counts twice.</summary>
     public ImmutableArray<(string Token, int Count)> Tokens { get; }
 
     /// <summary>What the tokens that a text has must count together.</summary>
     public int Minimum { get; }
 
     /// <summary>Whether their order matters too: then only the text itself can tell.</summary>
-    public bool HasOrder => _phrase is not null;
+    public bool HasOrder => _phrase is not null || _occursIn is not null;
 
     public static TextQuery AnyOf(TextAnalyzer analyzer, string text, int minimum) => new(analyzer, text, Math.Max(1, minimum), null);
 
     /// <param name="slop">How far apart the tokens may be from where the phrase has them: to swap two neighbors takes 2.</param>
-    public static TextQuery Phrase(TextAnalyzer analyzer, string text, long slop) => new(analyzer, text, 1, slop);
+    public static TextQuery Phrase(TextAnalyzer analyzer, string text, long slop) =>
+        new(analyzer.Phrases?.Words ?? analyzer, text, 1, slop, analyzer.Phrases);
 
-    public bool IsMatch(string text) => _phrase is { } phrase ? HasPhrase(text, phrase) : HasEnough(text);
+    public bool IsMatch(string text) =>
+        _occursIn?.Invoke(text) == true || (_phrase is { } phrase ? HasPhrase(text, phrase) : HasEnough(text));
 
     private bool HasEnough(string text)
     {
@@ -52,10 +64,10 @@ public sealed class TextQuery
         HashSet<string>? seen = null;
         foreach (var token in _analyzer.Tokens(text))
         {
-            if (_places.TryGetValue(token, out var places) && (Minimum == 1 || (seen ??= new(StringComparer.Ordinal)).Add(token)))
+            if (_places.TryGetValue(token, out var places) && (_minimum == 1 || (seen ??= new(StringComparer.Ordinal)).Add(token)))
             {
                 count += places.Length;
-                if (count >= Minimum)
+                if (count >= _minimum)
                 {
                     return true;
                 }
@@ -79,6 +91,6 @@ public sealed class TextQuery
             }
         }
 
-        return seen.Count == Tokens.Length && phrase.IsIn(found, places);
+        return seen.Count == _places.Count && phrase.IsIn(found, places);
     }
 }
