@@ -102,10 +102,7 @@ public sealed class RestRowTests(RestServer server) : IClassFixture<RestServer>
         Assert.Equal("""{"7":0.5,"4000000000":2}""", row.GetProperty("sparse").GetRawText());
         Assert.Contains("Zürich", row.GetRawText(), StringComparison.Ordinal);
 
-        // Arrays alone come in Milvus's form of an answer.
-        var again = read.GetRawText().Replace("""{"Data":{"StringData":{"data":["x",""]}}}""", """["x",""]""", StringComparison.Ordinal)
-            .Replace("""{"Data":{"LongData":{"data":[9007199254740993]}}}""", "[9007199254740993]", StringComparison.Ordinal);
-        await InsertAsync("to", again);
+        await InsertAsync("to", read.GetRawText());
         Assert.Equal(read.GetRawText(), await server.TextAsync("entities/query", $$"""{"collectionName": "to", {{all}} }"""));
     }
 

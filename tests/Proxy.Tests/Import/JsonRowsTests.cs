@@ -16,6 +16,7 @@ public sealed class JsonRowsTests
     [InlineData("v:FloatVector f:Double", """{"v": "[1, 2]", "f": "1.50"}""", "v=[1,2] f=1.5")]
     [InlineData("j:Json", """[{"j": "{\"a\": 1}"}, {"j": "text"}]""", """j={"a":1}""", "j=\"text\"")]
     [InlineData("j:Json", """{"j": "null"}""", "j=null")]
+    [InlineData("a:Array/Int64", """{"a": {"Data": {"LongData": {"data": [1, 2]}}}}""", "a=[1,2]")]
     public async Task Rows_are_read(string fields, string text, params string[] rows) =>
         Assert.Equal(rows, await new ImportReader(fields).ReadAsync("a.json", text));
 
@@ -28,10 +29,11 @@ public sealed class JsonRowsTests
     [InlineData("""[{"id": NaN}]""", "JSON has no NaN or Infinity")]
     [InlineData("""[{"id": 1, "id": 2}]""", "row 1: expected the field 'id' once")]
     [InlineData("""[{"id": 1, "at": 1704164645000}]""", "row 1, 'at': expected a value of type Timestamptz, found 1704164645000")]
+    [InlineData("""[{"id": 1, "a": {"Data": {"LongData": {"data": [1]}}, "x": 2}}]""", "expected a value of type Array")]
     public async Task File_that_would_lose_or_alter_values_is_rejected(string text, string message)
     {
         var error = await Assert.ThrowsAsync<MiniMilvusException>(
-            () => new ImportReader("id:Int64 at:Timestamptz?").ReadAsync("a.json", text));
+            () => new ImportReader("id:Int64 at:Timestamptz? a:Array/Int64?").ReadAsync("a.json", text));
         Assert.Contains(message, error.Message, StringComparison.Ordinal);
     }
 

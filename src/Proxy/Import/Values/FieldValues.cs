@@ -75,6 +75,7 @@ internal static class FieldValues
             Bytes { Value: [0 or 1, ..] } wkb when type == DataType.Geometry => new Text(WellKnownBinary.ToText(wkb.Value)),
             Bytes bytes when !VectorValues.IsRaw(field, bytes) => Decode(type, bytes),
             Json { Value.Span: [(byte)'"', ..] } quoted => JsonValues.Decode(quoted),
+            Json wrapped when type == DataType.Array && ScalarText.UnwrapArray(wrapped.Value) is { } array => new Json(array),
             _ => value,
         };
         var isComposite = type is DataType.Json or DataType.Array or DataType.ArrayOfStruct || VectorText.IsVector(type);

@@ -55,6 +55,23 @@ internal static class ScalarText
         }
     }
 
+    /// <summary>The value inside <c>{"Data":{"LongData":{"data":[1,2]}}}</c>, as results have arrays, or null for other JSON.</summary>
+    public static ReadOnlyMemory<byte>? UnwrapArray(ReadOnlyMemory<byte> json)
+    {
+        var reader = JsonText.Begin(json.Span);
+        foreach (var name in (ReadOnlySpan<string?>)["Data", null, "data"])
+        {
+            if (reader.TokenType != JsonTokenType.StartObject || !reader.Read() || reader.TokenType != JsonTokenType.PropertyName
+                || (name is not null && !reader.ValueTextEquals(name)) || !reader.Read())
+            {
+                return null;
+            }
+        }
+
+        var array = JsonText.Take(ref reader, json);
+        return json.Span[(int)reader.BytesConsumed..].Contains((byte)',') ? default(ReadOnlyMemory<byte>?) : array;
+    }
+
     /// <summary>A text may have one, too: JavaScript has no numbers as large as that.</summary>
     private static long? Integer(in Utf8JsonReader reader) => reader.TokenType switch
     {
@@ -91,6 +108,14 @@ internal static class ScalarText
 
     private static ScalarField Array(DataType elementType, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
     {
+        var end = reader;
+        if (reader.TokenType == JsonTokenType.StartObject && UnwrapArray(JsonText.Take(ref end, json)) is { Span: [(byte)'[', ..] } plain)
+        {
+            reader = end;
+            var inner = JsonText.Begin(plain.Span);
+            return Array(elementType, ref inner, plain);
+        }
+
         if (reader.TokenType != JsonTokenType.StartArray)
         {
             throw Unexpected(DataType.Array, reader);
