@@ -122,6 +122,7 @@ public sealed class SpellingTests
     [InlineData("{'tokenizer':'jieba','filter':['lowercase']}", "t恤web超", "t恤|web|超")]
     [InlineData("{'filter':[{'type':'stemmer','language':'turkish'}]}", "KİTAPLARI kitaptaki KIZLAR EVLERINDEN", "kitap|kitap|kiz|ev")]
     [InlineData("{'filter':[{'type':'stemmer','language':'romanian'}]}", "informa\u021Bii informa\u021Bie", "inform|inform")]
+    [InlineData("{'tokenizer':'whitespace','filter':['removepunct']}", "don’t 3.5 20％ % b, ...", "don't|3.5|20%")]
     public void Analyzers_and_word_lists_produce_these_tokens(string parameters, string text, string tokens) =>
         Assert.Equal(tokens, Analyzer(parameters).Join(text));
 

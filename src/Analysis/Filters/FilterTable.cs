@@ -17,7 +17,7 @@ internal static class FilterTable
         new("alphanumonly", [], (_, _) => Keep(token => token.All(char.IsAsciiLetterOrDigit))),
         new("cncharonly", [], (_, _) => Keep(token => token.EnumerateRunes().Any(IsHan))),
         new("cnalphanumonly", [], (_, _) => Keep(token => token.Any(char.IsAsciiLetterOrDigit) || token.EnumerateRunes().Any(IsHan))),
-        new("removepunct", [], (_, _) => Keep(token => !token.EnumerateRunes().Any(r => Rune.IsPunctuation(r) || Rune.IsWhiteSpace(r)))),
+        new("removepunct", [], (_, context) => Keep(token => !HasPunctuation(token) || (context.Normalizes && IsOneWord(token)))),
         new("length", ["max"], (options, _) => Length(options.Get("max").AsCount())),
         new("stop", ["stop_words"], (options, context) => Stop(options.Find("stop_words"), context)),
         new("stemmer", ["language"], (options, context) => Map(Stemmers.Of(options.Get("language"), context))),
@@ -42,6 +42,12 @@ internal static class FilterTable
 
     private static TokenFilter Map(Func<string, string> map) =>
         tokens => tokens.Select(token => token with { Text = map(token.Text) }).Where(token => token.Text.Length > 0);
+
+    private static bool HasPunctuation(string token) => token.EnumerateRunes().Any(r => Rune.IsPunctuation(r) || Rune.IsWhiteSpace(r));
+
+    /// <summary>A word or number with punctuation of its own, such as "don't", "3.5" or "20%".</summary>
+    private static bool IsOneWord(string token) =>
+        char.IsLetterOrDigit(token[0]) && (char.IsLetterOrDigit(token[^1]) || token[^1] == '%');
 
     /// <summary>Unicode maps the dotted capital I to two characters. .NET leaves it unchanged.</summary>
     private static string ToLower(string token) => token.ToLowerInvariant().Replace("\u0130", "i\u0307", StringComparison.Ordinal);
