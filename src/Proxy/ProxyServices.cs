@@ -32,6 +32,7 @@ internal static class ProxyServices
         var (keys, locks) = (new KeyGenerator(coordinator), new RowLocks(options, time));
         var idempotency = new IdempotencyKeys(given.ReadClusterVersion);
         var schemas = new SchemaValidator(options);
+        var analyzers = new AnalyzerRules(given.ReadClusterVersion);
         var changes = new AccessChanges(catalog, given.Access);
         var counter = new RowCounter(catalog, timestamps, retriever);
         return new ProxyHandlers(
@@ -40,8 +41,8 @@ internal static class ProxyServices
             idempotency,
             (database, request, key, convert) => new WriteCall(database, request, key, convert, given.Access.FormerOwners, streaming),
             new SystemHandler(coordinator, catalog, idempotency, options, given.MeasureProcess),
-            new CollectionHandler(catalog, schemas, options),
-            new FieldHandler(catalog, schemas),
+            new CollectionHandler(catalog, schemas, analyzers, options),
+            new FieldHandler(catalog, schemas, analyzers),
             new FunctionHandler(catalog),
             new PartitionHandler(catalog, counter, options),
             new AliasHandler(catalog, schemas),

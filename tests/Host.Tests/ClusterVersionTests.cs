@@ -124,6 +124,20 @@ public sealed class ClusterVersionTests : IDisposable
         CreateCollection Create(FieldSchema field) => new("d", new() { Name = "c", Fields = [field] }, 1, default, none);
     }
 
+    [Fact]
+    public async Task Analyzer_version_3_requires_cluster_version_3()
+    {
+        await OpenAsync(Roles.Coordinator, stored: 2);
+        await AddAsync(2);
+        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => AddAsync(3));
+        Assert.StartsWith("field 'f' with analyzer_version 3: expected cluster version 3, found 2", e.Message);
+        await DeploymentMark.RaiseVersionAsync(_meta, default);
+        await AddAsync(3);
+
+        async Task AddAsync(int version) => await FormatGate.RequireAsync(_meta,
+            new AddField("d", "c", new() { Id = new(101), Name = "f", Type = DataType.VarChar, AnalyzerVersion = version }), default);
+    }
+
     /// <returns>"served", or the reason for the rejection.</returns>
     private static async Task<string> CallAsync(ClusterVersion version, string? protocol, Task? duration = null)
     {

@@ -30,6 +30,25 @@ public sealed class AnalyzerTests
         Refused((await world.Service.RunAnalyzer(request, world.Call())).Status, 3000, ErrorCode.UnexpectedError, "klingon");
     }
 
+    [Theory]
+    [InlineData(2, "straße")]
+    [InlineData(3, "strasse")]
+    public async Task New_field_gets_the_latest_version_that_the_cluster_allows(int clusterVersion, string token)
+    {
+        await using var world = new Harness { ClusterVersion = clusterVersion };
+        var text = VarChar("created");
+        text.TypeParams.Add(Pair("enable_analyzer", "true"));
+        Ok(await world.Service.CreateCollection(Create("c", fields: [Int64Key(), Vector(), text]), world.Call()));
+        (text.Name, text.Nullable) = ("added", true);
+        Ok(await world.Service.AddCollectionField(new() { CollectionName = "c", Schema = text.ToByteString() }, world.Call()));
+        foreach (var field in new[] { "created", "added" })
+        {
+            var answer = await world.Service.RunAnalyzer(
+                new() { CollectionName = "c", FieldName = field, Placeholder = { ByteString.CopyFromUtf8("Straße") } }, world.Call());
+            Assert.Equal(token, answer.Results.Single().Tokens.Single().Token);
+        }
+    }
+
     [Fact]
     public async Task A_field_has_its_own_analyzer()
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using MiniMilvus.Analysis;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
@@ -7,19 +8,32 @@ using MiniMilvus.Core.Texts;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Assigns the analyzer version of new text fields and validates their analyzers.</summary>
-internal static class AnalyzerRules
+/// <param name="readClusterVersion">Null if every process is of this release.</param>
+internal sealed class AnalyzerRules(Func<CancellationToken, ValueTask<int?>>? readClusterVersion)
 {
-    public static CollectionSchema WithVersions(CollectionSchema schema) => schema with { Fields = [.. schema.Fields.Select(WithVersion)] };
+    public async ValueTask<CollectionSchema> WithVersionsAsync(CollectionSchema schema, CancellationToken ct)
+    {
+        var version = await DefaultVersionAsync(ct);
+        return schema with { Fields = [.. schema.Fields.Select(field => WithVersion(field, version))] };
+    }
 
-    /// <summary>The current version, unless the request names one, as a described or restored schema does.</summary>
-    public static FieldSchema WithVersion(FieldSchema field)
+    public async ValueTask<FieldSchema> WithVersionAsync(FieldSchema field, CancellationToken ct) =>
+        WithVersion(field, await DefaultVersionAsync(ct));
+
+    /// <summary>A request that names no version must keep working during a rolling upgrade.</summary>
+    private async ValueTask<int> DefaultVersionAsync(CancellationToken ct) =>
+        readClusterVersion is not null && await readClusterVersion(ct) is < ProtocolVersion.Third
+            ? AnalyzerVersions.Second
+            : AnalyzerVersions.Current;
+
+    /// <summary>The given version, unless the request names one, as a described or restored schema does.</summary>
+    private static FieldSchema WithVersion(FieldSchema field, int version)
     {
         if (!field.IsAnalyzed)
         {
             return field;
         }
 
-        var version = AnalyzerVersions.Current;
         if (field.TypeParams.TryGetValue(AnalyzerVersions.Parameter, out var text)
             && !(int.TryParse(text, CultureInfo.InvariantCulture, out version)
                 && version is >= AnalyzerVersions.First and <= AnalyzerVersions.Current))

@@ -16,7 +16,7 @@ using WireSchema = MiniMilvus.Contracts.Wire.Schema.CollectionSchema;
 namespace MiniMilvus.Proxy.Ddl;
 
 /// <summary>Collections: create, drop, describe, list, rename, alter.</summary>
-internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validator, ProxyOptions options)
+internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validator, AnalyzerRules analyzers, ProxyOptions options)
 {
     public async ValueTask<Status> CreateAsync(string database, CreateCollectionRequest request, CancellationToken ct)
     {
@@ -28,7 +28,7 @@ internal sealed class CollectionHandler(Catalog catalog, SchemaValidator validat
             TextValues.ParseDefault(field, properties);
         }
 
-        var schema = AnalyzerRules.WithVersions(wire.ToCore(request.CollectionName));
+        var schema = await analyzers.WithVersionsAsync(wire.ToCore(request.CollectionName), ct);
         // A repeat is not validated: an earlier release may have accepted analyzer parameters that the current version rejects.
         if (Catalog.Find(snapshot, database, schema.Name) is not { } existing
             || SchemaComparison.Difference(existing.Schema, schema) is not null)
