@@ -35,7 +35,7 @@ internal static class FieldValues
             case DataType.ArrayOfStruct:
                 AddStructs((StructColumn)column, given, numbers, isText);
                 break;
-            case var type when TextNumbers.IsNumeric(type) && (isText || isInText) && ScalarValues.Digits(given) is { } digits:
+            case var type when ScalarValues.IsNumeric(type) && (isText || isInText) && ScalarValues.Digits(given) is { } digits:
                 ScalarValues.Add(column, new Text(numbers.Normalize(digits, column.Field, isInText)) { Original = digits });
                 break;
             case var type when VectorText.IsVector(type):
@@ -106,7 +106,7 @@ internal static class FieldValues
                 : JsonValues.TryParse(text.Value) ?? throw Unexpected(field.DataType, text);
         }
 
-        if (field.DataType == DataType.Array && TextNumbers.IsNumeric(field.ElementType))
+        if (field.DataType == DataType.Array && ScalarValues.IsNumeric(field.ElementType))
         {
             TextNumbers.RequireOneSeparator(text.Value);
         }

@@ -55,6 +55,10 @@ internal static class ScalarValues
         }
     }
 
+    public static bool IsInteger(DataType type) => type is DataType.Int8 or DataType.Int16 or DataType.Int32 or DataType.Int64;
+
+    public static bool IsNumeric(DataType type) => IsInteger(type) || type is DataType.Float or DataType.Double;
+
     /// <summary>The nearest finite number, or null.</summary>
     public static T? ToReal<T>(FileValue value)
         where T : struct, IFloatingPointIeee754<T>

@@ -22,8 +22,6 @@ internal sealed partial class TextNumbers(char? decimalMark)
     /// <summary>The current line of a CSV file, for error messages.</summary>
     public long? Line { get; set; }
 
-    public static bool IsNumeric(DataType type) => IsInteger(type) || type is DataType.Float or DataType.Double;
-
     /// <summary>As JSON, <c>[1,200, 3,400]</c> and <c>[0,5, 1,5]</c> would have four elements.</summary>
     public static void RequireOneSeparator(string list)
     {
@@ -40,7 +38,7 @@ internal sealed partial class TextNumbers(char? decimalMark)
     {
         if (!_columns.TryGetValue((field.Name, isInList), out var column))
         {
-            _columns[(field.Name, isInList)] = column = new Column(field.Name, IsInteger(field.DataType), isInList);
+            _columns[(field.Name, isInList)] = column = new Column(field.Name, ScalarValues.IsInteger(field.DataType), isInList);
         }
 
         var number = text.Trim().Replace('\u2212', '-');
@@ -96,8 +94,6 @@ internal sealed partial class TextNumbers(char? decimalMark)
         var isImplied = mark == '.' && (ImpliesPoint || column.IsList) && column.HasFraction;
         return inFile.All(other => other == mark) && (column.Marks.Count > 0 || (!suggestsThousands && (inFile.Count > 0 || isImplied)));
     }
-
-    private static bool IsInteger(DataType type) => type is DataType.Int8 or DataType.Int16 or DataType.Int32 or DataType.Int64;
 
     [GeneratedRegex(@"^[+-]?[1-9][0-9]{0,2}[.,][0-9]{3}\z")]
     private static partial Regex Doubtful();
