@@ -19,6 +19,12 @@ public sealed record RetrieveRequest
     /// <summary>At most this many rows after <see cref="Offset"/>; null = all.</summary>
     public long? Limit { get; init; }
     public long Offset { get; init; }
+    /// <summary>
+    /// If positive, the result is a page of a scan. It has every row of its keys, oldest first, and <see cref="Limit"/> counts keys. It
+    /// ends with the key at which it reaches about this size, so only an empty page ends the scan.
+    /// </summary>
+    public long PageBytes { get; init; }
+
     /// <summary>Return only the number of rows.</summary>
     public bool CountOnly { get; init; }
     public bool IgnoreGrowing { get; init; }

@@ -46,14 +46,14 @@ internal sealed class Retriever(QueryFanOut reader)
         return results.Length > 1 ? Merge(collection, request, results) : results[0];
     }
 
-    private static RetrieveResult Merge(CollectionRecord collection, RetrieveRequest request, ImmutableArray<RetrieveResult> results)
+    internal static RetrieveResult Merge(CollectionRecord collection, RetrieveRequest request, ImmutableArray<RetrieveResult> results)
     {
         var keyField = collection.Schema.PrimaryKey.Id;
         var keys = results.Select(r => r.Columns.First(c => c.Field == keyField)).ToArray();
         var next = new int[results.Length];
         var picks = new List<RowPick>();
         var skip = request.Offset;
-        while (request.Limit is not { } limit || picks.Count < limit)
+        while (request.PageBytes > 0 || request.Limit is not { } limit || picks.Count < limit)
         {
             var best = -1;
             PrimaryKey bestKey = default;
@@ -79,6 +79,11 @@ internal sealed class Retriever(QueryFanOut reader)
             else
             {
                 picks.Add(pick);
+            }
+
+            if (request.PageBytes > 0 && next[best] == keys[best].Count)
+            {
+                break; // The next page of this node may precede the remaining rows of the others.
             }
         }
 

@@ -36,7 +36,7 @@ internal sealed class ColdQuery(ColdRead read, RetrieveRequest request, QueryNod
         }, token), ct);
         var rows = await read.Resident.RunAsync(pool, () => whole.Page(whole.KeepFirst(all)), ct);
         await read.AddOutputAsync(rows, ct);
-        return await whole.GatherAsync(rows);
+        return await whole.GatherAsync(whole.Cut(rows));
     }
 
     private SegmentRetriever RetrieverOf(ReadView view, CancellationToken ct) => new(view, request, options, pool, room, ct);

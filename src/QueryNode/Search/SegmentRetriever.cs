@@ -59,6 +59,24 @@ internal sealed class SegmentRetriever(
     public List<(SegmentRows Segment, int Row)> Page(List<FoundRow> first) =>
         [.. first.Skip((int)Math.Min(request.Offset, first.Count)).Select(f => (f.Segment, f.Row))];
 
+    /// <summary>Applies <see cref="RetrieveRequest.PageBytes"/>. The rows must have their output fields.</summary>
+    public List<(SegmentRows Segment, int Row)> Cut(List<(SegmentRows Segment, int Row)> rows)
+    {
+        var bytes = 0L;
+        for (var i = 1; request.PageBytes > 0 && i < rows.Count; i++)
+        {
+            bytes += _size.Of([rows[i - 1]]);
+            if (bytes >= request.PageBytes && KeyAt(i) != KeyAt(i - 1))
+            {
+                return rows[..i];
+            }
+        }
+
+        return rows;
+
+        PrimaryKey KeyAt(int i) => rows[i].Segment.KeyOf(rows[i].Row);
+    }
+
     public async Task<RetrieveResult> GatherAsync(List<(SegmentRows Segment, int Row)> rows, long? bytes = null)
     {
         await room.EnterAsync(bytes ?? _size.Of(rows), ct);
@@ -73,7 +91,7 @@ internal sealed class SegmentRetriever(
             return ([], 0, new RetrieveResult([], Count(keys), view.At));
         }
 
-        var rows = Page(FindFirst(keys));
+        var rows = Cut(Page(FindFirst(keys)));
         _size.Check(rows.Count);
         var bytes = _size.Of(rows);
         return (rows, bytes, bytes <= MessageRoom.SmallBytes ? Gather(rows) : null);
@@ -131,8 +149,8 @@ internal sealed class SegmentRetriever(
         {
             if (found.Count >= rowsMax)
             {
-                KeepFirst(found, end);
-                last = found.Count == end ? found[^1].Key : null;
+                last = KeepFirst(found, end) == end ? found[^1].Key : null;
+                rowsMax = Math.Max(rowsMax, 2L * found.Count);
             }
         }
     }
@@ -141,24 +159,28 @@ internal sealed class SegmentRetriever(
     internal static bool IsOrderShorter(long visible, int rows, long end) =>
         rows * Math.Min(end, visible) < RowsPerSorted * visible * visible;
 
-    /// <summary>In key order, the newest row of each key, and no more than so many.</summary>
-    private static void KeepFirst(List<FoundRow> found, long end)
+    /// <summary>Sorts the rows and keeps the first keys, each with its newest row or, in a scan, with all rows.</summary>
+    /// <returns>The number of keys kept.</returns>
+    private int KeepFirst(List<FoundRow> found, long end)
     {
         found.Sort(static (a, b) =>
         {
             var byKey = a.Key.CompareTo(b.Key);
-            return byKey != 0 ? byKey : LogOrder(b).CompareTo(LogOrder(a));
+            return byKey != 0 ? byKey : LogOrder(a).CompareTo(LogOrder(b));
         });
-        var kept = 0;
-        for (var i = 0; i < found.Count && kept < end; i++)
+        var (kept, keys) = (0, 0);
+        for (var i = 0; i < found.Count && keys < end; i++)
         {
-            if (kept == 0 || found[i].Key != found[kept - 1].Key)
+            var isNewest = i + 1 == found.Count || found[i].Key != found[i + 1].Key;
+            keys += isNewest ? 1 : 0;
+            if (isNewest || request.PageBytes > 0)
             {
                 found[kept++] = found[i];
             }
         }
 
         found.RemoveRange(kept, found.Count - kept);
+        return keys;
 
         // Rows of one insert share a tick, and a restore puts rows of many inserts into one.
         static (Timestamp, long, int) LogOrder(FoundRow row) => (row.Segment.TickOf(row.Row), row.Segment.Id.Value, row.Row);

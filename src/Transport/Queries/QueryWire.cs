@@ -113,7 +113,7 @@ internal static class QueryWire
         var wire = new Wire.RetrieveRequest
         {
             Collection = r.Collection.Value, Filter = r.Filter, Guarantee = r.Guarantee.Value, Offset = r.Offset, CountOnly = r.CountOnly,
-            IsExact = r.IsExact, IgnoreGrowing = r.IgnoreGrowing, SchemaVersion = r.SchemaVersion,
+            IsExact = r.IsExact, IgnoreGrowing = r.IgnoreGrowing, SchemaVersion = r.SchemaVersion, PageBytes = r.PageBytes,
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
@@ -137,6 +137,7 @@ internal static class QueryWire
         Guarantee = new Timestamp(r.Guarantee),
         Limit = r.HasLimit ? r.Limit : null,
         Offset = r.Offset,
+        PageBytes = r.PageBytes,
         CountOnly = r.CountOnly,
         IsExact = r.IsExact,
         IgnoreGrowing = r.IgnoreGrowing,
