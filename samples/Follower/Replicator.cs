@@ -14,6 +14,9 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
     private readonly string _subscription = "follower_" + string.Concat(to.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
     private bool _isCopying;
 
+    /// <summary>A restored source rejects the token of a change that it has lost. Its stored position would be accepted.</summary>
+    private SubscriptionStart _start = SubscriptionStart.Snapshot;
+
     /// <summary>Returns when the source collection is dropped.</summary>
     public async Task RunAsync(TimeSpan retryDelay, CancellationToken ct)
     {
@@ -23,6 +26,7 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
             {
                 if (needsSnapshot || !await target.HasCollectionAsync(_copy.Name, ct))
                 {
+                    _start = SubscriptionStart.Snapshot;
                     await source.DropSubscriptionAsync(_subscription, ct);
                 }
                 needsSnapshot = false;
@@ -48,7 +52,7 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
     {
         var fields = (await source.DescribeAsync(ct)).Schema.Fields;
         var (key, hasPartitionKey) = (fields.Single(f => f.IsPrimaryKey).Name, fields.Any(f => f.IsPartitionKey));
-        await foreach (var change in source.SubscribeAsync(SubscriptionStart.Snapshot, _subscription, ct))
+        await foreach (var change in source.SubscribeAsync(_start, _subscription, ct))
         {
             _isCopying = change.Source == ChangeSource.Snapshot;
             var partition = hasPartitionKey ? null : change.Partition;
@@ -66,6 +70,7 @@ internal sealed class Replicator(MilvusCollection source, string from, MilvusCli
                 Watermark => Task.CompletedTask,
                 _ => throw new InvalidOperationException($"Unknown operation {change.Operation}."),
             });
+            _start = SubscriptionStart.After(change.Token);
             // Row changes are frequent, so the next watermark acknowledges them.
             if (_isCopying || change.Operation is not (Insert or Upsert or Delete or Drop))
             {

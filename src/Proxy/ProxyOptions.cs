@@ -99,9 +99,6 @@ public sealed record ProxyOptions
 
     internal TimeSpan SubscriberReportInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long an import's rows certainly stay in their own part. Compaction merges them after ten minutes.</summary>
-    internal TimeSpan ImportSeparateTime { get; init; } = TimeSpan.FromMinutes(5);
-
     public int ShardsMax { get; init; } = 16;
     public int FieldsMax { get; init; } = 64;
     public int VectorFieldsMax { get; init; } = 10;

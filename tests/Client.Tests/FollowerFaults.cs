@@ -15,6 +15,9 @@ internal sealed class FollowerFaults(ulong until, int faultyCall = int.MaxValue,
     /// <summary>Subscribe fails until the subscription is dropped.</summary>
     public bool IsTooOld { get; set; }
 
+    /// <summary>Subscribe rejects tokens, as a source does that was restored from a copy.</summary>
+    public bool IsRestored { get; init; }
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
@@ -35,7 +38,7 @@ internal sealed class FollowerFaults(ulong until, int faultyCall = int.MaxValue,
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
         AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
     {
-        if (IsTooOld)
+        if (IsTooOld || (IsRestored && request is SubscribeRequest { HasToken: true }))
         {
             return new ScriptedStream([ScriptedStream.TooOld]).AsCall<TResponse>();
         }

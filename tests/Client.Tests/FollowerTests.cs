@@ -71,6 +71,18 @@ public sealed class FollowerTests(RealServer source, FollowerTests.SecondServer 
     }
 
     [Fact]
+    public async Task Follower_reconnects_with_its_token_so_that_a_restored_source_can_reject_it()
+    {
+        var collection = await source.CreateAsync();
+        await FollowAsync(collection, new FollowerFaults(await NowAsync(collection)));
+        await collection.InsertAsync(Rows(1));
+
+        await FollowAsync(collection, new FollowerFaults(await NowAsync(collection), faultyCall: 5) { IsRestored = true });
+
+        Assert.Contains("Starting again from a snapshot", _log.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Copy_keeps_generated_keys_a_partition_key_dynamic_fields_functions_and_indexes()
     {
         var collection = await source.Client.CreateCollectionAsync("followed_notes", new CollectionSchema

@@ -5,7 +5,8 @@ using System.Text.Json.Nodes;
 namespace MiniMilvus.Host.Tests;
 
 /// <summary>Creates a collection with a random schema and applies a random history to it, through the REST API.</summary>
-internal sealed class RandomCollection(RestServer server, int seed)
+/// <param name="post">Sends a body to a route, and returns the data of the response.</param>
+internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> post, int seed)
 {
     private readonly Random _random = new(seed);
     private readonly List<RandomField> _fields = [];
@@ -195,7 +196,7 @@ internal sealed class RandomCollection(RestServer server, int seed)
         return PostAsync("collections/alter_properties", new { properties = new Dictionary<string, string> { [key] = value } });
     }
 
-    private async Task LoadAsync(string route)
+    public async Task LoadAsync(string route)
     {
         foreach (var fieldName in _unindexed)
         {
@@ -218,7 +219,7 @@ internal sealed class RandomCollection(RestServer server, int seed)
         var body = (JsonObject)JsonSerializer.SerializeToNode(members)!;
         body["collectionName"] = Name;
         History.Add($"{route} {body.ToJsonString()}");
-        return server.GetAsync(route, body.ToJsonString());
+        return post(route, body.ToJsonString());
     }
 
     private string[] OnePartition() => [Pick(_partitions)];

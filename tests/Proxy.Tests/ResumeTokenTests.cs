@@ -33,6 +33,19 @@ public sealed class ResumeTokenTests
         Assert.Equal(s_token, read with { Positions = s_token.Positions });
     }
 
+    [Fact]
+    public void Golden_token_of_version_2_is_written_and_read()
+    {
+        const string golden = "mm1B2SsAgUBeAMBCAEBKgIAAWsJKAJuAQsBARAl10e9";
+        var token = s_token with
+        {
+            Timeline = 9, Revision = 40, RowsDone = 2, LastInsert = new(110), Imports = [new(new(11), [new(1, 16)])],
+        };
+        Assert.Equal(golden, token.Encode());
+        Assert.Equal(golden, ResumeToken.Decode(golden, s_collection).Encode());
+        Assert.Equal([new LogPosition(1, 16)], token.HeldPositions);
+    }
+
     [Theory]
     [InlineData(long.MinValue, null)]
     [InlineData(0, null)]

@@ -9,6 +9,7 @@ public sealed class ChangeEvent
     {
         (Operation, Source) = ((ChangeOperation)wire.Op, (ChangeSource)wire.Source);
         (Timestamp, Token, RowCount) = (wire.Timestamp, wire.Token, wire.RowCount);
+        IsResumed = wire.HasResumed ? wire.Resumed : null;
         Partition = wire.Partition.Length > 0 ? wire.Partition : null;
         Fields = [.. wire.Fields.Select(ScalarColumns.FromWire)];
         Keys = MilvusIds.FromWire(wire.Keys);
@@ -23,6 +24,12 @@ public sealed class ChangeEvent
     public ulong Timestamp { get; }
     /// <summary>The position directly after this event, to resume from or to acknowledge.</summary>
     public string Token { get; }
+    /// <summary>
+    /// Null except on the first event of a connection. True if the stream continues from a token or an existing named subscription, and
+    /// false if it is new.
+    /// </summary>
+    public bool? IsResumed { get; }
+
     /// <summary>The affected partition. Null for a delete from all partitions and for events of the whole collection.</summary>
     public string? Partition { get; }
     /// <summary>The rows of an insert or upsert, as columns. Rows written before a field was added may omit that field.</summary>

@@ -30,7 +30,7 @@ internal sealed class ImportDdl(DdlContext context)
     private const int OpenMax = 1024;
 
     /// <summary>Of each collection: ended ones that stay known.</summary>
-    private const int EndedKept = 100;
+    private const int EndedKept = ImportRecord.EndedKept;
 
     /// <summary>
     /// So long a part stays known after its rows became visible. A query node shows what was compacted until it has the output with its

@@ -219,6 +219,7 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         var streaming = new ChannelAppender(resolver, client, options.Proxy, _time, Stations, _logs);
         if (options.Has(Roles.Coordinator))
         {
+            await Timelines.BeginAsync(_meta, client & long.MaxValue, ct);
             var channels = await ChannelCount.ResolveAsync(_meta, options.Coordinator, isCluster: !isAlone, ct);
             var role = new CoordinatorRole(
                 _meta,
@@ -313,10 +314,14 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
                 {
                     ReadClusterVersion = token => Storage.DeploymentMark.FindVersionAsync(_meta, token),
                     Imports = new ImportPlace(
-                        await Stores.OpenImportsAsync(options, files, ct), _owned.Add(new ThreadComputePool("import", 1)), isAlone),
+                        Hooks.Imports(await Stores.OpenImportsAsync(options, files, ct)),
+                        _owned.Add(new ThreadComputePool("import", 1)), isAlone),
                     Subscriptions = new SubscriptionSources(
                         new TailingLogReader(_woodpecker, resolver, _time, NoStations.Instance) { StartsAnywhere = true }, _meta,
-                        memory.Messages),
+                        memory.Messages)
+                    {
+                        HasEntry = (channel, at, token) => _woodpecker.ReadAsync(channel.Name, at, at.Next, token).AnyAsync(token),
+                    },
                     MeasureProcess = new ProcessMeter(ownAddress, address, _coordinatorRole is not null, _disk, _time).Measure,
                 }));
             runner.Start("proxy", _proxy.RunAsync);

@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Storage.Imports;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
@@ -24,6 +25,9 @@ internal sealed record ServerHooks
 
     /// <summary>Wraps the object store, local or remote.</summary>
     public Func<IObjectStore, IObjectStore> Objects { get; init; } = store => store;
+
+    /// <summary>Wraps the files that imports read.</summary>
+    public Func<IImportFiles, IImportFiles> Imports { get; init; } = files => files;
 
     /// <summary>Wraps the query node's log reader.</summary>
     public Func<ILogReader, ILogReader> QueryLog { get; init; } = reader => reader;

@@ -32,7 +32,7 @@ internal sealed class MessageDump(
         var skipped = request.IncludeStartMessage || request.StartMessageId?.Id is null or "" ? index : index + 1;
         var end = request.EndTimetick == 0 ? Timestamp.Max : new Timestamp(request.EndTimetick);
         var after = new Timestamp(Math.Max(request.StartTimetick, 1) - 1);
-        using var subscriber = registry.Admit(caller.Peer, "");
+        using var subscriber = registry.Admit(caller, "", isExempt: caller.User.Length == 0); // Dumps must leave slots for subscribers.
         await using var lease = tails.Open([channel]);
         await using var merge = new LogMerge(lease.Tails, log, null, Timestamp.Zero, [position], options, time);
         for (var reached = Timestamp.Zero; ;)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Proxy.Values;
 using MiniMilvus.Storage;
@@ -13,6 +14,9 @@ namespace MiniMilvus.Proxy.Subscriptions;
 internal sealed class NamedSubscriptions(IMetaStore meta, CatalogView catalog, ProxyOptions options)
 {
     private const int AttemptsMax = 8;
+
+    /// <summary>Keeps the creations of this proxy from conflicting with each other.</summary>
+    private readonly AsyncGate _creating = new();
 
     public static ImmutableSortedDictionary<string, LogPosition> ByChannel(
         CollectionRecord collection, IEnumerable<LogPosition> positions) =>
@@ -32,7 +36,8 @@ internal sealed class NamedSubscriptions(IMetaStore meta, CatalogView catalog, P
         return Owned(entry, caller);
     }
 
-    public async ValueTask CreateAsync(CollectionRecord collection, string name, Caller caller, ResumeToken start, CancellationToken ct)
+    public async ValueTask CreateAsync(
+        CollectionRecord collection, string name, string owner, bool isAdministrator, ResumeToken start, CancellationToken ct)
     {
         if (await DeploymentMark.FindVersionAsync(meta, ct) is < ProtocolVersion.Second and var version)
         {
@@ -40,20 +45,37 @@ internal sealed class NamedSubscriptions(IMetaStore meta, CatalogView catalog, P
                 + $"{ProtocolVersion.Second}, found {version}; it rises once every process has been upgraded");
         }
 
-        if ((await catalog.RefreshAsync(ct)).SubscriptionsOf(collection.Id).Count(s => s.IsNamed) >= options.SubscriptionsMax)
-        {
-            throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
-                $"collection '{collection.Name}': expected at most {options.SubscriptionsMax} named subscriptions; drop one first");
-        }
-
+        using var turn = await _creating.EnterAsync(ct);
         var key = Key(collection, name);
-        var created = await meta.TransactAsync([MetaCompare.IsAbsent(key)], [Put(key, collection, name, caller.User, start)], ct);
-        if (!created.Succeeded)
+        for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            throw MiniMilvusException.Unavailable($"subscription '{name}' was created concurrently; try again");
+            var guard = await meta.GetAsync(CatalogKeys.SubscriptionGuard, ct);
+            var existing = (await catalog.RefreshAsync(ct)).SubscriptionsOf(collection.Id).Where(s => s.IsNamed).ToList();
+            if (existing.Exists(s => s.Name == name))
+            {
+                break;
+            }
+
+            if (existing.Count >= options.SubscriptionsMax)
+            {
+                throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
+                    $"collection '{collection.Name}': expected at most {options.SubscriptionsMax} named subscriptions; drop one first");
+            }
+
+            FairShare.Require(
+                isAdministrator ? null : owner, existing.Count(s => s.Owner == owner), options.SubscriptionsMax - existing.Count,
+                $"named subscriptions of '{collection.Name}' (Proxy:SubscriptionsMax)", ErrorReason.CapacityExceeded);
+            var created = await meta.TransactAsync(
+                [MetaCompare.IsAbsent(key), new MetaCompare.ModRevision(CatalogKeys.SubscriptionGuard, guard?.ModRevision ?? 0)],
+                [Put(key, collection, name, owner, start), new MetaOperation.Put(CatalogKeys.SubscriptionGuard, default)], ct);
+            if (created.Succeeded)
+            {
+                await catalog.WaitForRevisionAsync(created.Revision, ct);
+                return;
+            }
         }
 
-        await catalog.WaitForRevisionAsync(created.Revision, ct);
+        throw MiniMilvusException.Unavailable($"subscription '{name}': another one was created concurrently; try again");
     }
 
     public async ValueTask AcknowledgeAsync(
@@ -99,12 +121,13 @@ internal sealed class NamedSubscriptions(IMetaStore meta, CatalogView catalog, P
     private MetaOperation.Put Put(string key, CollectionRecord collection, string name, string owner, ResumeToken token)
     {
         var expiresAt = DateTimeOffset.FromUnixTimeMilliseconds(token.Tick.UnixMilliseconds) + options.SubscriptionHoldTime;
-        return new(key, CatalogCodec.Encode(new SubscriptionRecord(collection.Id, name, ByChannel(collection, token.Positions), expiresAt)
+        var positions = ByChannel(collection, token.HeldPositions);
+        return new(key, CatalogCodec.Encode(new SubscriptionRecord(collection.Id, name, positions, expiresAt)
         {
             Owner = owner,
             Token = token.Encode(),
             Acknowledged = token.Tick,
-            SnapshotAt = token.IsInSnapshot ? token.Tick : null,
+            SnapshotAt = token.ScannedAt,
         }));
     }
 }

@@ -12,6 +12,11 @@ using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Proxy.Subscriptions;
 
+/// <summary>An import whose rows the stream has passed in the log, but not delivered.</summary>
+/// <param name="Part">One of its parts.</param>
+/// <param name="Positions">Where to read its rows again. Empty if they were truncated before the stream started.</param>
+internal sealed record PendingImport(PartitionId Part, ImmutableArray<LogPosition> Positions);
+
 /// <summary>The whole state of a stream after one event, so any proxy can continue it (C2). See docs/formats/subscription.md.</summary>
 /// <param name="CreatedAt">Of the collection. Collections of different deployments can have the same id.</param>
 /// <param name="Tick">Every commit up to this tick has been delivered.</param>
@@ -23,7 +28,7 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
     /// <summary>Counts the events, which orders tokens with the same tick.</summary>
     public long Sequence { get; init; }
 
-    /// <summary>How many messages of the commit at the next tick have been delivered.</summary>
+    /// <summary>How many messages of the commit at the next tick have been delivered, the last possibly in part.</summary>
     public int MessagesDone { get; init; }
 
     /// <summary>Catalog changes up to this timestamp have been delivered.</summary>
@@ -40,32 +45,63 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
     /// <summary>The last key of those rows.</summary>
     public PrimaryKey? ScanKey { get; init; }
 
+    /// <summary>The delivered rows of an unfinished message or import, or in a scan, of the key after <see cref="ScanKey"/>.</summary>
+    public long RowsDone { get; init; }
+
+    /// <summary>No row was written between this tick and <see cref="Tick"/>.</summary>
+    public Timestamp LastInsert { get; init; } = Tick;
+
+    /// <summary>With <see cref="Revision"/>, the state of the metadata when the token was issued; 0 if unknown.</summary>
+    public long Timeline { get; init; }
+
+    public long Revision { get; init; }
+
+    /// <summary>Default in a version 1 token.</summary>
+    public ImmutableArray<PendingImport> Imports { get; init; }
+
+    /// <summary>The stream needs each log from here (C5).</summary>
+    public IEnumerable<LogPosition> HeldPositions => Imports.IsDefault ? Positions
+        : Positions.Select((own, i) => Imports.Where(p => !p.Positions.IsEmpty).Select(p => p.Positions[i]).Append(own).Min());
+
+    /// <summary>The timestamp at which the stream is reading from the query nodes, if it is.</summary>
+    public Timestamp? ScannedAt => IsInSnapshot || ScanPartition != default ? Tick : null;
+
     public static ImmutableArray<PChannel> ChannelsOf(CollectionRecord collection) =>
         [.. collection.Channels.Select(shard => shard.PChannel).Distinct()];
 
-    public static MiniMilvusException TooOld(string reason) => MiniMilvusException.Invalid(
-        ErrorReason.Truncated, $"subscription position is too old: {reason}; start again from a snapshot");
+    public static MiniMilvusException TooOld(string reason) => CannotContinue($"subscription position is too old: {reason}");
+
+    /// <summary>The consumer receives it with the flag <c>too_old</c>.</summary>
+    public static MiniMilvusException CannotContinue(string reason) =>
+        MiniMilvusException.Invalid(ErrorReason.Truncated, $"{reason}; start again from a snapshot");
 
     public bool IsAfter(ResumeToken other) => Tick != other.Tick ? Tick > other.Tick : Sequence > other.Sequence;
 
     public string Encode()
     {
-        const int numberBytesMax = 10, stackBytes = 256;
+        const int numberBytesMax = 10, stackBytes = 512;
         var text = ScanKey?.Text ?? "";
         var textBytes = Encoding.UTF8.GetByteCount(text);
-        var bytesMax = ((13 + (2 * Positions.Length)) * numberBytesMax) + textBytes + sizeof(uint);
+        var numbers = 16 + ((2 + (2 * Positions.Length)) * (Imports.IsDefault ? 1 : 1 + Imports.Length));
+        var bytesMax = (numbers * numberBytesMax) + textBytes + sizeof(uint);
         var bytes = bytesMax <= stackBytes ? stackalloc byte[stackBytes] : new byte[bytesMax]; // Every event has a token.
         var length = WriteNumbers(
             bytes, Collection.Value, (long)CreatedAt.Value, (long)Tick.Value, Sequence, MessagesDone, (long)CatalogTick.Value, FieldCount,
-            IsInSnapshot ? 1 : 0, ScanPartition.Value, Positions.Length);
-        foreach (var position in Positions)
-        {
-            length += WriteNumbers(bytes[length..], position.Segment, position.Entry);
-        }
-
+            IsInSnapshot ? 1 : 0, ScanPartition.Value);
+        length += WritePositions(bytes[length..], Positions);
         length += WriteNumbers(bytes[length..], ScanKey is not { } key ? 0 : key.Text is null ? 1 : 2, ScanKey?.Number ?? 0, textBytes);
         length += Encoding.UTF8.GetBytes(text, bytes[length..]);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes[length..], Crc32C.Of(bytes[..length]));
+        if (!Imports.IsDefault)
+        {
+            length += WriteNumbers(bytes[length..], Timeline, Revision, RowsDone, (long)LastInsert.Value, Imports.Length);
+            foreach (var import in Imports)
+            {
+                length += WriteNumbers(bytes[length..], import.Part.Value);
+                length += WritePositions(bytes[length..], import.Positions);
+            }
+        }
+
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[length..], Checksum(bytes[..length]));
         return Prefix + Base64Url.EncodeToString(bytes[..(length + sizeof(uint))]);
     }
 
@@ -79,6 +115,20 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
             ? token
             : throw MiniMilvusException.Invalid(
                 $"token: expected one of collection '{collection.Name}', found one of another collection or deployment");
+    }
+
+    /// <summary>A version 1 reader ignores the later fields. The inverted checksum makes it reject a token that it would misread.</summary>
+    private uint Checksum(ReadOnlySpan<byte> bytes) => RowsDone > 0 ? ~Crc32C.Of(bytes) : Crc32C.Of(bytes);
+
+    private static int WritePositions(Span<byte> bytes, ImmutableArray<LogPosition> positions)
+    {
+        var length = WriteNumbers(bytes, positions.Length);
+        foreach (var position in positions)
+        {
+            length += WriteNumbers(bytes[length..], position.Segment, position.Entry);
+        }
+
+        return length;
     }
 
     /// <summary>Seven bits per byte, as <see cref="BinaryReader.Read7BitEncodedInt64"/> reads them. Returns the byte count.</summary>
@@ -99,13 +149,13 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
         return length;
     }
 
-    private static ResumeToken? TryDecode(string text)
+    internal static ResumeToken? TryDecode(string text)
     {
         try
         {
             var bytes = text.StartsWith(Prefix, StringComparison.Ordinal) ? Base64Url.DecodeFromChars(text.AsSpan(Prefix.Length)) : [];
             var length = bytes.Length - sizeof(uint);
-            if (length < 0 || Crc32C.Of(bytes.AsSpan(0, length)) != BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(length)))
+            if (length < 0)
             {
                 return null;
             }
@@ -119,19 +169,30 @@ internal sealed record ResumeToken(CollectionId Collection, Timestamp CreatedAt,
                 FieldCount = checked((int)Next()),
                 IsInSnapshot = Next() == 1,
                 ScanPartition = new(Next()),
+                Positions = NextPositions(),
             };
-            var positions = ImmutableArray.CreateBuilder<LogPosition>();
-            for (var count = Next(); count > 0; count--)
+            var (kind, number, name) = (Next(), reader.Read7BitEncodedInt64(), reader.ReadString());
+            token = token with { ScanKey = kind == 0 ? null : new PrimaryKey(number, kind == 1 ? null : name) };
+            if (reader.BaseStream.Position < length)
             {
-                positions.Add(new LogPosition(Next(), Next()));
+                token = token with
+                {
+                    Timeline = Next(),
+                    Revision = Next(),
+                    RowsDone = Next(),
+                    LastInsert = new((ulong)Next()),
+                    Imports = NextList(() => new PendingImport(new(Next()), NextPositions())),
+                };
             }
 
-            var (kind, number, name) = (Next(), reader.Read7BitEncodedInt64(), reader.ReadString());
-            return token with
-            {
-                Positions = positions.ToImmutable(),
-                ScanKey = kind == 0 ? null : new PrimaryKey(number, kind == 1 ? null : name),
-            };
+            return token.Checksum(bytes.AsSpan(0, length)) == BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(length))
+                && (token.Imports.IsDefault || token.Imports.All(p => p.Positions.IsEmpty || p.Positions.Length == token.Positions.Length))
+                ? token
+                : null;
+
+            ImmutableArray<LogPosition> NextPositions() => NextList(() => new LogPosition(Next(), Next()));
+
+            ImmutableArray<T> NextList<T>(Func<T> read) => [.. Enumerable.Range(0, (int)Math.Min(Next(), length)).Select(_ => read())];
 
             long Next() => reader.Read7BitEncodedInt64() is >= 0 and var value ? value : throw new FormatException("negative number");
         }

@@ -8,17 +8,73 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
+using MiniMilvus.Proxy.Subscriptions.Events;
 using MiniMilvus.Proxy.Subscriptions.Reading;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Subscriptions;
 
 /// <summary>Turns "now", "snapshot", a time or a token into the token at which a stream starts.</summary>
-internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, ILogReader log, TimeProvider time)
+internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, SubscriptionSources sources, TimeProvider time)
 {
     /// <summary>A client's clock may be this far ahead when it asks for the current time.</summary>
     private static readonly TimeSpan s_aheadMax = TimeSpan.FromSeconds(5);
 
     public async ValueTask<ResumeToken> FindAsync(
+        SubscribeRequest request, CollectionRecord collection, IReadOnlyList<SharedTail> tails, CancellationToken ct)
+    {
+        var start = await LocateAsync(request, collection, tails, ct);
+        var snapshot = await catalog.FreshAsync(ct); // Imports that began before the start must be known.
+        if (!start.Imports.IsDefault)
+        {
+            return start;
+        }
+
+        var pending = ImmutableArray.CreateBuilder<PendingImport>();
+        var imports = new KnownImports(snapshot, snapshot.FindCollection(collection.Id) ?? collection).All;
+        foreach (var import in imports.Where(import => import.RequestedAt <= start.Tick && import.VisibleAt > start.CatalogTick))
+        {
+            pending.Add(new(import.Parts[0], await FindPositionsAsync(import.RequestedAt, collection, ct)));
+        }
+
+        return start with { Imports = pending.ToImmutable(), Timeline = snapshot.Timeline, Revision = snapshot.Revision };
+    }
+
+    /// <summary>Rejects a token that was issued after the copy from which the data has been restored (C2).</summary>
+    public async ValueTask<ResumeToken> DecodeAsync(string text, CollectionRecord collection, CancellationToken ct)
+    {
+        var token = ResumeToken.Decode(text, collection);
+        var isCurrent = token.Timeline != 0 && token.Timeline == catalog.Current.Timeline;
+        return token.Tick <= await NowAsync(ct) && (isCurrent || await IsInHistoryAsync(token, collection, ct))
+            ? token
+            : throw ResumeToken.CannotContinue(
+                $"the token ({Text(token.Tick)}) is not in this deployment's history, which may have been restored from a copy");
+    }
+
+    /// <summary>Throws if the log no longer has the token's positions.</summary>
+    public async ValueTask RequireRetainedAsync(ResumeToken token, CollectionRecord collection, CancellationToken ct)
+    {
+        foreach (var (channel, position) in ResumeToken.ChannelsOf(collection).Zip(token.Positions))
+        {
+            await sources.Log.ReadAsync(channel, position, ct).FirstAsync(ct);
+        }
+    }
+
+    /// <summary>Where to read the commits above a tick. Empty if the log no longer has them.</summary>
+    public async ValueTask<ImmutableArray<LogPosition>> FindPositionsAsync(
+        Timestamp after, CollectionRecord collection, CancellationToken ct)
+    {
+        try
+        {
+            return (await AtTimeAsync(after, collection, ct)).Positions;
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.Truncated)
+        {
+            return [];
+        }
+    }
+
+    private async ValueTask<ResumeToken> LocateAsync(
         SubscribeRequest request, CollectionRecord collection, IReadOnlyList<SharedTail> tails, CancellationToken ct)
     {
         if (request.HasToken)
@@ -46,19 +102,46 @@ internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, IL
         return At(collection, await NowAsync(ct), positions.ToImmutable()) with { IsInSnapshot = request.Snapshot };
     }
 
-    public async ValueTask<ResumeToken> DecodeAsync(string text, CollectionRecord collection, CancellationToken ct)
+    /// <summary>
+    /// A copy of a running server can have the token's revision and still lack its last log entries. Their positions stay unused, because a
+    /// new owner starts a new log segment.
+    /// </summary>
+    private async ValueTask<bool> IsInHistoryAsync(ResumeToken token, CollectionRecord collection, CancellationToken ct)
     {
-        var token = ResumeToken.Decode(text, collection);
-        return token.Tick <= await NowAsync(ct) ? token : throw MiniMilvusException.Invalid(
-            $"token: expected one of this deployment, found one from its future ({Text(token.Tick)}); was the data restored from a copy?");
-    }
+        if (token.Timeline != 0 && !await Timelines.ContainsAsync(sources.Meta, token.Timeline, token.Revision, ct))
+        {
+            return false;
+        }
 
-    /// <summary>Throws if the log no longer has the token's positions.</summary>
-    public async ValueTask RequireRetainedAsync(ResumeToken token, CollectionRecord collection, CancellationToken ct)
-    {
+        var hasCommit = token.MessagesDone == 0;
         foreach (var (channel, position) in ResumeToken.ChannelsOf(collection).Zip(token.Positions))
         {
-            await log.ReadAsync(channel, position, ct).FirstAsync(ct);
+            var (end, previous) = ((await ReadAsync(LogPosition.Max)).Tick.Confirmed, position with { Entry = position.Entry - 1 });
+            if (position > end || (position.Entry > 0 && previous != LogPosition.Beginning
+                && !await OrTruncatedAsync(() => sources.HasEntry(channel, previous, ct))))
+            {
+                return false;
+            }
+
+            hasCommit = hasCommit
+                || await OrTruncatedAsync(async () => (await ReadAsync(position)).Message?.CommitTick == token.Tick.Plus(1));
+
+            ValueTask<LogEvent> ReadAsync(LogPosition from) => sources.Log.ReadAsync(channel, from, ct).FirstAsync(ct);
+        }
+
+        return hasCommit;
+
+        // A truncated entry proves nothing. The stream fails by itself if it needs one.
+        static async ValueTask<bool> OrTruncatedAsync(Func<ValueTask<bool>> check)
+        {
+            try
+            {
+                return await check();
+            }
+            catch (MiniMilvusException e) when (e.Reason == ErrorReason.Truncated)
+            {
+                return true;
+            }
         }
     }
 
@@ -103,7 +186,7 @@ internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, IL
             return checkpoints.Min(c => c!.Position);
         }
 
-        var (oldest, tick) = await log.ReadAsync(channel, LogPosition.Beginning, ct).FirstAsync(ct);
+        var (oldest, tick) = await sources.Log.ReadAsync(channel, LogPosition.Beginning, ct).FirstAsync(ct);
         var isComplete = oldest is not null && (oldest.CommitTick <= after || oldest.Position == LogPosition.Beginning
             || (oldest.Body is CreateCollectionBody created && created.Collection == collection.Id));
         return !isComplete

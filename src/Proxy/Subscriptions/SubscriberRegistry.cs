@@ -41,7 +41,8 @@ internal sealed class SubscriberRegistry : IDisposable
     }
 
     /// <summary>Takes one of the proxy's slots until the result is disposed.</summary>
-    public Subscriber Admit(string peer, string subscription)
+    /// <param name="isExempt">From <see cref="FairShare"/>.</param>
+    public Subscriber Admit(Caller caller, string subscription, bool isExempt)
     {
         lock (_subscribers)
         {
@@ -51,7 +52,10 @@ internal sealed class SubscriberRegistry : IDisposable
                     $"too many subscribers: expected at most {_options.SubscribersMax} on this proxy (Proxy:SubscribersMax)");
             }
 
-            _subscribers.Add(new Subscriber(this, peer, subscription));
+            FairShare.Require(
+                isExempt ? null : caller.User, _subscribers.Count(s => s.User == caller.User), _options.SubscribersMax - _subscribers.Count,
+                "streams on this proxy (Proxy:SubscribersMax)", ErrorReason.CapacityExceeded);
+            _subscribers.Add(new Subscriber(this, caller.User, caller.Peer, subscription));
             return _subscribers[^1];
         }
     }
@@ -123,9 +127,11 @@ internal sealed class SubscriberRegistry : IDisposable
         (report.HasSubscribers, report.ExpiresAt) = (connected.Count > 0, record.ExpiresAt);
     }
 
-    public sealed class Subscriber(SubscriberRegistry registry, string peer, string subscription) : IDisposable
+    public sealed class Subscriber(SubscriberRegistry registry, string user, string peer, string subscription) : IDisposable
     {
         private volatile ResumeToken? _sent;
+
+        public string User => user;
 
         public string Peer => peer;
 
@@ -174,7 +180,7 @@ internal sealed class SubscriberRegistry : IDisposable
                 _samples.Add((now + interval, Need.None));
             }
 
-            var need = tokens.Aggregate(_samples[^1].Need, (all, t) => all.And(new Need([.. t.Positions], t.IsInSnapshot ? t.Tick : null)));
+            var need = tokens.Aggregate(_samples[^1].Need, (all, t) => all.And(new Need([.. t.HeldPositions], t.ScannedAt)));
             _samples[^1] = (_samples[^1].Until, need);
             _samples.RemoveAll(sample => sample.Until + window <= now);
         }

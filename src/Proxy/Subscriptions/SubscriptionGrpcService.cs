@@ -36,14 +36,14 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
         _registry = new SubscriberRegistry(sources.Meta, given.Catalog, coordinator, options, time);
         _dump = new MessageDump(catalog, sources.Log, tails, _registry, options, time);
         _handler = new SubscriptionHandler(
-            catalog, sources, tails, new StartingPoint(catalog, coordinator, sources.Log, time),
+            catalog, sources, tails, new StartingPoint(catalog, coordinator, sources, time),
             new NamedSubscriptions(sources.Meta, given.Catalog, options), _registry, new Retriever(reader),
             new DatabaseRestrictions(given.Catalog), options, time);
     }
 
     public override Task Subscribe(
         SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) =>
-        SubscribeAsync(request, responseStream.WriteAsync, context);
+        SubscribeAsync(request, responseStream.WriteAsync, change => change.CalculateSize(), context);
 
     public override Task<WireStatus> AcknowledgeSubscription(AcknowledgeSubscriptionRequest request, ServerCallContext context) =>
         _guard.RunAsync(nameof(AcknowledgeSubscription), context, async ct =>
@@ -54,7 +54,7 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
 
     public override Task<ListSubscriptionsResponse> ListSubscriptions(ListSubscriptionsRequest request, ServerCallContext context) =>
         _guard.RunAsync(nameof(ListSubscriptions), context,
-            ct => _handler.ListAsync(RpcGuard.Database(context, request.DbName), request, ct),
+            ct => _handler.ListAsync(RpcGuard.Database(context, request.DbName), request, new(context, _given.Access), ct),
             status => new ListSubscriptionsResponse { Status = status });
 
     public override Task<WireStatus> DropSubscription(DropSubscriptionRequest request, ServerCallContext context) =>
@@ -73,11 +73,13 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
         _registry.Dispose();
     }
 
+    /// <param name="sizeOf">The bytes that <paramref name="write"/> sends for an event.</param>
     internal Task SubscribeAsync(
-        SubscribeRequest request, Func<SubscribeResponse, CancellationToken, Task> write, ServerCallContext context) =>
+        SubscribeRequest request, Func<SubscribeResponse, CancellationToken, Task> write, Func<Event, int> sizeOf,
+        ServerCallContext context) =>
         StreamAsync(
             nameof(Subscribe), request, context, write,
-            (caller, ct) => _handler.SubscribeAsync(RpcGuard.Database(context, request.DbName), request, caller, write, ct),
+            (caller, ct) => _handler.SubscribeAsync(RpcGuard.Database(context, request.DbName), request, caller, write, sizeOf, ct),
             (status, isTooOld) => new SubscribeResponse { Status = status, TooOld = isTooOld });
 
     internal Task DumpAsync(DumpMessagesRequest request, IServerStreamWriter<DumpMessagesResponse> responses, ServerCallContext context) =>

@@ -1,6 +1,9 @@
+using System.Collections.Immutable;
 using MiniMilvus.Contracts.Subscriptions;
+using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
@@ -18,7 +21,7 @@ namespace MiniMilvus.Proxy.Subscriptions;
 //                        and pchannel     order       tokens
 //
 // ChangeStream adds what the log lacks: CatalogChanges reads partitions and imports from the catalog, and RowScanner reads existing rows
-// from the query nodes. See decision 21.
+// from the query nodes. LogHistory reads the rows of an import from the log again once it is complete. See decision 21.
 
 /// <summary>Handles the calls of the subscription service.</summary>
 internal sealed class SubscriptionHandler(
@@ -27,19 +30,20 @@ internal sealed class SubscriptionHandler(
 {
     public async Task SubscribeAsync(
         string database, SubscribeRequest request, Caller caller, Func<SubscribeResponse, CancellationToken, Task> write,
-        CancellationToken ct)
+        Func<Event, int> sizeOf, CancellationToken ct)
     {
         var collection = await catalog.FreshCollectionAsync(database, request.CollectionName, ct);
         var changes = new CatalogChanges(catalog, collection, time);
+        var isAlias = collection.Name != request.CollectionName;
         var checkedAt = Check(request, database, collection, caller, hasStarted: false);
-        using var subscriber = registry.Admit(caller.Peer, request.Subscription);
+        using var subscriber = registry.Admit(caller, request.Subscription, caller.IsAdministrator);
         await using var lease = tails.Open(ResumeToken.ChannelsOf(collection));
-        var (start, startsNow) = await StartAsync(request, collection, caller, lease.Tails, ct);
+        var (start, isResumed) = await BoundedAsync(collection, token => StartAsync(request, collection, caller, lease.Tails, token), ct);
         await registry.StartAsync(subscriber, collection, start, ct);
-        await catalog.FreshAsync(ct); // Imports that began before the start must be known.
-        await using var merge = new LogMerge(lease.Tails, sources.Log, collection.Id, start.Tick, start.Positions, options, time);
-        var output = new EventBatcher(async (response, last, token) =>
+        await using var merge = Merge(start.Tick, start.Positions);
+        var output = new EventBatcher(isResumed, options.MessageBytesMax, sizeOf, async (response, last, token) =>
         {
+            RequireSameCollection(database, request.CollectionName, isAlias, changes.Collection);
             checkedAt = checkedAt == catalog.Current.Revision ? checkedAt : Check(request, database, changes.Collection, caller, true);
             await write(response, token);
             subscriber.Sent = last;
@@ -47,8 +51,10 @@ internal sealed class SubscriptionHandler(
         });
         try
         {
-            var scanner = new RowScanner(retriever, sources.Room, options);
-            await new ChangeStream(start, merge, changes, scanner, output, options, time).RunAsync(startsNow, ct);
+            var (history, scanner) = (new LogHistory(Merge), new RowScanner(retriever, changes, sources.Room, options));
+            var deletes = new RacingDeletes(start.Tick, history, starts, changes, scanner);
+            await new ChangeStream(start, merge, changes, history, scanner, deletes, output)
+                .RunAsync(startsNow: !isResumed && !request.HasTimestamp, ct);
         }
         catch (MiniMilvusException)
         {
@@ -58,21 +64,27 @@ internal sealed class SubscriptionHandler(
         }
 
         await output.FlushAsync(ct);
+
+        LogMerge Merge(Timestamp after, ImmutableArray<LogPosition> positions) =>
+            new(lease.Tails, sources.Log, collection.Id, after, positions, options, time);
     }
 
     public async ValueTask AcknowledgeAsync(string database, AcknowledgeSubscriptionRequest request, Caller caller, CancellationToken ct)
     {
         var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
-        await named.AcknowledgeAsync(collection, request.Subscription, caller, await starts.DecodeAsync(request.Token, collection, ct), ct);
+        var token = await BoundedAsync(collection, bounded => starts.DecodeAsync(request.Token, collection, bounded), ct);
+        await named.AcknowledgeAsync(collection, request.Subscription, caller, token, ct);
     }
 
     public async ValueTask DropAsync(string database, DropSubscriptionRequest request, Caller caller, CancellationToken ct) =>
         await named.DropAsync(await catalog.FreshCollectionAsync(database, request.CollectionName, ct), request.Subscription, caller, ct);
 
-    public async ValueTask<ListSubscriptionsResponse> ListAsync(string database, ListSubscriptionsRequest request, CancellationToken ct)
+    public async ValueTask<ListSubscriptionsResponse> ListAsync(
+        string database, ListSubscriptionsRequest request, Caller caller, CancellationToken ct)
     {
         var snapshot = await catalog.FreshAsync(ct);
-        var records = snapshot.SubscriptionsOf(Catalog.Require(snapshot, database, request.CollectionName).Id).Where(s => s.IsNamed);
+        var records = snapshot.SubscriptionsOf(Catalog.Require(snapshot, database, request.CollectionName).Id)
+            .Where(s => s.IsNamed && (s.Owner == caller.User || caller.IsAdministrator));
         return new ListSubscriptionsResponse
         {
             Status = StatusMapper.Success(),
@@ -90,34 +102,55 @@ internal sealed class SubscriptionHandler(
         };
     }
 
-    private async ValueTask<(ResumeToken Start, bool StartsNow)> StartAsync(
+    private async ValueTask<(ResumeToken Start, bool IsResumed)> StartAsync(
         SubscribeRequest request, CollectionRecord collection, Caller caller, IReadOnlyList<SharedTail> open, CancellationToken ct)
     {
         var name = request.Subscription;
         var stored = name.Length > 0 ? await named.FindAsync(collection, name, caller, ct) : null;
         if (stored is not null && !request.HasToken)
         {
-            return (ResumeToken.Decode(stored.Token, collection), false);
+            request = new SubscribeRequest { Token = stored.Token };
         }
 
+        var start = await starts.FindAsync(request, collection, open, ct);
+        if (name.Length > 0 && stored is null)
+        {
+            await (request.HasToken ? starts.RequireRetainedAsync(start, collection, ct) : default);
+            await named.CreateAsync(collection, name, caller.User, caller.IsAdministrator, start, ct);
+        }
+
+        return (start, request.HasToken);
+    }
+
+    private async ValueTask<T> BoundedAsync<T>(
+        CollectionRecord collection, Func<CancellationToken, ValueTask<T>> find, CancellationToken ct)
+    {
         using var timeout = new CancellationTokenSource(options.ReadTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            var start = await starts.FindAsync(request, collection, open, bounded.Token);
-            if (name.Length > 0 && stored is null)
-            {
-                await (request.HasToken ? starts.RequireRetainedAsync(start, collection, bounded.Token) : default);
-                await named.CreateAsync(collection, name, caller, start, bounded.Token);
-            }
-
-            return (start, !request.HasToken && !request.HasTimestamp);
+            return await find(bounded.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw MiniMilvusException.Unavailable(
-                $"collection '{collection.Name}': the stream did not start within {options.ReadTimeout}", e);
+                $"collection '{collection.Name}': the stream's position could not be determined within {options.ReadTimeout}", e);
         }
+    }
+
+    /// <summary>A stream follows a renamed collection, but not once writes to the requested name go elsewhere.</summary>
+    private void RequireSameCollection(string database, string name, bool isAlias, CollectionRecord known)
+    {
+        var snapshot = catalog.Current;
+        var hasMoved = snapshot.FindCollection(database, name) is { } found
+            ? found.Id != known.Id && (Exists() || (known.Database, known.Name) != (database, name))
+            : isAlias && Exists();
+        if (hasMoved)
+        {
+            throw ResumeToken.CannotContinue($"'{name}' no longer refers to the collection of this stream");
+        }
+
+        bool Exists() => snapshot.FindCollection(known.Id)?.State == DdlState.Created; // Otherwise the stream ends with the drop.
     }
 
     /// <summary>Throws unless the caller may still read the collection, whatever its name is now (C6).</summary>

@@ -1,3 +1,4 @@
+using MiniMilvus.Core;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Storage.Meta;
@@ -8,4 +9,8 @@ namespace MiniMilvus.Proxy.Subscriptions;
 /// <param name="Log">Must accept a start position inside a transaction, and skip the rest of that transaction.</param>
 /// <param name="Meta">Stores the positions of subscribers.</param>
 /// <param name="Room">The memory that large query results reserve.</param>
-public sealed record SubscriptionSources(ILogReader Log, IMetaStore Meta, MessageRoom Room);
+public sealed record SubscriptionSources(ILogReader Log, IMetaStore Meta, MessageRoom Room)
+{
+    /// <summary>Whether the stored log has an entry at a position below its confirmed end.</summary>
+    public Func<PChannel, LogPosition, CancellationToken, ValueTask<bool>> HasEntry { get; init; } = (_, _, _) => new(true);
+}

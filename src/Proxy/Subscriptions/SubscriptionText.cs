@@ -53,9 +53,21 @@ public static class SubscriptionText
             json.WriteString("partition", change.Partition);
         }
 
+        if (change.HasResumed)
+        {
+            json.WriteBoolean("resumed", change.Resumed);
+        }
+
         WritePayload(json, change, takesInt64);
         json.WriteString("token", change.Token);
     });
+
+    internal static int LineBytes(Event change, bool takesInt64)
+    {
+        var line = new ArrayBufferWriter<byte>();
+        WriteLine(line, change, takesInt64);
+        return line.WrittenCount;
+    }
 
     internal static void WriteLine(IBufferWriter<byte> to, Action<Utf8JsonWriter> members)
     {

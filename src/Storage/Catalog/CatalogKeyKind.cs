@@ -26,4 +26,5 @@ public enum CatalogKeyKind
     ResourceGroups,
     Snapshot,
     Subscription,
+    Timeline,
 }

@@ -26,6 +26,10 @@ public static class CatalogKeys
 
     public const string ReaderPrefix = "readers/";
     public const string SubscriptionPrefix = "subscriptions/";
+    internal const string TimelinePrefix = "timelines/";
+
+    /// <summary>Rewritten whenever a named subscription is created, which serializes the checks of their limit.</summary>
+    public const string SubscriptionGuard = "subscription-guard";
 
     /// <summary>The end of the persisted window of timestamps.</summary>
     public const string Tso = "tso";
@@ -112,6 +116,9 @@ public static class CatalogKeys
     public static string Subscription(CollectionId collection, string name) =>
         $"{SubscriptionPrefix}{Number(collection.Value)}/{Part(name)}";
 
+    /// <summary>timelines/{id} → the id as text. The timeline begins at the revision that created the key.</summary>
+    internal static string Timeline(long id) => TimelinePrefix + Number(id);
+
     /// <summary>sessions/{node} → <see cref="Core.Catalog.NodeSession"/>, under the node's lease.</summary>
     public static string Session(long nodeId) => SessionPrefix + Number(nodeId);
 
@@ -151,6 +158,7 @@ public static class CatalogKeys
         _ when Starts(key, ReplicasPrefix) => CatalogKeyKind.Replicas,
         _ when Starts(key, TermPrefix) => CatalogKeyKind.Term,
         _ when Starts(key, SubscriptionPrefix) => CatalogKeyKind.Subscription,
+        _ when Starts(key, TimelinePrefix) => CatalogKeyKind.Timeline,
         _ => CatalogKeyKind.Other,
     };
 

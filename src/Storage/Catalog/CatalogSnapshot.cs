@@ -79,6 +79,11 @@ public sealed record CatalogSnapshot
     public ImmutableSortedDictionary<string, SubscriptionRecord> Subscriptions { get; private init; } =
         ImmutableSortedDictionary.Create<string, SubscriptionRecord>(StringComparer.Ordinal);
 
+    /// <summary>The newest of the <see cref="Timelines"/>; 0 if there is none.</summary>
+    public long Timeline { get; private init; }
+
+    private long TimelineRevision { get; init; }
+
     /// <summary>The query node in the coordinator's process, as the one replica of a shard.</summary>
     private ImmutableArray<ShardReplica> BesideCoordinator { get; init; } = [];
 
@@ -244,6 +249,8 @@ public sealed record CatalogSnapshot
             case CatalogKeyKind.Term when CatalogKeys.PartAt(key, 1) == "data":
                 var term = new Term(CatalogCodec.Number(entry));
                 return this with { DataTerms = DataTerms.SetItem(new PChannel(CatalogKeys.LastPart(key)), term) };
+            case CatalogKeyKind.Timeline when entry.ModRevision > TimelineRevision:
+                return this with { Timeline = CatalogCodec.Number(entry), TimelineRevision = entry.ModRevision };
             case CatalogKeyKind.Subscription:
                 return this with { Subscriptions = Subscriptions.SetItem(key, CatalogCodec.Subscription(entry)) };
             case CatalogKeyKind.Replicas:

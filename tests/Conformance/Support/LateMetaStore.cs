@@ -13,6 +13,8 @@ internal sealed class LateMetaStore(IMetaStore inner) : IMetaStore
 
     public int Reads => Volatile.Read(ref _reads);
 
+    public Func<Task> BeforeTransaction { get; init; } = () => Task.CompletedTask;
+
     /// <summary>From now on.</summary>
     public void Delay() => _asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -43,9 +45,12 @@ internal sealed class LateMetaStore(IMetaStore inner) : IMetaStore
 
     public ValueTask<MetaEntry?> GetAsync(string key, CancellationToken ct) => inner.GetAsync(key, ct);
 
-    public ValueTask<MetaTransactionResult> TransactAsync(
-        ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct) =>
-        inner.TransactAsync(compares, operations, ct);
+    public async ValueTask<MetaTransactionResult> TransactAsync(
+        ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
+    {
+        await BeforeTransaction();
+        return await inner.TransactAsync(compares, operations, ct);
+    }
 
     public ValueTask<long> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken ct) => inner.GrantLeaseAsync(timeToLive, ct);
 

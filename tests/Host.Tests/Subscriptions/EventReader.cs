@@ -68,11 +68,15 @@ internal sealed class EventReader(AsyncServerStreamingCall<SubscribeResponse> ca
     }
 
     /// <summary>The failure that ends the stream. Only watermarks may precede it.</summary>
-    public async Task<SubscribeResponse> FailureAsync()
+    public Task<SubscribeResponse> FailureAsync() => FailureAsync(ulong.MaxValue);
+
+    /// <param name="before">The watermarks must be below this timestamp.</param>
+    public async Task<SubscribeResponse> FailureAsync(ulong before)
     {
         while (await MoveNextAsync() && call.ResponseStream.Current.Status is null)
         {
             Assert.All(call.ResponseStream.Current.Events, change => Assert.Equal(Event.Types.Op.Watermark, change.Op));
+            Assert.All(call.ResponseStream.Current.Events, change => Assert.True(change.Timestamp < before, "false watermark"));
         }
 
         return call.ResponseStream.Current;

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using MiniMilvus.Contracts.Subscriptions;
-using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
@@ -61,16 +60,8 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         _server.Configure = options => Truncating(options, 0);
         await _server.RestartAsync();
         await _server.PostAsync("collections/flush", new { collectionName = "c" });
-        await SubscriptionServer.UntilAsync(async () =>
-        {
-            using var call = _server.Client.Subscribe(new() { CollectionName = "c", Timestamp = 1 });
-            return await call.ResponseStream.MoveNext() && call.ResponseStream.Current.TooOld;
-        });
-        await SubscriptionServer.UntilAsync(async () =>
-        {
-            using var call = _server.Client.Subscribe(resume);
-            return await call.ResponseStream.MoveNext() && call.ResponseStream.Current is { TooOld: true, Status.Retriable: false };
-        });
+        await SubscriptionServer.UntilAsync(() => _server.IsTooOldAsync(new() { CollectionName = "c", Timestamp = 1 }));
+        await SubscriptionServer.UntilAsync(() => _server.IsTooOldAsync(resume));
 
         static HostOptions Truncating(HostOptions options, long holdBytes) => options with
         {
@@ -94,10 +85,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         }
 
         await _server.DeleteAsync("c", "id in [1]");
-        await _server.PostAsync("collections/flush", new { collectionName = "c" });
-        var job = await _server.Milvus.ManualCompactionAsync(new() { CollectionName = "c" });
-        await SubscriptionServer.UntilAsync(async () =>
-            (await _server.Milvus.GetCompactionStateAsync(new() { CompactionID = job.CompactionID })).State == CompactionState.Completed);
+        await _server.CompactAsync("c");
         await _server.RestartAsync();
         await _server.LoadedAsync("c");
 
@@ -105,60 +93,36 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
         Assert.Equal(["schema", "insert 1=1", "insert 2=1", "delete 1"], Lines(events));
     }
 
-    [Fact]
-    public async Task Imported_rows_arrive_only_when_they_become_visible() // (C3, S12)
-    {
-        await StartAsync(options => options with { Proxy = options.Proxy with { ImportSeparateTime = TimeSpan.FromDays(1) } });
-        await _server.CreateAsync("c");
-        await _server.WriteAsync("insert", "c", 0, [0]);
-        using var reader = await _server.FollowAsync("c");
-        var start = reader.Token;
-        await File.WriteAllTextAsync(Path.Combine(_server.Folder, "import", "bad.json"), "[{");
-        await File.WriteAllTextAsync(Path.Combine(_server.Folder, "import", "good.json"),
-            """[{"id": 1, "vector": [1, 1], "v": 1}, {"id": 2, "vector": [2, 1], "v": 1}]""");
-        await ImportAsync("Failed", "good.json", "bad.json");
-        await ImportAsync("Completed", "good.json");
-        await _server.DeleteAsync("c", "id in [1]");
-
-        var events = await reader.UntilAsync(await _server.NowAsync());
-        Assert.Equal(["insert 1=1", "insert 2=1", "delete 1"], Lines(events));
-        Assert.Equal(Event.Types.Source.Import, events[0].Source);
-        Assert.Equal(["delete 1"], Lines(await _server.ReadAsync(new() { CollectionName = "c", Token = events[0].Token })));
-
-        _server.Configure = options => options with { Proxy = options.Proxy with { ImportSeparateTime = TimeSpan.Zero } };
-        await _server.RestartAsync();
-        await _server.LoadedAsync("c");
-        var late = Lines(await _server.ReadAsync(new() { CollectionName = "c", Token = start }));
-        Assert.Equal(["upsert 0=0", "upsert 1=1", "upsert 2=1", "delete 1"], late);
-
-        async Task ImportAsync(string outcome, params string[] files)
-        {
-            var job = await _server.PostAsync("jobs/import/create",
-                new { collectionName = "c", files = files.Select(file => new[] { file }) });
-            await SubscriptionServer.UntilAsync(async () =>
-                (await _server.PostAsync("jobs/import/describe", job)).GetProperty("state").GetString() == outcome);
-        }
-    }
-
-    [Fact]
-    public async Task Delete_by_expression_omits_a_row_that_was_replaced_after_it_matched()
+    [Theory]
+    [InlineData("upsert", "upsert 2=2, delete 1, truncate")]
+    [InlineData("insert", "insert 2=2, delete 1, delete 2, insert 2=2, truncate")]
+    public async Task Delete_by_expression_spares_a_row_that_was_written_after_it_matched(string verb, string expected)
     {
         await StartAsync(options => options);
         await _server.CreateAsync("c", shards: 1);
         await _server.WriteAsync("insert", "c", 1, [1, 2]);
+        (await _server.FollowAsync("c", "holds_the_log")).Dispose();
+        await _server.RestartAsync(); // No stream may request ticks from here on.
+        await _server.LoadedAsync("c");
         await _server.PostAsync("entities/query", new { collectionName = "c", filter = "v == 1", consistencyLevel = "Strong" });
         var start = await _server.NowAsync();
 
-        // The query node answers the delete's read at its tick. The upsert is in the log by then, but not applied.
+        // The query node answers the delete's read at its tick. The write is in the log by then, but not applied.
         var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task? upsert = null;
-        _beforeQueryNode = found => found.Message is { Body: DeleteBody } ? deleted.Task
-            : found.Tick.Tick.Value > start ? upsert ??= _server.WriteAsync("upsert", "c", 2, [2])
+        Task? write = null;
+        _beforeQueryNode = found => found.Message is { Body: DeleteBody or InsertBody } ? deleted.Task
+            : found.Tick.Tick.Value > start ? write ??= _server.WriteAsync(verb, "c", 2, [2])
             : Task.CompletedTask;
         await _server.DeleteAsync("c", "v == 1");
         deleted.SetResult();
+        await _server.PostAsync("collections/truncate", new { collectionName = "c" });
 
-        Assert.Equal(["upsert 2=2", "delete 1"], Lines(await _server.ReadAsync(new() { CollectionName = "c", Timestamp = start })));
+        var events = await _server.ReadAsync(new() { CollectionName = "c", Timestamp = start });
+        Assert.Equal(expected, string.Join(", ", Lines(events)));
+        foreach (var (i, change) in events.Index())
+        {
+            Assert.Equal(Lines(events.Skip(i + 1)), Lines(await _server.ReadAsync(new() { CollectionName = "c", Token = change.Token })));
+        }
     }
 
     [Fact]
@@ -218,6 +182,47 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
             using var call = _server.Client.Subscribe(new() { CollectionName = "c" });
             return await call.ResponseStream.MoveNext() && call.ResponseStream.Current.Status is null;
         });
+    }
+
+    [Fact]
+    public async Task User_cannot_take_every_stream_or_name_and_lists_only_its_own()
+    {
+        const string ann = "ann:password", bob = "bob:password";
+        await StartAsync(options => options with
+        {
+            Security = new() { AuthorizationEnabled = true }, Proxy = options.Proxy with { SubscribersMax = 4, SubscriptionsMax = 2 },
+        });
+        await _server.CreateAsync("c");
+        await _server.PostAsync("roles/create", new { roleName = "reader" });
+        await _server.PostAsync("roles/grant_privilege_v2",
+            new { roleName = "reader", privilege = "Query", dbName = "default", collectionName = "c" });
+        foreach (var (userName, roleName) in new[] { ("ann", "reader"), ("bob", "admin") })
+        {
+            await _server.PostAsync("users/create", new { userName, password = "password" });
+            await _server.PostAsync("users/grant_role", new { userName, roleName });
+        }
+
+        using var first = await _server.FollowAsync("c", "anns", ann);
+        await RejectedAsync("more", "SubscriptionsMax");
+        using var second = await _server.FollowAsync("c", login: ann);
+        await RejectedAsync("", "SubscribersMax");
+        using var other = await _server.FollowAsync("c", "bobs", bob);
+        var described = await _server.Milvus.DescribeCollectionAsync(new() { CollectionName = "c" }, SubscriptionServer.Login());
+        using var dump = _server.Milvus.DumpMessages(new() { Pchannel = described.PhysicalChannelNames[0] }, SubscriptionServer.Login(bob));
+        Assert.True(await dump.ResponseStream.MoveNext());
+        Assert.Contains("reserved for other users", dump.ResponseStream.Current.Status?.Reason, StringComparison.Ordinal);
+        Assert.Equal(["anns"], await NamesAsync(ann));
+        Assert.Equal(["anns", "bobs"], await NamesAsync(bob));
+
+        async Task RejectedAsync(string name, string setting)
+        {
+            using var reader = _server.Subscribe(new() { CollectionName = "c", Subscription = name }, ann);
+            Assert.Contains(setting, (await reader.FailureAsync(before: 0)).Status.Reason, StringComparison.Ordinal);
+        }
+
+        async Task<IEnumerable<string>> NamesAsync(string login) =>
+            (await _server.Client.ListSubscriptionsAsync(new() { CollectionName = "c" }, SubscriptionServer.Login(login)))
+            .Subscriptions.Select(s => s.Name);
     }
 
     private Task StartAsync(Func<HostOptions, HostOptions> configure)

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Subscriptions;
+using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Host.Wiring;
 
@@ -15,11 +16,12 @@ public sealed class SubscriptionServer : IAsyncLifetime
     public const string Root = "root:Milvus";
 
     private readonly TemporaryFolder _folder = new();
+    private readonly PausedImports _imports = new();
     private GrpcChannel _channel = null!;
 
     internal Func<HostOptions, HostOptions> Configure { get; set; } = options => options;
 
-    internal ServerHooks Hooks { get; init; } = ServerHooks.None;
+    internal ServerHooks Hooks { get; set; } = ServerHooks.None;
 
     internal MiniMilvusServer Server { get; private set; } = null!;
 
@@ -61,16 +63,52 @@ public sealed class SubscriptionServer : IAsyncLifetime
                 DdlTimeout = TimeSpan.FromMinutes(2),
             },
         };
-        Server = await MiniMilvusServer.StartAsync(Configure(options), Hooks, default);
+        Server = await MiniMilvusServer.StartAsync(Configure(options), Hooks with { Imports = _imports.Wrap }, default);
         _channel = GrpcChannel.ForAddress(
             $"http://{Server.GrpcAddress}", new() { HttpHandler = new SocketsHttpHandler { UseProxy = false } });
     }
 
-    public async Task RestartAsync()
+    /// <param name="copy">Replaces the data folder. A copy that was just taken simulates a crash.</param>
+    public async Task RestartAsync(Dictionary<string, byte[]>? copy = null)
     {
         await Server.DisposeAsync();
         _channel.Dispose();
+        if (copy is not null)
+        {
+            Directory.Delete(Folder, recursive: true);
+            foreach (var (path, bytes) in copy)
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+                await File.WriteAllBytesAsync(path, bytes);
+            }
+        }
+
         await InitializeAsync();
+    }
+
+    /// <summary>The files at one instant, even of a running server: they are read until two passes agree.</summary>
+    public async Task<Dictionary<string, byte[]>> CopyAsync()
+    {
+        Dictionary<string, byte[]> copy = [];
+        await UntilAsync(async () =>
+        {
+            (var earlier, copy) = (copy, []);
+            try
+            {
+                foreach (var path in Directory.GetFiles(Folder, "*", SearchOption.AllDirectories).Where(p => Path.GetFileName(p) != "LOCK"))
+                {
+                    await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+                    await file.ReadExactlyAsync(copy[path] = new byte[file.Length]);
+                }
+            }
+            catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException or EndOfStreamException)
+            {
+                return false; // The server changed a file during this pass.
+            }
+
+            return copy.Count == earlier.Count && copy.All(f => earlier.TryGetValue(f.Key, out var old) && old.SequenceEqual(f.Value));
+        });
+        return copy;
     }
 
     public async Task DisposeAsync()
@@ -81,18 +119,23 @@ public sealed class SubscriptionServer : IAsyncLifetime
         _folder.Delete();
     }
 
-    public async Task<HttpResponseMessage> SendAsync(string route, object body, string login = Root)
+    public async Task<HttpResponseMessage> SendAsync(string route, object body, string login = Root, string? key = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{Server.GrpcAddress}/v2/vectordb/{route}");
         request.Content = JsonContent.Create(body);
         request.Headers.Add("Authorization", $"Bearer {login}");
         request.Headers.Add("Request-Timeout", "120");
+        if (key is not null)
+        {
+            request.Headers.Add("Idempotency-Key", key);
+        }
+
         return await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
 
-    public async Task<JsonElement> PostAsync(string route, object body)
+    public async Task<JsonElement> PostAsync(string route, object body, string? key = null)
     {
-        using var response = await SendAsync(route, body);
+        using var response = await SendAsync(route, body, key: key);
         var answer = JsonElement.Parse(await response.Content.ReadAsStringAsync());
         Assert.True(answer.GetProperty("code").GetInt32() == 0, $"{route}: {answer}");
         return answer.GetProperty("data");
@@ -113,9 +156,45 @@ public sealed class SubscriptionServer : IAsyncLifetime
             == "LoadStateLoaded");
 
     /// <summary>Inserts or upserts rows whose dynamic field "v" has the value.</summary>
-    public Task WriteAsync(string verb, string name, int v, IEnumerable<int> ids, string partition = "") => PostAsync(
-        $"entities/{verb}",
-        new { collectionName = name, partitionName = partition, data = ids.Select(id => new { id, vector = new[] { id, 1 }, v }) });
+    public Task WriteAsync(string verb, string name, int v, IEnumerable<int> ids, string partition = "", string? key = null) =>
+        PostAsync($"entities/{verb}", new { collectionName = name, partitionName = partition, data = Rows(v, ids) }, key);
+
+    /// <param name="meanwhile">Runs when the rows are in the log, but not yet visible.</param>
+    public async Task ImportAsync(
+        string name, int v, IEnumerable<int> ids, string partition = "", Func<Task>? meanwhile = null, bool fails = false)
+    {
+        await File.WriteAllTextAsync(Path.Combine(Folder, "import", "rows.json"), JsonSerializer.Serialize(Rows(v, ids)));
+        await File.WriteAllTextAsync(Path.Combine(Folder, "import", PausedImports.LastFile), fails ? "[{" : "[]");
+        string[][] files = [["rows.json"], [PausedImports.LastFile]];
+        var paused = _imports.Pause();
+        var job = await PostAsync("jobs/import/create", new { collectionName = name, partitionName = partition, files });
+        await paused.WaitAsync(TimeSpan.FromMinutes(2));
+        await (meanwhile?.Invoke() ?? Task.CompletedTask);
+        _imports.Continue();
+        var state = "";
+        await UntilAsync(async () =>
+            (state = (await PostAsync("jobs/import/describe", job)).GetProperty("state").GetString()) is "Completed" or "Failed");
+        Assert.Equal(fails ? "Failed" : "Completed", state);
+    }
+
+    public async Task CompactAsync(string name)
+    {
+        await PostAsync("collections/flush", new { collectionName = name });
+        var job = await Milvus.ManualCompactionAsync(new() { CollectionName = name });
+        await UntilAsync(async () =>
+            (await Milvus.GetCompactionStateAsync(new() { CompactionID = job.CompactionID })).State == CompactionState.Completed);
+    }
+
+    public async Task ForkAsync(string name, string target)
+    {
+        var fork = new RestoreSnapshotRequest
+        {
+            CollectionName = name, TargetCollectionName = target, Base = new() { Properties = { ["minimilvus.at"] = "now" } },
+        };
+        Assert.Equal("", (await Milvus.RestoreSnapshotAsync(fork)).Status.Reason);
+        await PostAsync("collections/load", new { collectionName = target });
+        await LoadedAsync(target);
+    }
 
     public Task DeleteAsync(string name, string filter) => PostAsync("entities/delete", new { collectionName = name, filter });
 
@@ -143,4 +222,13 @@ public sealed class SubscriptionServer : IAsyncLifetime
         using var reader = Subscribe(request, login);
         return await reader.FailureAsync();
     }
+
+    /// <summary>Whether the stream fails as too old before any event.</summary>
+    internal async Task<bool> IsTooOldAsync(SubscribeRequest request)
+    {
+        using var call = Client.Subscribe(request, deadline: DateTime.UtcNow.AddMinutes(2));
+        return await call.ResponseStream.MoveNext() && call.ResponseStream.Current is { TooOld: true, Status.Retriable: false };
+    }
+
+    private static IEnumerable<object> Rows(int v, IEnumerable<int> ids) => ids.Select(id => new { id, vector = new[] { id, 1 }, v });
 }

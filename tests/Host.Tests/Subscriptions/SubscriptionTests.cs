@@ -144,13 +144,7 @@ public sealed class SubscriptionTests(SubscriptionServer server) : IClassFixture
     {
         await server.CreateAsync("source");
         await server.WriteAsync("insert", "source", 1, [1]);
-        var fork = new RestoreSnapshotRequest
-        {
-            CollectionName = "source", TargetCollectionName = "fork", Base = new() { Properties = { ["minimilvus.at"] = "now" } },
-        };
-        Assert.Equal(0, (await server.Milvus.RestoreSnapshotAsync(fork)).Status.Code);
-        await server.PostAsync("collections/load", new { collectionName = "fork" });
-        await server.LoadedAsync("fork");
+        await server.ForkAsync("source", "fork");
 
         Assert.True((await server.FailureAsync(new() { CollectionName = "fork", Timestamp = 1 })).TooOld);
         using var reader = server.Subscribe(new() { CollectionName = "fork", Snapshot = true });
@@ -158,6 +152,40 @@ public sealed class SubscriptionTests(SubscriptionServer server) : IClassFixture
         await server.WriteAsync("insert", "source", 2, [2]);
         await server.WriteAsync("insert", "fork", 3, [3]);
         Assert.Equal(["insert 3=3"], Lines(await reader.UntilAsync(await server.NowAsync())));
+    }
+
+    [Theory]
+    [InlineData("moved")]
+    [InlineData("dropped")]
+    [InlineData("swapped")]
+    public async Task Stream_ends_when_its_name_no_longer_refers_to_its_collection(string name) // (C1)
+    {
+        var (aliasName, next) = ($"{name}_alias", $"{name}_next");
+        await server.CreateAsync(name);
+        await server.CreateAsync(next);
+        await server.PostAsync("aliases/create", new { collectionName = name, aliasName });
+        using var reader = await server.FollowAsync(name == "swapped" ? name : aliasName);
+        await server.PostAsync("collections/rename", new { collectionName = name, newCollectionName = $"{name}_old" });
+        await server.WriteAsync("insert", aliasName, 1, [1]);
+        Assert.Equal(["insert 1=1"], Lines(await reader.UntilAsync(await server.NowAsync())));
+
+        await (name switch
+        {
+            "moved" => server.PostAsync("aliases/alter", new { collectionName = next, aliasName }),
+            "dropped" => server.PostAsync("aliases/drop", new { aliasName }),
+            _ => server.PostAsync("collections/rename", new { collectionName = next, newCollectionName = name }),
+        });
+        Assert.True((await reader.FailureAsync(before: await server.NowAsync())).TooOld);
+    }
+
+    [Fact]
+    public async Task Snapshot_fails_if_its_rows_are_truncated_before_they_are_delivered() // (C2)
+    {
+        await server.CreateAsync("emptied");
+        await server.WriteAsync("insert", "emptied", 1, [1]);
+        var schema = (await server.ReadAsync(new() { CollectionName = "emptied", Snapshot = true }))[0];
+        await server.PostAsync("collections/truncate", new { collectionName = "emptied" });
+        Assert.True(await server.IsTooOldAsync(new() { CollectionName = "emptied", Token = schema.Token }));
     }
 
     [Fact]
@@ -168,7 +196,8 @@ public sealed class SubscriptionTests(SubscriptionServer server) : IClassFixture
         using var response = await server.SendAsync("subscriptions/subscribe", named);
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync());
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType?.MediaType);
-        await NextAsync("watermark");
+        Assert.Equal(["no"], response.Headers.GetValues("X-Accel-Buffering"));
+        Assert.False((await NextAsync("watermark")).GetProperty("resumed").GetBoolean());
         await server.WriteAsync("insert", "lines", 7, [1]);
         var insert = await NextAsync("insert");
         Assert.Equal("""[{"id":1,"vector":[1,1],"v":7}]""", insert.GetProperty("rows").GetRawText());

@@ -12,6 +12,9 @@ namespace MiniMilvus.Core.Catalog;
 public sealed record ImportRecord(
     long Id, CollectionId Collection, string Partition, ImmutableArray<ImportFile> Files, Timestamp RequestedAt)
 {
+    /// <summary>The catalog keeps the records of at least this many of a collection's latest imports.</summary>
+    public const int EndedKept = 100;
+
     /// <summary>As they were given, by Milvus's names.</summary>
     public ImmutableSortedDictionary<string, string> Options
     {

@@ -65,10 +65,13 @@ internal static class SubscriptionRoutes
         var (body, takesInt64) = (http.Response.BodyWriter, r.TakesInt64);
         http.Response.ContentType = "application/x-ndjson";
         http.Response.Headers.XContentTypeOptions = "nosniff";
+        http.Response.Headers["X-Accel-Buffering"] = "no"; // By default, nginx holds events back until its buffer is full.
         try
         {
             SubscriptionText.SetStart(request, r.Body.Text("from", "now"));
-            await Service(r).SubscribeAsync(request, WriteAsync, new RpcContext("Subscribe", http, http.RequestAborted));
+            await Service(r).SubscribeAsync(
+                request, WriteAsync, change => SubscriptionText.LineBytes(change, takesInt64),
+                new RpcContext("Subscribe", http, http.RequestAborted));
         }
         catch (MiniMilvusException e)
         {

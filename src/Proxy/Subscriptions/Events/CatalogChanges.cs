@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -11,34 +10,46 @@ using Op = MiniMilvus.Contracts.Subscriptions.Event.Types.Op;
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
 /// <param name="Op">Insert stands for a completed import.</param>
-/// <param name="Parts">The parts that the import published, in id order.</param>
-internal sealed record CatalogChange(Timestamp At, Op Op, string Partition = "", ImmutableArray<PartitionId> Parts = default);
+internal sealed record CatalogChange(Timestamp At, Op Op, string Partition = "", KnownImport? Import = null);
 
 /// <summary>
 /// The changes that one catalog transaction makes for all shards: partitions, truncation and imports (C3). The coordinator timestamps and
-/// commits them one at a time, so they appear in timestamp order. The cached catalog is refreshed only when the log shows that it is stale.
+/// commits them one at a time, so they appear in timestamp order. The cached catalog is refreshed before a watermark, and when the log
+/// shows that it is stale.
 /// </summary>
 internal sealed class CatalogChanges(Catalog catalog, CollectionRecord collection, TimeProvider time)
 {
-    /// <summary>The catalog may forget an import after this time.</summary>
-    private static readonly TimeSpan s_importsKnown = TimeSpan.FromDays(1);
-
     private readonly Dictionary<PartitionId, (string Name, Timestamp DroppedAt)> _partitions = [];
     private List<CatalogChange> _changes = [];
     private CollectionRecord? _indexed;
     private Timestamp _refreshedAt;
     private Timestamp _settledAt;
     private bool _isImporting;
+    private bool _isDropped;
 
     /// <summary>The last known record, which outlives a drop.</summary>
     public CollectionRecord Collection { get; private set; } = collection;
+
+    public KnownImports Imports { get; private set; } = new(catalog.Current, collection);
+
+    /// <summary>Numbers the token of an event, and records the state of the metadata on which the event may depend.</summary>
+    public ResumeToken Stamp(ResumeToken token)
+    {
+        var snapshot = catalog.Current;
+        return token with { Timeline = snapshot.Timeline, Revision = snapshot.Revision, Sequence = token.Sequence + 1 };
+    }
+
+    public async ValueTask RefreshAsync(CancellationToken ct)
+    {
+        await catalog.FreshAsync(ct);
+        Update();
+    }
 
     /// <summary>Afterwards the record shows every change with a timestamp that was allocated before the call.</summary>
     public async ValueTask SettleAsync(CancellationToken ct)
     {
         await catalog.ExecuteAsync(new AwaitImports(Collection.Id), ct);
-        await catalog.FreshAsync(ct);
-        Update();
+        await RefreshAsync(ct);
     }
 
     /// <summary>Makes the record recent enough to deliver the next commit or a watermark.</summary>
@@ -46,11 +57,10 @@ internal sealed class CatalogChanges(Catalog catalog, CollectionRecord collectio
     {
         Update();
         var until = state.Next?.Tick ?? state.Complete;
-        if (until > _refreshedAt && state.Next?.Messages.Any(IsNewerThanRecord) == true)
+        if (until > _refreshedAt && (state.Next is null || state.Next.Messages.Any(IsNewerThanRecord)))
         {
-            await catalog.FreshAsync(ct);
+            await RefreshAsync(ct);
             _refreshedAt = state.Known;
-            Update();
         }
 
         if (until > _settledAt && _isImporting)
@@ -63,15 +73,29 @@ internal sealed class CatalogChanges(Catalog catalog, CollectionRecord collectio
     /// <summary>The oldest change that the stream has not delivered, if it is not later than <paramref name="until"/>.</summary>
     public CatalogChange? Next(ResumeToken token, Timestamp until)
     {
-        if (token.Tick.UnixMilliseconds < (time.GetUtcNow() - s_importsKnown).ToUnixTimeMilliseconds()
-            && Collection.Partitions.Sum(p => p.Parts) > Collection.Partitions.Count(p => p.Id.IsPart))
-        {
-            throw ResumeToken.TooOld("imports are known for one day");
-        }
-
         _changes.RemoveAll(change => change.At <= token.CatalogTick);
         return _changes is [var first, ..] && first.At <= until ? first : null;
     }
+
+    /// <summary>The import of a part, unless the stream has delivered it or it will never be visible.</summary>
+    public KnownImport? FindPending(PartitionId part, ResumeToken token)
+    {
+        var import = Imports.Find(part);
+        var isKnown = _isDropped
+            ? import?.VisibleAt < Timestamp.Max
+            : import is not null || Imports.IsAbandoned(part, SubscriberLag.Age(token.Tick, time.GetUtcNow()));
+        return !isKnown ? throw ResumeToken.TooOld("the catalog no longer knows the outcome of an import")
+            : import?.VisibleAt > token.CatalogTick ? import
+            : null;
+    }
+
+    /// <summary>In id order, without parts.</summary>
+    public List<(PartitionId Id, string Name)> PartitionsAt(Timestamp tick) =>
+    [
+        .. Collection.Partitions.Where(p => !p.Id.IsPart).Select(p => (p.Id, p.Name, p.CreatedAt))
+            .Concat((Collection.DroppedPartitions ?? []).Select(p => (p.Id, p.Name, p.CreatedAt)))
+            .Where(p => p.CreatedAt <= tick && NameAt(p.Id, tick) is not null).Select(p => (p.Id, p.Name)).Distinct().OrderBy(p => p.Id),
+    ];
 
     /// <summary>Null if the partition had been dropped at that tick. Its shards accept writes for a moment longer.</summary>
     public string? NameAt(PartitionId partition, Timestamp tick) => _partitions.TryGetValue(partition, out var known)
@@ -103,13 +127,16 @@ internal sealed class CatalogChanges(Catalog catalog, CollectionRecord collectio
 
     private void Update()
     {
-        Collection = catalog.Current.FindCollection(Collection.Id) ?? Collection;
+        var snapshot = catalog.Current;
+        var found = snapshot.FindCollection(Collection.Id);
+        (Collection, _isDropped) = (found ?? Collection, found?.State != DdlState.Created);
         if (ReferenceEquals(Collection, _indexed))
         {
             return;
         }
 
         _indexed = Collection;
+        Imports = _isDropped ? Imports : new KnownImports(snapshot, Collection); // A drop deletes the records of imports.
         var (live, dropped) = (Collection.Partitions, Collection.DroppedPartitions ?? []);
         _isImporting = live.Any(p => p.State == DdlState.Importing);
         _partitions.Clear();
@@ -126,8 +153,7 @@ internal sealed class CatalogChanges(Catalog catalog, CollectionRecord collectio
                 p => p.IsTruncated ? new CatalogChange(p.DroppedAt, Op.Truncate) : new(p.DroppedAt, Op.DropPartition, p.Name)),
             .. dropped.Select(p => new CatalogChange(p.CreatedAt, Op.CreatePartition, p.Name)),
             .. live.Where(p => !p.Id.IsPart).Select(p => new CatalogChange(p.CreatedAt, Op.CreatePartition, p.Name)),
-            .. live.Where(p => p.Id.IsPart && p.State == DdlState.Created).GroupBy(p => (p.CreatedAt, p.Name))
-                .Select(parts => new CatalogChange(parts.Key.CreatedAt, Op.Insert, parts.Key.Name, [.. parts.Select(p => p.Id).Order()])),
+            .. Imports.All.Select(import => new CatalogChange(import.VisibleAt, Op.Insert, import.Partition, import)),
         ];
         _changes = [.. changes.DistinctBy(change => change.At).OrderBy(change => change.At)];
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core;
@@ -6,7 +7,6 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Subscriptions.Reading;
 using Op = MiniMilvus.Contracts.Subscriptions.Event.Types.Op;
 using Source = MiniMilvus.Contracts.Subscriptions.Event.Types.Source;
@@ -18,14 +18,11 @@ namespace MiniMilvus.Proxy.Subscriptions.Events;
 /// The token is updated before each event and is the only state that a resumed stream needs (C2).
 /// </summary>
 internal sealed class ChangeStream(
-    ResumeToken start, LogMerge merge, CatalogChanges changes, RowScanner scanner, EventBatcher output, ProxyOptions options,
-    TimeProvider time)
+    ResumeToken start, LogMerge merge, CatalogChanges changes, LogHistory history, RowScanner scanner, RacingDeletes deletes,
+    EventBatcher output)
 {
     private readonly RowEvents _rows = new();
     private ResumeToken _token = start;
-
-    /// <summary>No row was written after this tick, as far as the stream has come.</summary>
-    private Timestamp _lastInsert = start.Tick;
 
     private CollectionRecord Collection => changes.Collection;
 
@@ -81,23 +78,14 @@ internal sealed class ChangeStream(
             await SendSchemaAsync(Collection.NextSchema ?? Collection.Schema, at, ct);
         }
 
-        // A partition that has been dropped since has no rows left, but the consumer needs it for the events that follow.
-        var partitions = Collection.Partitions.Where(p => !p.Id.IsPart).Select(p => (p.Id, p.Name, p.CreatedAt))
-            .Concat((Collection.DroppedPartitions ?? []).Select(p => (p.Id, p.Name, p.CreatedAt)))
-            .Where(p => p.CreatedAt <= at && p.Id.Value >= _token.ScanPartition.Value && changes.NameAt(p.Id, at) is not null)
-            .Distinct().OrderBy(p => p.Id).ToList();
-        foreach (var (id, name, _) in partitions)
+        foreach (var (id, name) in changes.PartitionsAt(at).FindAll(p => p.Id.Value >= _token.ScanPartition.Value))
         {
             if (ScanFrom(id) && name != CollectionRecord.DefaultPartition)
             {
                 await SendAsync(new Event { Op = Op.CreatePartition, Partition = name }, at, ct);
             }
 
-            while (Catalog.WithParts(Collection, id, at) is { IsEmpty: false } parts
-                && await scanner.NextPageAsync(Collection, parts, _token, at, mayBeLater: false, ct) is { } page)
-            {
-                await SendPageAsync(Op.Insert, Source.Snapshot, name, page, at, ct);
-            }
+            await SendScanAsync(scanner.WithParts(id, at), Source.Snapshot, name, at, ct);
         }
     }
 
@@ -105,46 +93,55 @@ internal sealed class ChangeStream(
     {
         await changes.PrepareAsync(state, ct);
         _token = _token with { Positions = state.Positions };
+        ForgetSettledImports();
         while (changes.Next(_token, state.Next?.Tick ?? state.Complete) is { } change)
         {
             // The catalog can show a drop after the stream has passed its timestamp, though never after the drop's log messages.
             var at = Timestamp.Later(change.At, _token.Tick.Plus(1));
             MoveTo(new Timestamp(at.Value - 1));
-            if (change.Op == Op.Insert)
+            if (change.Import is { } import)
             {
-                await SendImportAsync(change, at, ct);
+                await SendImportAsync(import, at, ct);
+                _token = _token with { CatalogTick = change.At, ScanPartition = default, ScanKey = null, RowsDone = 0 };
+                ForgetSettledImports();
             }
-
-            _token = _token with { CatalogTick = change.At, ScanPartition = default, ScanKey = null };
-            if (change.Op != Op.Insert)
+            else
             {
+                _token = _token with { CatalogTick = change.At };
                 await SendAsync(new Event { Op = change.Op, Partition = change.Partition }, at, ct);
             }
         }
     }
 
-    private async ValueTask SendImportAsync(CatalogChange import, Timestamp at, CancellationToken ct)
+    private void ForgetSettledImports() =>
+        _token = _token with { Imports = _token.Imports.RemoveAll(pending => changes.FindPending(pending.Part, _token) is null) };
+
+    private PendingImport? FindStart(KnownImport import) => _token.Imports.FirstOrDefault(pending => import.Parts.Contains(pending.Part));
+
+    private async ValueTask SendImportAsync(KnownImport import, Timestamp at, CancellationToken ct)
     {
-        // Compaction eventually merges the parts into their partition. From then on only the whole partition contains all their rows.
-        ScanFrom(import.Parts[0]);
-        bool IsMerged() => time.GetUtcNow().ToUnixTimeMilliseconds() >= import.At.Plus(options.ImportSeparateTime).UnixMilliseconds;
-        while (true)
+        if (FindStart(import) is not { } pending)
         {
-            var isWhole = IsMerged();
-            var parts = isWhole ? Catalog.WithParts(Collection, import.Parts[0].Whole, import.At) : import.Parts;
-            var page = await scanner.NextPageAsync(Collection, parts, _token, import.At, mayBeLater: true, ct);
-            if (isWhole != IsMerged())
-            {
-                continue;
-            }
-
-            if (page is null)
-            {
-                return;
-            }
-
-            await SendPageAsync(isWhole ? Op.Upsert : Op.Insert, Source.Import, import.Partition, page, at, ct);
+            return; // It has no rows.
         }
+
+        var (parts, isScanning) = (import.Parts.ToHashSet(), _token.ScanPartition != default);
+        if (!isScanning
+            && await history.FindRowsAsync(pending.Positions, default, _token.Tick, (part, _) => parts.Contains(part), ct) is { } rows)
+        {
+            await SendHistoryAsync(rows, 0, Source.Import, at, ct);
+            return;
+        }
+
+        // An import can be larger than the retained log. The scan reads just below its timestamp, which is rejected once compaction has
+        // merged the parts into their partition (S12).
+        if ((!isScanning && _token.RowsDone > 0) || TimeToLive.ExpiredAt(Collection, at) > import.RequestedAt)
+        {
+            throw ResumeToken.TooOld("the log no longer has the rows of an import");
+        }
+
+        ScanFrom(import.Parts[0]);
+        await SendScanAsync(import.Parts, Source.Import, import.Partition, at, ct);
     }
 
     /// <returns>False if the commit dropped the collection.</returns>
@@ -152,13 +149,17 @@ internal sealed class ChangeStream(
     {
         var (at, isUpsert) = (commit.Tick, RowEvents.IsUpsert(commit));
         MoveTo(new Timestamp(at.Value - 1));
-        for (var i = _token.MessagesDone; i < commit.Messages.Count; i++)
+        for (var i = Math.Max(0, _token.MessagesDone - Math.Sign(_token.RowsDone)); i < commit.Messages.Count; i++)
         {
             _token = _token with { MessagesDone = i + 1 };
             switch (commit.Messages[i].Body)
             {
+                case InsertBody { Partition.IsPart: true } insert
+                    when changes.FindPending(insert.Partition, _token) is { } import && FindStart(import) is null:
+                    _token = _token with { Imports = _token.Imports.Add(new(insert.Partition, _token.Positions)) };
+                    break;
                 case InsertBody { Partition.IsPart: false } insert when changes.NameAt(insert.Partition, at) is { } partition:
-                    await SendAsync(_rows.Of(isUpsert ? Op.Upsert : Op.Insert, partition, Collection, insert.Rows.Columns), at, ct);
+                    await SendMessageAsync(new() { Op = isUpsert ? Op.Upsert : Op.Insert, Partition = partition }, insert.Rows, at, ct);
                     break;
                 case DeleteBody delete when !isUpsert:
                     await SendDeleteAsync(delete, at, ct);
@@ -175,9 +176,16 @@ internal sealed class ChangeStream(
                 case TimeTickBody:
                     throw ResumeToken.TooOld($"log entry {commit.Start} was lost and has been replaced by a repair");
             }
+
+            _token = _token with { RowsDone = 0 };
         }
 
-        _lastInsert = commit.Messages.Any(message => message.Body is InsertBody) ? at : _lastInsert;
+        if (commit.Messages.Any(message => message.Body is InsertBody))
+        {
+            _token = _token with { LastInsert = at };
+            deletes.RememberInsert(at, _token.Positions);
+        }
+
         MoveTo(at);
         return true;
     }
@@ -189,13 +197,16 @@ internal sealed class ChangeStream(
             return;
         }
 
-        var keys = delete.MatchedAt == Timestamp.Zero || _lastInsert <= delete.MatchedAt
-            ? delete.Keys
-            : await scanner.WithoutSurvivorsAsync(Collection, delete, at, ct);
-        if (keys.Count > 0)
+        var header = new Event { Op = Op.Delete, Partition = partition };
+        if (delete.MatchedAt == Timestamp.Zero || _token.LastInsert <= delete.MatchedAt)
         {
-            await SendAsync(new Event { Op = Op.Delete, Partition = partition, Keys = keys.ToIds(), RowCount = (uint)keys.Count }, at, ct);
+            await SendMessageAsync(header, new RowBatch(delete.Keys.Field, [delete.Keys]), at, ct);
+            return;
         }
+
+        var (keys, spared) = await deletes.ResolveAsync(delete, at, ct);
+        await SendRowsAsync(header, new RowBatch(keys.Field, [keys]), _token.RowsDone, end => _token with { RowsDone = end }, at, ct);
+        await SendHistoryAsync(spared, keys.Count, Source.Log, at, ct);
     }
 
     private ValueTask SendSchemaAsync(CollectionSchema schema, Timestamp at, CancellationToken ct)
@@ -204,20 +215,70 @@ internal sealed class ChangeStream(
         return SendAsync(new Event { Op = Op.Schema, Schema = schema.ToWire(Collection.Name) }, at, ct);
     }
 
-    private async ValueTask SendPageAsync(Op op, Source source, string partition, RowBatch page, Timestamp at, CancellationToken ct)
+    private ValueTask SendMessageAsync(Event header, RowBatch rows, Timestamp at, CancellationToken ct) =>
+        SendRowsAsync(header, rows, _token.RowsDone, end => _token with { RowsDone = end < rows.Count ? end : 0 }, at, ct);
+
+    /// <param name="before">The number of rows of the same change that precede these.</param>
+    private async ValueTask SendHistoryAsync(
+        IAsyncEnumerable<WrittenRows> written, long before, Source source, Timestamp at, CancellationToken ct)
     {
-        var rows = _rows.Of(op, partition, Collection, page.Columns);
-        rows.Source = source;
-        _token = _token with { ScanKey = page.KeyAt(page.Count - 1) };
-        await SendAsync(rows, at, ct);
-        await output.FlushAsync(ct);
+        await foreach (var (_, partition, rows) in written)
+        {
+            var header = new Event { Op = Op.Insert, Source = source, Partition = changes.NameAt(partition.Whole, at) };
+            await SendRowsAsync(header, rows, _token.RowsDone - before, end => _token with { RowsDone = before + end }, at, ct);
+            before += rows.Count;
+        }
     }
 
-    private ValueTask SendAsync(Event change, Timestamp at, CancellationToken ct)
+    private async ValueTask SendScanAsync(ImmutableArray<PartitionId> parts, Source source, string name, Timestamp at, CancellationToken ct)
     {
-        _token = _token with { Sequence = _token.Sequence + 1 };
-        (change.Timestamp, change.Source) = (at.Value, _token.IsInSnapshot ? Source.Snapshot : change.Source);
-        return output.AddAsync(change, _token, ct);
+        while (await scanner.NextPageAsync(parts, _token, ct) is { } page)
+        {
+            var skipped = Enumerable.Range(0, page.Count).TakeWhile(i => i < _token.RowsDone && page.KeyAt(i) == page.KeyAt(0)).Count();
+            await SendRowsAsync(new Event { Op = Op.Insert, Source = source, Partition = name }, page, skipped, After, at, ct);
+            await output.FlushAsync(ct);
+            _token = After(page.Count);
+
+            // An event can end among the rows of one key.
+            ResumeToken After(int end)
+            {
+                var whole = end;
+                while (whole > 0 && end < page.Count && page.KeyAt(whole - 1) == page.KeyAt(end))
+                {
+                    whole--;
+                }
+
+                return _token with { ScanKey = whole > 0 ? page.KeyAt(whole - 1) : _token.ScanKey, RowsDone = end - whole };
+            }
+        }
+
+        _token = _token with { RowsDone = 0 };
+    }
+
+    /// <summary>Sends rows or deleted keys, in as many events as the size limit requires.</summary>
+    /// <param name="skipped">The number of rows that were sent before the stream was resumed.</param>
+    /// <param name="tokenAfter">The token after a number of the rows.</param>
+    private async ValueTask SendRowsAsync(
+        Event header, RowBatch rows, long skipped, Func<int, ResumeToken> tokenAfter, Timestamp at, CancellationToken ct)
+    {
+        for (int first = (int)Math.Min(skipped, rows.Count), count = rows.Count; first < rows.Count;)
+        {
+            count = Math.Min(count, rows.Count - first);
+            var some = count == rows.Count ? rows : rows.Take([.. Enumerable.Range(first, count)]);
+            var isSent = await TrySendAsync(_rows.Of(header, Collection, some.Columns), tokenAfter(first + count), at, ct);
+            (first, count) = isSent ? (first + count, count + (count / 8) + 1) : (first, count / 2);
+        }
+    }
+
+    private async ValueTask SendAsync(Event change, Timestamp at, CancellationToken ct) => await TrySendAsync(change, _token, at, ct);
+
+    private async ValueTask<bool> TrySendAsync(Event change, ResumeToken token, Timestamp at, CancellationToken ct)
+    {
+        token = changes.Stamp(token);
+        (change.Timestamp, change.Source) = (at.Value, token.IsInSnapshot ? Source.Snapshot : change.Source);
+        var isSent = await output.TryAddAsync(change, token, ct);
+        _token = isSent ? token : _token;
+        return isSent;
     }
 
     /// <returns>False if a resumed stream has already begun this partition.</returns>

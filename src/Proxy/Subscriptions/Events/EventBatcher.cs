@@ -3,24 +3,51 @@ using MiniMilvus.Contracts.Subscriptions;
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
 /// <summary>Combines the events that are ready into one response. The stream flushes before it waits, so this adds no delay.</summary>
+/// <param name="isResumed">Reported in the first event.</param>
+/// <param name="bytesMax">The size limit of a response.</param>
+/// <param name="sizeOf">The size of an event in the subscriber's protocol.</param>
 /// <param name="send">Receives a response and the token of its last event.</param>
-internal sealed class EventBatcher(Func<SubscribeResponse, ResumeToken, CancellationToken, Task> send)
+internal sealed class EventBatcher(
+    bool isResumed, int bytesMax, Func<Event, int> sizeOf, Func<SubscribeResponse, ResumeToken, CancellationToken, Task> send)
 {
     private const int BatchBytes = 128 << 10;
+
+    /// <summary>The tag and length of an event in its response.</summary>
+    private const int FramingBytes = 6;
 
     private SubscribeResponse _batch = new();
     private ResumeToken? _last;
     private int _bytes;
+    private bool _isFirst = true;
 
-    public async ValueTask AddAsync(Event change, ResumeToken token, CancellationToken ct)
+    /// <returns>False if the event is too large and has several rows, so that the caller must split it.</returns>
+    public async ValueTask<bool> TryAddAsync(Event change, ResumeToken token, CancellationToken ct)
     {
         change.Token = token.Encode();
+        if (_isFirst)
+        {
+            change.Resumed = isResumed;
+        }
+
+        var bytes = sizeOf(change) + FramingBytes;
+        if (bytes > bytesMax && change.RowCount > 1)
+        {
+            return false;
+        }
+
+        if (bytes > bytesMax - _bytes)
+        {
+            await FlushAsync(ct);
+        }
+
         _batch.Events.Add(change);
-        (_last, _bytes) = (token, _bytes + change.CalculateSize());
+        (_last, _bytes, _isFirst) = (token, _bytes + bytes, false);
         if (_bytes >= BatchBytes)
         {
             await FlushAsync(ct);
         }
+
+        return true;
     }
 
     public async ValueTask FlushAsync(CancellationToken ct)

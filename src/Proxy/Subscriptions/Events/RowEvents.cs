@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
@@ -15,15 +16,22 @@ internal sealed class RowEvents
 {
     private (CollectionRecord Collection, FieldId[] Columns, OutputFields Fields, TimestampOutput Timestamps)? _last;
 
-    public Event Of(Event.Types.Op op, string partition, CollectionRecord collection, ImmutableArray<Column> columns)
+    /// <summary>A copy of <paramref name="header"/> with the rows, or with the keys of a delete.</summary>
+    public Event Of(Event header, CollectionRecord collection, ImmutableArray<Column> columns)
     {
+        var rows = new Event(header) { RowCount = (uint)columns[0].Count };
+        if (header.Op == Event.Types.Op.Delete)
+        {
+            rows.Keys = columns[0].ToIds();
+            return rows;
+        }
+
         if (_last is not { } last || !ReferenceEquals(last.Collection, collection)
             || !last.Columns.SequenceEqual(columns.Select(c => c.Field)))
         {
             _last = last = (collection, [.. columns.Select(c => c.Field)], FieldsOf(collection, columns), new TimestampOutput(collection));
         }
 
-        var rows = new Event { Op = op, Partition = partition, RowCount = (uint)columns[0].Count };
         last.Fields.AddTo(rows.Fields, columns);
         last.Timestamps.Format(rows.Fields);
         return rows;

@@ -4,7 +4,6 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
@@ -13,19 +12,17 @@ using MiniMilvus.Proxy.Query;
 
 namespace MiniMilvus.Proxy.Subscriptions.Events;
 
-/// <summary>Reads from the query nodes what the log lacks: the rows of a snapshot or an import, and the survivors of a delete.</summary>
-internal sealed class RowScanner(Retriever retriever, MessageRoom room, ProxyOptions options)
+/// <summary>Reads from the query nodes what the log lacks. It returns exactly the rows at a timestamp, or fails.</summary>
+internal sealed class RowScanner(Retriever retriever, CatalogChanges changes, MessageRoom room, ProxyOptions options)
 {
-    private const int FirstPageRows = 64;
+    private const int FirstPageKeys = 64;
 
-    private long _pageRows = FirstPageRows;
+    private long _pageKeys = FirstPageKeys;
 
-    /// <summary>The next rows in key order, with the fields that the consumer knows. Null after the last page.</summary>
-    /// <param name="mayBeLater">Read the present if compaction has removed the state at <paramref name="at"/>.</param>
-    public async ValueTask<RowBatch?> NextPageAsync(
-        CollectionRecord collection, ImmutableArray<PartitionId> partitions, ResumeToken token, Timestamp at, bool mayBeLater,
-        CancellationToken ct)
+    /// <summary>All rows of the next keys at the token's tick, with the fields that the consumer knows. Null after the last page.</summary>
+    public async ValueTask<RowBatch?> NextPageAsync(ImmutableArray<PartitionId> partitions, ResumeToken token, CancellationToken ct)
     {
+        var collection = changes.Collection;
         var (key, fields) = (collection.Schema.PrimaryKey, collection.Schema.Fields);
         if (collection.Partitions.FirstOrDefault(p => p.IsReleased && partitions.Contains(p.Id)) is { } released)
         {
@@ -37,36 +34,36 @@ internal sealed class RowScanner(Retriever retriever, MessageRoom room, ProxyOpt
             new FieldOperand(key), CompareOperator.Greater,
             new ConstantOperand(last.Text is null ? FilterValue.Of(last.Number) : FilterValue.Of(last.Text)));
         var known = fields.Take(token.FieldCount > 0 ? token.FieldCount : fields.Length).Where(f => f.Function is null);
-        var page = await ReadAsync(collection, partitions, after, [.. known.Select(f => f.Id)], _pageRows, at, mayBeLater, ct);
-        if (page.Count == 0)
+        while (true)
         {
-            return null;
+            try
+            {
+                var page = await ReadAsync(partitions, after, [.. known.Select(f => f.Id)], _pageKeys, token.Tick, ct);
+                _pageKeys = Math.Clamp(2L * page.Count, FirstPageKeys, Math.Max(FirstPageKeys, options.ResultWindowMax));
+                return page.Count > 0 ? page : null;
+            }
+            catch (MiniMilvusException e) when (e.Reason == ErrorReason.MessageTooLarge && _pageKeys > 1)
+            {
+                _pageKeys /= 2; // Rows in a bucket are fetched before the page is cut to size.
+            }
         }
-
-        _pageRows = Math.Clamp(options.SubscriberBufferBytes / 2 * page.Count / Math.Max(1, page.Bytes), 1, options.ResultWindowMax);
-        return page;
     }
 
-    /// <summary>
-    /// A delete by expression spares rows that were written after it was evaluated. Returns the keys that it really removed. If the state
-    /// at its tick is gone, the present decides; a key that is misjudged then has a later event that corrects it.
-    /// </summary>
-    public async ValueTask<Column> WithoutSurvivorsAsync(CollectionRecord collection, DeleteBody delete, Timestamp at, CancellationToken ct)
+    public ImmutableArray<PartitionId> WithParts(PartitionId partition, Timestamp at) =>
+        [.. Catalog.WithParts(changes.Collection, partition, at).Union([partition])];
+
+    public async ValueTask<bool> HasAnyAsync(IEnumerable<PartitionId> partitions, Column keys, Timestamp at, CancellationToken ct)
     {
-        var (key, keys) = (collection.Schema.PrimaryKey, delete.Keys);
-        var partitions = delete.Partition == PartitionId.All
-            ? Catalog.AllPartitions(collection, at)
-            : Catalog.WithParts(collection, delete.Partition, at).Add(delete.Partition);
+        var key = changes.Collection.Schema.PrimaryKey;
         var filter = new InFilter(new FieldOperand(key), [.. Enumerable.Range(0, keys.Count).Select(keys.ValueAt)]);
-        var found = await ReadAsync(collection, partitions, filter, [key.Id], null, at, mayBeLater: true, ct);
-        var survivors = RowEvents.KeysOf(found.PrimaryKeyColumn).ToHashSet();
-        return keys.Take([.. Enumerable.Range(0, keys.Count).Where(row => !survivors.Contains(RowBatch.KeyOf(keys, row)))]);
+        return (await ReadAsync([.. partitions.SelectMany(p => WithParts(p, at))], filter, [key.Id], 1, at, ct)).Count > 0;
     }
 
     private async ValueTask<RowBatch> ReadAsync(
-        CollectionRecord collection, ImmutableArray<PartitionId> partitions, FilterExpression? filter, ImmutableArray<FieldId> fields,
-        long? limit, Timestamp at, bool mayBeLater, CancellationToken ct)
+        ImmutableArray<PartitionId> partitions, FilterExpression? filter, ImmutableArray<FieldId> fields, long limit, Timestamp at,
+        CancellationToken ct)
     {
+        var collection = changes.Collection;
         Retriever.CheckLoaded(collection);
         var request = new RetrieveRequest
         {
@@ -78,6 +75,7 @@ internal sealed class RowScanner(Retriever retriever, MessageRoom room, ProxyOpt
             Guarantee = at,
             IsExact = true,
             Limit = limit,
+            PageBytes = options.SubscriberBufferBytes / 2,
         };
         RetrieveResult result;
         try
@@ -86,13 +84,21 @@ internal sealed class RowScanner(Retriever retriever, MessageRoom room, ProxyOpt
         }
         catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained)
         {
-            result = mayBeLater
-                ? await retriever.RetrieveAsync(collection, request with { IsExact = false }, ct)
-                : throw ResumeToken.TooOld("compaction has removed rows of the snapshot");
+            throw ResumeToken.TooOld("compaction has removed rows that were not delivered yet");
         }
         finally
         {
             room.Leave(); // A stream would otherwise keep the reservation of every page until it ends.
+        }
+
+        if (result.Count == 0) // A dropped partition reads as empty, even at an earlier timestamp.
+        {
+            await changes.RefreshAsync(ct);
+            var live = changes.Collection.Partitions.Where(p => p.State != DdlState.Dropping).Select(p => p.Id);
+            if (partitions.Select(p => p.Whole).Except(live).Any())
+            {
+                throw ResumeToken.TooOld("a partition was dropped or truncated before its rows were delivered");
+            }
         }
 
         return new RowBatch(collection.Schema.PrimaryKey.Id, result.Columns);

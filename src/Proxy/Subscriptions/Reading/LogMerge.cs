@@ -106,7 +106,7 @@ internal sealed class LogMerge : IAsyncDisposable
     }
 
     /// <summary>Pulses the signal at once if every cursor has reached the tick since the last look.</summary>
-    private void Request(Timestamp tick)
+    public void Request(Timestamp tick)
     {
         var hasReached = true;
         foreach (var cursor in _cursors)
