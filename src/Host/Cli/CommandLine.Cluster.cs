@@ -76,9 +76,8 @@ internal static partial class CommandLine
             address, json,
         };
         cluster.TreatUnmatchedTokensAsErrors = false;
-        cluster.SetAction((parsed, ct) => GuardAsync(
-            () => InspectClusterVerb.RunAsync(
-                WithCoordinator(load(parsed).Options, parsed.GetValue(address)), parsed.GetValue(json), Console.Out, TimeProvider.System, ct),
+        cluster.SetAction((parsed, ct) => GuardAsync(() => InspectClusterVerb.RunAsync(
+            WithCoordinator(load(parsed).Options, parsed.GetValue(address)), parsed.GetValue(json), Console.Out, TimeProvider.System, ct),
             Unreachable));
         return cluster;
     }
