@@ -17,7 +17,7 @@ public sealed partial class MutationTests
         "data-flush-left-out", "delete-files-not-applied", "directory-flush-left-out", "epoch-file-not-raised", "epoch-not-checked",
         "guarantee-not-waited-for", "handoff-forgets-buffered-deletes", "handoff-shows-both-forms", "object-fence-not-put",
         "payload-crc-not-checked", "place-not-compared", "read-from-an-older-term-accepted", "receipts-truncated-unsaved",
-        "subscriber-ignores-slower-log",
+        "subscriber-ignores-slower-log", "token-of-a-lost-timeline-accepted",
     ];
 
     [Fact]
