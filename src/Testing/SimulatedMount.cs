@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace MiniMilvus.Storage.Disk;
 
 /// <summary>The simulated disk as one process sees it; dead after the next power cut.</summary>
@@ -108,6 +110,14 @@ internal sealed class SimulatedHandle(SimulatedDisk disk, int generation, string
         null,
         ct);
 
+    /// <summary>The copy stands in for the page cache, so it counts as mapped, like a view of a real local disk.</summary>
+    public async ValueTask<FileView> ViewAsync(CancellationToken ct)
+    {
+        var bytes = new byte[Length];
+        var read = await ReadAtAsync(0, bytes, ct);
+        return FileView.Of(new Pages(bytes.AsMemory(0, read)), isMapped: true);
+    }
+
     public ValueTask DisposeAsync() => default;
 
     private ValueTask WriteAsync(long offset, byte[] bytes, CancellationToken ct) =>
@@ -155,4 +165,11 @@ internal sealed class SimulatedHandle(SimulatedDisk disk, int generation, string
             },
             part,
             ct);
+
+    private sealed record Pages(Memory<byte> Memory) : IMemoryOwner<byte>
+    {
+        public void Dispose()
+        {
+        }
+    }
 }

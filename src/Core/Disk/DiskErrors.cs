@@ -30,7 +30,8 @@ public static class DiskErrors
 
     public static IOException NoSpace(string what) => new($"no space left on the disk: {what}", NoSpaceOnUnix);
 
-    public static IOException Unreadable(string what) => new($"the disk cannot read it: {what}", UnreadableOnUnix);
+    public static IOException Unreadable(string what) =>
+        new($"the disk cannot read it: {what}", OperatingSystem.IsWindows() ? UnreadableOnWindows : UnreadableOnUnix);
 
     /// <summary>
     /// Whether what is stored there is lost, as in a bad sector. Over a network the same error may mean a server that is away.

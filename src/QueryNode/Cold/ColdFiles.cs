@@ -161,7 +161,7 @@ internal sealed class ColdFiles(CachingObjectStore cache, IComputePool pool, Que
         var manifest = reader.Manifest;
         var files = manifest.Files.Where(f => f.Field == manifest.PrimaryKey || f.Field == FieldId.Timestamp || wanted(f.Field)).ToList();
         var (heap, mappable) = (HeapBytes(files, manifest.Rows), files.Where(IsMappable).Sum(f => f.Bytes));
-        if (heap + (mappable > cache.DiskBytesMax ? mappable : 0) is var needed && needed > options.SealedBytesMax)
+        if (heap + (mappable > cache.MappedBytesMax ? mappable : 0) is var needed && needed > options.SealedBytesMax)
         {
             throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,
                 $"segment {record.Id}: expected capacity for {needed} bytes, found QueryNode:SealedBytesMax = {options.SealedBytesMax}");

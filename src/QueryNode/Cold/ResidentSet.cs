@@ -31,7 +31,7 @@ internal sealed class ResidentSet(ColdFiles files, CatalogView catalog, QueryNod
     public TimeSpan Now => time.GetElapsedTime(_started);
 
     /// <summary>A quarter of the disk cache remains for cold reads.</summary>
-    private long DiskBytesMax => files.Cache.DiskBytesMax / 4 * 3;
+    private long DiskBytesMax => files.Cache.MappedBytesMax / 4 * 3;
 
     public void Touch(ReadView view)
     {
@@ -118,7 +118,7 @@ internal sealed class ResidentSet(ColdFiles files, CatalogView catalog, QueryNod
         try
         {
             var view = await files.Cache.TryMapAsync(file.Path, ct);
-            if (file.IsMappable && view is not null)
+            if (file.IsMappable && view is { IsMapped: true })
             {
                 residency.Pins.Enqueue(view);
                 return true;

@@ -43,6 +43,9 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
     /// <summary>What the disk tier can hold now: 0 if it is absent or failing, and less than its limit if space is short.</summary>
     public long DiskBytesMax => _disk?.Capacity ?? 0;
 
+    /// <summary>Like <see cref="DiskBytesMax"/>, but 0 if the disk's views have turned out to be heap copies.</summary>
+    public long MappedBytesMax => _disk is { CanMap: true } ? _disk.Capacity : 0;
+
     public bool MapsViews => false;
 
     public CacheStatistics Statistics

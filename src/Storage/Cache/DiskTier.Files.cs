@@ -13,6 +13,9 @@ internal sealed partial class DiskTier
 {
     private const int VerifyBufferBytes = 256 * 1024;
 
+    /// <summary>False once the disk has returned a heap copy instead of a mapping.</summary>
+    public bool CanMap { get; private set; } = true;
+
     /// <summary>Returns the new file, pinned but not yet published, or null if the disk cannot take it.</summary>
     public async ValueTask<CachedFile?> TryWriteAsync(string key, long bytes, Func<ChunkWriter, ValueTask> produce, CancellationToken ct)
     {
@@ -129,7 +132,13 @@ internal sealed partial class DiskTier
         }
 
         Require(offset == file.Bytes && Crc32C.Finish(crc) == file.Checksum);
-        return await handle.ViewAsync(ct);
+        var view = await handle.ViewAsync(ct);
+        if (!view.IsMapped && file.Bytes > 0)
+        {
+            CanMap = false;
+        }
+
+        return view;
     }
 
     private static void Require(bool isIntact)

@@ -51,6 +51,34 @@ internal static partial class NativeMethods
             ? (free, total)
             : throw LastWindowsError("GetDiskFreeSpaceEx", folder);
 
+    /// <summary>Unlike File.Move, never copies to another volume.</summary>
+    public static bool TryMoveOnWindows(string from, string to) => MoveFile(ExtendedPath(from), ExtendedPath(to), 0);
+
+    /// <summary>Renames with POSIX semantics, so the target may be open. NTFS supports this; FAT does not.</summary>
+    public static bool TryReplaceOnWindows(string from, string to)
+    {
+        const int deleteAccess = 0x10000, fileRenameInfoEx = 22, replaceIfExists = 1, posixSemantics = 2;
+        using var file = CreateFile(ExtendedPath(from), deleteAccess, FileShare.ReadWrite | FileShare.Delete, 0, FileMode.Open, 0, 0);
+        var name = MemoryMarshal.AsBytes(ExtendedPath(to).AsSpan());
+
+        // FILE_RENAME_INFO: the flags and an unused handle, each as wide as a pointer; the name's length; the terminated name.
+        byte[] info =
+            [replaceIfExists | posixSemantics, .. new byte[(2 * nint.Size) - 1], .. BitConverter.GetBytes(name.Length), .. name, 0, 0];
+        return !file.IsInvalid && SetFileInformationByHandle(file, fileRenameInfoEx, info, info.Length);
+    }
+
+    /// <summary>Requests 1 ms timers. Windows 11 ignores that while the window is hidden, unless the process opts out.</summary>
+    public static bool TryUsePreciseTimersOnWindows()
+    {
+        const int thisProcess = -1, powerThrottling = 4, version = 1, ignoreTimerResolution = 4, off = 0;
+        if (OperatingSystem.IsWindowsVersionAtLeast(10, 0, 22000))
+        {
+            _ = SetProcessInformation(thisProcess, powerThrottling, [version, ignoreTimerResolution, off], 3 * sizeof(int));
+        }
+
+        return TimeBeginPeriod(1) == 0;
+    }
+
     /// <summary>Space reserved up to a length; false where the system or the file system cannot.</summary>
     public static bool TryReserve(SafeFileHandle file, long length)
     {
@@ -186,6 +214,9 @@ internal static partial class NativeMethods
         return result != 0 && Marshal.GetLastPInvokeError() is Invalid or notATerminal or notSupported ? FSync(file) : result;
     }
 
+    /// <summary>Lifts the limit of 260 characters for a path on a drive.</summary>
+    private static string ExtendedPath(string path) => (path.StartsWith('\\') ? "" : @"\\?\") + Path.GetFullPath(path);
+
     private static IOException LastWindowsError(string call, string path)
     {
         var result = Marshal.GetHRForLastWin32Error();
@@ -217,6 +248,24 @@ internal static partial class NativeMethods
     [LibraryImport("kernel32", EntryPoint = "GetDiskFreeSpaceExW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
     [return: MarshalAs(UnmanagedType.Bool)]
     private static partial bool GetDiskFreeSpace(string folder, out long availableBytes, out long totalBytes, out long freeBytes);
+
+    [LibraryImport("kernel32", EntryPoint = "MoveFileExW", StringMarshalling = StringMarshalling.Utf16)]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool MoveFile(string from, string to, int flags);
+
+    [LibraryImport("kernel32", EntryPoint = "CreateFileW", StringMarshalling = StringMarshalling.Utf16)]
+    private static partial SafeFileHandle CreateFile(
+        string path, int access, FileShare share, nint security, FileMode mode, int flags, nint template);
+
+    [LibraryImport("kernel32")]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool SetFileInformationByHandle(SafeFileHandle file, int kind, ReadOnlySpan<byte> info, int bytes);
+
+    [LibraryImport("kernel32")]
+    private static partial int SetProcessInformation(nint process, int kind, ReadOnlySpan<int> info, int bytes);
+
+    [LibraryImport("winmm", EntryPoint = "timeBeginPeriod")]
+    private static partial int TimeBeginPeriod(int milliseconds);
 
     [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
     private static partial int FAllocate(SafeFileHandle file, int mode, long offset, long length);

@@ -106,7 +106,15 @@ public sealed class RealDisk : IDisk
         ct.ThrowIfCancellationRequested();
         Guard(() =>
         {
-            File.Move(Resolve(from), Resolve(to), overwrite: true);
+            if (OperatingSystem.IsWindows())
+            {
+                WindowsFiles.Replace(Resolve(from), Resolve(to));
+            }
+            else
+            {
+                File.Move(Resolve(from), Resolve(to), overwrite: true);
+            }
+
             return true;
         });
         return default;
@@ -116,11 +124,14 @@ public sealed class RealDisk : IDisk
     {
         ct.ThrowIfCancellationRequested();
         return _queue.RunAsync(
-            static full => Guard(() =>
+            full => Guard(() =>
             {
                 try
                 {
-                    File.Delete(full);
+                    if (!OperatingSystem.IsWindows() || !WindowsFiles.TryDelete(_root, full))
+                    {
+                        File.Delete(full);
+                    }
                 }
                 catch (DirectoryNotFoundException)
                 {
@@ -176,6 +187,7 @@ public sealed class RealDisk : IDisk
     {
         if (OperatingSystem.IsWindows())
         {
+            WindowsFiles.Sweep(_root); // Deleted files must not make the disk look full.
             return NativeMethods.SpaceOnWindows(_root);
         }
 
@@ -218,7 +230,7 @@ public sealed class RealDisk : IDisk
         {
             try
             {
-                var names = list(full).Select(path => Path.GetFileName(path)!).ToArray();
+                var names = list(full).Select(path => Path.GetFileName(path)!).Where(name => !WindowsFiles.IsDeleted(name)).ToArray();
                 Array.Sort(names, StringComparer.Ordinal);
                 return names;
             }

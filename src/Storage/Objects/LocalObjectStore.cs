@@ -31,7 +31,7 @@ public sealed class LocalObjectStore : IObjectStore
         _staging = new StagingFolder(disk, root, writer);
     }
 
-    public bool MapsViews => !_disk.IsRemote && !OperatingSystem.IsWindows();
+    public bool MapsViews => !_disk.IsRemote;
 
     /// <summary>
     /// Opens the store in a folder of the disk that no other process writes to; removes what interrupted puts left there.

@@ -7,6 +7,7 @@ using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
+using MiniMilvus.Woodpecker.Tests;
 
 namespace MiniMilvus.QueryNode.Tests.Cold;
 
@@ -88,6 +89,21 @@ public sealed class ResidencyTests
         await using var world = await FilledAsync();
         await using var lazy = await LazyNode.StartAsync(world, s_oneFits, NewDisk(), diskBytes: 50_000);
         Assert.Contains("Cache:DiskBytesMax", await PrewarmAsync(world, lazy, TimeSpan.Zero), StringComparison.Ordinal);
+        Assert.Equal(2000, (await world.KeysAsync(50, node: lazy.Node)).Count);
+    }
+
+    /// <summary>Both segments fit only if their vectors take no memory.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Cached_files_count_as_memory_unless_they_are_mapped(bool canMap)
+    {
+        await using var world = await FilledAsync();
+        await using var lazy = await LazyNode.StartAsync(
+            world, new QueryNodeOptions { SealedBytesMax = 280_000 }, canMap ? NewDisk() : new CopyingDisk(NewDisk()));
+        Assert.Equal(canMap, await PrewarmAsync(world, lazy, TimeSpan.Zero) is null);
+        await lazy.Journal.WaitAsync(LazyNode.Promoted);
+        Assert.Equal(canMap ? 2 : 1, lazy.Resident.Length);
         Assert.Equal(2000, (await world.KeysAsync(50, node: lazy.Node)).Count);
     }
 
@@ -233,4 +249,11 @@ public sealed class ResidencyTests
         world.Time.Advance(2 * ResidentSet.Hysteresis);
         return condition();
     });
+
+    /// <summary>Its files have the default view, which is a copy on the heap.</summary>
+    private sealed class CopyingDisk(IDisk disk) : PassingDisk(disk)
+    {
+        public override async ValueTask<IDiskFile> OpenAsync(string path, DiskOpenMode mode, CancellationToken ct) =>
+            new PassingFile(await base.OpenAsync(path, mode, ct));
+    }
 }

@@ -150,7 +150,8 @@ public sealed class CacheDiskTests
         world.Put("b");
         Assert.Equal((1, 0), (world.Read("b", "view"), world.Read("b", "view")));
         Assert.Equal("123456789"u8, view.Bytes.Span);
-        Assert.True(OperatingSystem.IsWindows() || (view.IsMapped && (int)File.GetUnixFileMode(files) == 0b111_000_000));
+        Assert.True(view.IsMapped);
+        Assert.True(OperatingSystem.IsWindows() || (int)File.GetUnixFileMode(files) == 0b111_000_000);
         folder.Delete();
     }
 

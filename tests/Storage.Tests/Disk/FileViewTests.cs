@@ -1,5 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 
@@ -18,11 +19,15 @@ public sealed class FileViewTests : IDisposable
     {
         var store = await OpenAsync();
         using var view = await store.ViewAsync("a", default);
-        Assert.Equal(!OperatingSystem.IsWindows(), view.IsMapped);
-        await store.PutAsync("a", new ReadOnlySequence<byte>(new byte[] { 1 }), PutCondition.Always, default);
+        Assert.True(view.IsMapped);
+        var error = await Record.ExceptionAsync(
+            async () => await store.PutAsync("a", new ReadOnlySequence<byte>(new byte[] { 1 }), PutCondition.Always, default));
+
+        // A Windows file system without POSIX renames rejects the put, and must then keep the old object.
+        Assert.True(error is null || (OperatingSystem.IsWindows() && error is MiniMilvusException { Kind: ErrorKind.Unavailable }));
         using (var second = await store.ViewAsync("a", default))
         {
-            Assert.Equal([1], second.Bytes.ToArray());
+            Assert.Equal(error is null ? [1] : s_content, second.Bytes.ToArray());
         }
 
         await store.DeleteAsync("a", default);
@@ -36,10 +41,7 @@ public sealed class FileViewTests : IDisposable
         var pin = view.Bytes[64..].Pin();
         view.Dispose();
         Assert.True(Same(pin));
-        if (view.IsMapped)
-        {
-            Assert.Throws<ObjectDisposedException>(() => view.Bytes.Span.Length);
-        }
+        Assert.Throws<ObjectDisposedException>(() => view.Bytes.Span.Length);
 
         pin.Dispose();
         if (OperatingSystem.IsLinux())
@@ -47,6 +49,25 @@ public sealed class FileViewTests : IDisposable
             Assert.DoesNotContain(
                 await File.ReadAllLinesAsync("/proc/self/maps"), line => line.Contains(_folder.Path, StringComparison.Ordinal));
         }
+    }
+
+    [Fact]
+    public async Task Deleting_a_mapped_object_frees_its_key_and_folder_at_once_and_its_space_after_the_view()
+    {
+        var disk = new RealDisk(_folder.Path);
+        var store = await LocalObjectStore.OpenAsync(disk, "objects", default);
+        await store.PutAsync("segment/a", new ReadOnlySequence<byte>(s_content), PutCondition.Absent, default);
+        using (var view = await store.ViewAsync("segment/a", default))
+        {
+            await store.DeleteAsync("segment/a", default);
+            Assert.DoesNotContain("segment", await disk.ListFoldersAsync("objects", default));
+            Assert.Empty(await disk.ListFilesAsync("", default));
+            await store.PutAsync("segment/a", new ReadOnlySequence<byte>(new byte[1]), PutCondition.Absent, default);
+            Assert.True(view.Bytes.Span.SequenceEqual(s_content));
+        }
+
+        await store.DeleteAsync("segment/a", default);
+        Assert.Empty(Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories));
     }
 
     private static unsafe bool Same(MemoryHandle pin) =>

@@ -95,7 +95,7 @@ public sealed class RealDiskTests
         await using var file = await disk.OpenAsync("file", DiskOpenMode.Read, Never);
         using var view = await file.ViewAsync(Never);
         Assert.Equal([1, 2, 3], view.Bytes.ToArray());
-        Assert.Equal(!isRemote && !OperatingSystem.IsWindows(), view.IsMapped);
+        Assert.Equal(!isRemote, view.IsMapped);
         folder.Delete();
     }
 

@@ -102,7 +102,6 @@ internal sealed class RealDiskFile(OpenFiles files, OpenFiles.Entry entry, strin
         return default;
     }
 
-    /// <summary>Mapped where the file stays, but not on Windows: there a file that is mapped cannot be deleted.</summary>
     public ValueTask<FileView> ViewAsync(CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
@@ -118,7 +117,7 @@ internal sealed class RealDiskFile(OpenFiles files, OpenFiles.Entry entry, strin
     private FileView View()
     {
         var length = checked((int)Length);
-        if (length > 0 && maps && !OperatingSystem.IsWindows())
+        if (length > 0 && maps)
         {
             return With(false, static (handle, length) => FileView.Of(new MappedPages(handle, length), isMapped: true), length);
         }

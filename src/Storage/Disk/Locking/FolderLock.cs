@@ -25,7 +25,8 @@ public sealed class FolderLock : IDisposable
     /// <summary>Takes the folder. Throws Conflict at once when another process (or another part of this one) has it.</summary>
     public static FolderLock Acquire(string folder)
     {
-        var held = Lock(folder, FileAccess.ReadWrite, FileShare.None);
+        // Windows must allow Forget to delete the open file. Elsewhere, only None makes the lock exclusive.
+        var held = Lock(folder, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None);
         File.WriteAllText(Path.Combine(folder, OwnerName), Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
         return new FolderLock(held, IsHeld(held.Name));
     }
