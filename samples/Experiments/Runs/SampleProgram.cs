@@ -5,6 +5,7 @@ using Grpc.Core;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Wiring;
+using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Experiments;
 
@@ -29,6 +30,11 @@ internal sealed class SampleProgram(
     public Task<int> RunAsync(string[] args)
     {
         Gen0Size.Enlarge();
+        if (!OwnProcess.TryUsePreciseTimers())
+        {
+            Console.Error.WriteLine("warning: 1 ms timers are not available, so latencies may be up to 16 ms too high");
+        }
+
         return args is [ServeVerb.Name] ? ServeVerb.RunAsync() : InvokeAsync(args);
     }
 

@@ -46,7 +46,6 @@ internal sealed class CoordinatorDialer(string addresses, TimeProvider time)
             if (socket is not null)
             {
                 _closedSince = 0;
-                socket.NoDelay = true;
                 return new NetworkStream(socket, ownsSocket: true);
             }
 
@@ -89,18 +88,25 @@ internal sealed class CoordinatorDialer(string addresses, TimeProvider time)
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var attempt = new SocketAsyncEventArgs { RemoteEndPoint = target };
         attempt.Completed += (_, _) => done.SetResult();
-        if (Socket.ConnectAsync(SocketType.Stream, ProtocolType.Tcp, attempt))
+        var socket = PeerSocket.Create();
+        if (socket.ConnectAsync(attempt))
         {
             await done.Task.WaitAsync(timeout, time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!done.Task.IsCompleted)
             {
                 Socket.CancelConnectAsync(attempt);
+                socket.Dispose();
                 await done.Task;
-                attempt.ConnectSocket?.Dispose();
                 return (null, SocketError.TimedOut);
             }
         }
 
-        return (attempt.SocketError == SocketError.Success ? attempt.ConnectSocket : null, attempt.SocketError);
+        if (attempt.SocketError != SocketError.Success)
+        {
+            socket.Dispose();
+            return (null, attempt.SocketError);
+        }
+
+        return (socket, SocketError.Success);
     }
 }

@@ -15,7 +15,7 @@ internal sealed class PortProbe(TimeProvider time) : INodeProbe
 
         using var limit = new CancellationTokenSource(TransportLimits.CoordinatorConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
-        using var client = new TcpClient();
+        using var client = PeerSocket.Create();
         try
         {
             await client.ConnectAsync(node.Host, node.Port, either.Token);

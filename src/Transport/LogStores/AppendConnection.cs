@@ -38,7 +38,7 @@ internal sealed class AppendConnection : IDisposable
     public static async Task<AppendConnection> OpenAsync(
         string host, int port, ReadOnlyMemory<byte> ticket, IRoleTls? tls, CancellationToken ct)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = PeerSocket.Create();
         try
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);

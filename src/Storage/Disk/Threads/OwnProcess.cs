@@ -3,6 +3,9 @@ namespace MiniMilvus.Storage.Disk;
 /// <summary>The process that this is.</summary>
 public static class OwnProcess
 {
+    /// <summary>Makes waits accurate to about 1 ms until the process exits. By default, Windows rounds them up to 15.6 ms ticks.</summary>
+    public static bool TryUsePreciseTimers() => !OperatingSystem.IsWindows() || NativeMethods.TryUsePreciseTimersOnWindows();
+
     /// <summary>
     /// Starts its program again with the same arguments and one more environment variable. It keeps its id, its folder and its streams.
     /// Returns only where that cannot be done: anywhere but on Linux.
