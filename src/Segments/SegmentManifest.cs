@@ -71,7 +71,7 @@ public sealed record SegmentManifest
 }
 
 [
-    JsonSourceGenerationOptions(WriteIndented = true, UseStringEnumConverter = true, RespectNullableAnnotations = true,
+    JsonSourceGenerationOptions(WriteIndented = true, NewLine = "\n", UseStringEnumConverter = true, RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(SegmentManifest))]
 internal sealed partial class SegmentJson : JsonSerializerContext;

@@ -115,6 +115,14 @@ public sealed class GoldenTests
     }
 
     [Fact]
+    public void Manifest_with_Windows_line_endings_opens()
+    {
+        var text = Encoding.UTF8.GetString(Sample.Backup().Encode());
+        var json = (text[..text.LastIndexOf(',')] + "\n}").ReplaceLineEndings("\r\n");
+        Assert.Equal(Sample.Backup().Encode(), BackupManifest.Decode(ManifestChecksum.Append(Encoding.UTF8.GetBytes(json)), "m").Encode());
+    }
+
+    [Fact]
     public async Task A_backups_manifest_of_version_1_opens_and_is_still_written()
     {
         var manifest = Sample.Backup();
