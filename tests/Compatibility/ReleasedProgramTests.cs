@@ -44,7 +44,7 @@ public sealed class ReleasedProgramTests
             start.ArgumentList.Add(folder.Path);
             using var sample = Process.Start(start)!;
             var errors = sample.StandardError.ReadToEndAsync();
-            var printed = await sample.StandardOutput.ReadToEndAsync().WaitAsync(Patience);
+            var printed = (await sample.StandardOutput.ReadToEndAsync().WaitAsync(Patience)).ReplaceLineEndings("\n");
             await sample.WaitForExitAsync().WaitAsync(Patience);
             Assert.True(sample.ExitCode == 0, await errors);
             string[] acked = ["acked  0/0", "acked  0/1", "acked  0/2"];

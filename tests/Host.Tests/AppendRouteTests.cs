@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -103,9 +102,8 @@ public sealed class AppendRouteTests : IDisposable
     [Fact]
     public async Task Appends_leave_gRPC_when_the_port_for_them_can_be_reached_again()
     {
-        using var refuses = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        refuses.Bind(new IPEndPoint(IPAddress.Loopback, 0)); // and does not listen
-        var service = new NewerStore(_store, _port) { Port = ((IPEndPoint)refuses.LocalEndPoint!).Port };
+        var refuses = RefusingPort.Take();
+        var service = new NewerStore(_store, _port) { Port = refuses.Port };
         await using var app = await ServeAsync(service);
         using var channel = GrpcChannel.ForAddress(app.Urls.Single());
         var time = new ManualTime();

@@ -29,16 +29,14 @@ public sealed class ConnectionsTests
     [Theory, InlineData(true), InlineData(false)]
     public async Task Dialing_waits_while_no_coordinator_listens_and_ends_when_one_does(bool isTarget)
     {
-        using var target = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        using var other = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        target.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        other.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var (target, other) = (RefusingPort.Take(), RefusingPort.Take());
         var (time, pause) = (new ManualTime(), TimeSpan.FromMilliseconds(25));
-        var dialing = new CoordinatorDialer($"{target.LocalEndPoint},{other.LocalEndPoint}", time)
-            .ConnectAsync(new DnsEndPoint("127.0.0.1", ((IPEndPoint)target.LocalEndPoint!).Port), default).AsTask();
+        var dialing = new CoordinatorDialer($"{target},{other}", time)
+            .ConnectAsync(new DnsEndPoint("127.0.0.1", target.Port), default).AsTask();
         await time.ArmedAsync(pause);
 
-        (isTarget ? target : other).Listen();
+        using var listener = new TcpListener(isTarget ? target : other);
+        listener.Start();
         time.Advance(pause);
 
         var error = await Record.ExceptionAsync(async () => await (await dialing.WaitAsync(TimeSpan.FromSeconds(30))).DisposeAsync());
@@ -48,31 +46,29 @@ public sealed class ConnectionsTests
     [Fact]
     public async Task Unreachable_etcd_is_reported_with_its_address_and_the_cause()
     {
-        using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var options = new EtcdOptions { Endpoints = [$"{closed.LocalEndPoint}"], RequestTimeout = TimeSpan.FromMinutes(1) };
+        var closed = RefusingPort.Take();
+        var options = new EtcdOptions { Endpoints = [$"{closed}"], RequestTimeout = TimeSpan.FromMinutes(1) };
 
         var error = await Assert.ThrowsAsync<MiniMilvusException>(
             async () => await EtcdMetaStore.OpenAsync(options, TimeProvider.System, default));
 
-        Assert.Equal($"etcd http://{closed.LocalEndPoint}: get of 'open': Connection refused", error.Message);
+        Assert.Equal($"etcd http://{closed}: get of 'open': {RefusingPort.Message}", error.Message);
         Assert.DoesNotContain("connecting to subchannel", error.ToString(), StringComparison.Ordinal);
     }
 
     [Theory, InlineData(false), InlineData(true)]
     public async Task Connection_failure_names_the_role_the_address_and_the_cause(bool asNode)
     {
-        using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var closed = RefusingPort.Take();
         using var connections = Connections.ToRoles("");
-        var address = $"{closed.LocalEndPoint}";
+        var address = $"{closed}";
         var meta = new RemoteMetaStore(asNode ? connections.ConnectToCoordinator(address) : connections.Connect(address));
 
         var unary = await Assert.ThrowsAsync<MiniMilvusException>(async () => await meta.GetAsync("key", default));
         var stream = await Assert.ThrowsAsync<MiniMilvusException>(async () => await meta.WatchAsync("", 0, default).FirstAsync());
 
         Assert.All([unary, stream], e => Assert.Equal(
-            (ErrorKind.Unavailable, $"another role does not answer: coordinator at {closed.LocalEndPoint}: Connection refused"),
+            (ErrorKind.Unavailable, $"another role does not answer: coordinator at {closed}: {RefusingPort.Message}"),
             (e.Kind, e.Message)));
     }
 }

@@ -23,13 +23,12 @@ public sealed class RemoteStreamingHandlerTests
     [Fact]
     public async Task Append_to_a_node_that_takes_no_connection_was_not_written()
     {
-        using var port = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        port.Bind(new IPEndPoint(IPAddress.Loopback, 0)); // and nobody listens
+        var port = RefusingPort.Take();
         using var connections = new Connections(shown: null);
-        using var handler = new RemoteStreamingHandler(connections.Connect(port.LocalEndPoint!.ToString()!));
+        using var handler = new RemoteStreamingHandler(connections.Connect(port.ToString()));
         var error = await Assert.ThrowsAsync<MiniMilvusException>(() => AppendAsync(handler));
         Assert.Equal(ErrorKind.Fenced, error.Kind);
-        Assert.EndsWith($"streaming node at {port.LocalEndPoint}: Connection refused", error.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"streaming node at {port}: {RefusingPort.Message}", error.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Every restart of a streaming node would else leave a connection behind in each process that writes.</summary>

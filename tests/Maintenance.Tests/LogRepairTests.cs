@@ -12,6 +12,7 @@ public sealed class LogRepairTests
 {
     private static async Task<List<LogMessage>> RepairAsync(LoggedWorld world, params LogPosition[] hurt)
     {
+        await world.ReleaseFilesAsync();
         var before = await world.MessagesAsync();
         foreach (var entry in hurt.Reverse())
         {
@@ -121,6 +122,7 @@ public sealed class LogRepairTests
         await world.InsertAsync(segment, 1);
         await world.AppendAsync(true, rollsBehind: 1, LoggedWorld.Insert(segment, 2), LoggedWorld.Insert(segment, 3));
         await world.InsertAsync(segment, 4);
+        await world.ReleaseFilesAsync();
         var before = await world.MessagesAsync();
         var transaction = before.Where(m => m.Transaction != Timestamp.Zero).Select(m => m.Position).ToList();
         Assert.Equal([0, 0, 1, 1], transaction.Select(p => p.Segment));

@@ -321,6 +321,9 @@ internal sealed class LoggedWorld : IAsyncDisposable
         }
     }
 
+    /// <summary>A real repair runs after the writer has exited. On Windows, its open file could prevent the replacement.</summary>
+    public ValueTask ReleaseFilesAsync() => OperatingSystem.IsWindows() ? _writer!.DisposeAsync() : default;
+
     public Task TruncateAsync(LogPosition until) => _log.TruncateAsync(PChannel.Name, until, Never).AsTask();
 
     /// <summary>Flips a bit of the block that holds an entry, or the same bit back; the log must lie in a folder.</summary>
@@ -335,7 +338,7 @@ internal sealed class LoggedWorld : IAsyncDisposable
 
         using var file = File.OpenHandle(
             Directory.EnumerateFiles(_folder.Path, $"{entry.Segment:D8}.wal", SearchOption.AllDirectories).Single(),
-            FileMode.Open, FileAccess.ReadWrite);
+            FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         var one = new byte[1];
         RandomAccess.Read(file, one, offset);
         one[0] ^= 1;

@@ -147,7 +147,7 @@ public sealed class ScrubTests : IDisposable
 
     private static void Flip(string path)
     {
-        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite);
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         var one = new byte[1];
         RandomAccess.Read(file, one, 100_000);
         one[0] ^= 1;

@@ -7,7 +7,12 @@ public sealed class CheckoutTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("minimilvus-checkout-");
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose()
+    {
+        // Git's objects are read-only, which prevents their deletion on Windows.
+        Array.ForEach(_folder.GetFiles("*", SearchOption.AllDirectories), file => file.IsReadOnly = false);
+        _folder.Delete(recursive: true);
+    }
 
     [Theory]
     [InlineData("src/Core", true, false)]

@@ -20,7 +20,7 @@ internal static class Tools
 {
     public static bool IsOnPath(string tool)
         => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-            .Any(folder => folder.Length > 0 && File.Exists(Path.Combine(folder, tool)));
+            .Any(folder => folder.Length > 0 && File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? $"{tool}.exe" : tool)));
 
     public static async Task<(int Code, string Output)> RunAsync(string program, params string[] arguments)
     {
