@@ -67,8 +67,8 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
         _sessions = new SessionRegistry(meta, History);
         _assigner = new ChannelAssigner(meta, options, History, time, logger);
         _nodes = new NodeMembership(_sessions, _assigner, _ids, probe, new FailureDetector(options.FailoverTimeout, time), time, logger);
-        _segments = new SegmentCatalog(meta, _assigner.RequireTerm, logger);
         var context = new DdlContext(meta, streaming, _ids, async ct => (await _oracle.AllocateAsync(1, ct)).First, options, time);
+        _segments = new SegmentCatalog(meta, _assigner.RequireTerm, context.Copies, logger);
         var abandoned = new AbandonedData(context, objects, logger);
         _ddl = new DdlExecutor(context, _assigner.Channels, objects, abandoned, options.Compaction, options.Retention, logger);
     }

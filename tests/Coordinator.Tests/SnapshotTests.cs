@@ -140,6 +140,9 @@ public sealed class SnapshotTests
         await world.CompactAsync(input, purgedUntil: await world.NowAsync());
         await RejectedAsync(at, "compaction");
 
+        // F7: a data node of that version would not retain the rows.
+        var mark = """{"version":2,"id":"old","isPlaced":true}"""u8.ToArray();
+        await world.World.Meta.TransactAsync([], [new MetaOperation.Put(Storage.DeploymentMark.MetaKey, mark)], default);
         await world.ExecuteAsync(new CreatePartition("default", "c", "p"));
         foreach (var discard in new DdlCommand[] { new DropPartition("default", "c", "p"), new TruncateCollection("default", "c") })
         {
@@ -153,6 +156,74 @@ public sealed class SnapshotTests
             Assert.Contains(reason, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("f", at: time))).Message);
             Assert.Null(await world.World.FindAsync("f"));
         }
+    }
+
+    [Fact]
+    public async Task Restart_does_not_use_up_the_retention_period()
+    {
+        using var world = await StartAsync();
+        var (segment, at) = (await world.FlushAsync(), await world.NowAsync());
+        world.World.Time.Pass(TimeSpan.FromSeconds(6));
+        await world.RestartAsync();
+        await world.NowAsync();
+        await world.RestartAsync();
+        Assert.True(await world.NowAsync() > at.Plus(TimeSpan.FromSeconds(10)));
+        await world.ForkAsync("f", at: at);
+        Assert.Equal(segment.ManifestPath, Assert.Single(await world.SegmentsAsync("f")).ManifestPath);
+    }
+
+    [Fact]
+    public async Task Fork_reaches_past_a_truncation_until_its_segments_are_dropped()
+    {
+        using var world = await StartAsync();
+        await world.ExecuteAsync(new AlterCollection("default", "c", s_none.Add(RetentionPeriod.Property, "3600"), []));
+        var (segment, at) = (await world.FlushAsync(), await world.NowAsync());
+        for (var i = 0; i < 260; i++) // More than are remembered for subscribers.
+        {
+            await world.ExecuteAsync(new TruncateCollection("default", "c"));
+        }
+
+        await world.ForkAsync("f", at: at);
+        Assert.Equal(segment.ManifestPath, Assert.Single(await world.SegmentsAsync("f")).ManifestPath);
+        await world.Role.CommitAsync(new DropSegments(world.Shard, world.Term, world.Source.Id, [segment.Id]), default);
+        Assert.Equal(ErrorReason.NotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("late", at: at))).Reason);
+    }
+
+    [Fact]
+    public async Task Fork_has_the_time_to_live_of_its_timestamp_or_is_rejected()
+    {
+        using var world = await StartAsync();
+        await world.ExecuteAsync(new AlterCollection("default", "c", s_none.Add(RetentionPeriod.Property, "3600"), []));
+        var before = new List<Timestamp>();
+        while (before.Count < 257)
+        {
+            before.Add(await world.NowAsync());
+            await world.ExecuteAsync(new AlterCollection("default", "c", s_none.Add(TimeToLive.Property, $"{before.Count}"), []));
+        }
+
+        await world.ForkAsync("f", at: before[1]);
+        Assert.Equal(TimeSpan.FromSeconds(1), TimeToLive.Of((await world.World.FindAsync("f"))!));
+        Assert.Equal(ErrorReason.NotRetained, (await FailsAsync(ErrorKind.Invalid, world.ForkAsync("forgotten", at: before[0]))).Reason);
+    }
+
+    [Fact]
+    public async Task Index_commits_list_the_segment_catalog_once_per_fork()
+    {
+        using var world = await StartAsync();
+        var (segment, id) = (await world.FlushAsync(), await world.Role.AllocateIdsAsync(6, default));
+        await world.SnapshotAsync();
+        foreach (var fork in new[] { "f", "g" })
+        {
+            await world.ForkAsync(fork, "s");
+            for (var i = 0; i < 3; i++)
+            {
+                var index = new SegmentIndexRecord(id++, new FieldId(101), $"{id}.idx", 1);
+                await world.Role.CommitAsync(new CommitIndex(world.Shard, world.Term, segment.Id, index), default);
+            }
+        }
+
+        Assert.Equal(2, world.World.Meta.Listed.Count(prefix => prefix == CatalogKeys.SegmentPrefix));
+        Assert.Equal(6, Assert.Single(await world.SegmentsAsync("g")).Indexes.Length);
     }
 
     /// <summary>S12, F1: its rows are older than its end.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Coordinator.Sessions;
@@ -44,6 +45,9 @@ internal sealed class CountingMeta(IMetaStore inner) : IMetaStore
 {
     public int Writes { get; private set; }
 
+    /// <summary>The prefix of each range read.</summary>
+    public ConcurrentQueue<string> Listed { get; } = new();
+
     /// <summary>How many watches were started.</summary>
     public int Watches { get; private set; }
 
@@ -60,7 +64,11 @@ internal sealed class CountingMeta(IMetaStore inner) : IMetaStore
 
     public ValueTask<MetaEntry?> GetAsync(string key, CancellationToken ct) => inner.GetAsync(key, ct);
 
-    public ValueTask<MetaRange> RangeAsync(string prefix, CancellationToken ct) => inner.RangeAsync(prefix, ct);
+    public ValueTask<MetaRange> RangeAsync(string prefix, CancellationToken ct)
+    {
+        Listed.Enqueue(prefix);
+        return inner.RangeAsync(prefix, ct);
+    }
 
     public async ValueTask<MetaTransactionResult> TransactAsync(
         ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)

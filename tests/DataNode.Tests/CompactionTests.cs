@@ -153,6 +153,26 @@ public sealed partial class CompactionTests
         await CompactionTruth.CheckAsync(world, snapshot, shard);
     }
 
+    /// <summary>F5: a fork from before the change needs the rows, however old they are.</summary>
+    [Fact]
+    public async Task New_time_to_live_expires_rows_as_of_its_change()
+    {
+        await using var world = Compacting(Eager);
+        await using var node = world.Start();
+        var shard = await world.CreateCollectionAsync(10);
+        var record = (await world.UntilAsync(s => s.FindCollection(Collection) is not null)).FindCollection(Collection)!;
+        var segment = await world.CreateSegmentAsync(shard);
+        var changed = world.Log.Append(shard, World.Insert(shard, segment, 1, 2)).Plus(TimeSpan.FromSeconds(50));
+        record = record with { Properties = record.Properties.Add(TimeToLive.Property, "1"), FormerTimesToLive = [new(null, changed)] };
+        await world.Coordinator.PutAsync(CatalogKeys.Collection(Collection), CatalogCodec.Encode(record));
+        world.Log.Pass(TimeSpan.FromSeconds(75));
+        await world.ManualFlushAsync(shard, segment);
+
+        var snapshot = await world.UntilAsync(s => s.FindSegment(Collection, segment)?.State == SegmentState.Compacted);
+        Assert.Equal(changed, snapshot.SegmentsOf(Collection).Values.Max(s => s.PurgedUntil));
+        Assert.Equal(Timestamp.Zero, Compaction.Expiry.Of(snapshot, Collection, shard, new Timestamp(changed.Value - 1)).Until);
+    }
+
     [Fact]
     public async Task Expired_rows_are_purged_by_log_time_and_older_reads_are_refused()
     {

@@ -68,8 +68,8 @@ internal sealed class CompactionDdl(DdlContext context, CompactionOptions option
         var limits = options.For(collection);
         var isForceMerge = command.TargetBytes > 0;
         limits = isForceMerge ? limits with { SegmentBytesMax = Math.Min(limits.SegmentBytesMax, command.TargetBytes) } : limits;
-        return CompactionPlanner
-            .Plan(segments, limits, s => isForceMerge || HasDeletes(s), isForced: true, CompactionPlanner.HomesOf(collection, options, now))
+        var homeOf = CompactionPlanner.HomesOf(collection, options, now, horizon);
+        return CompactionPlanner.Plan(segments, limits, s => isForceMerge || HasDeletes(s), isForced: true, homeOf)
             // A force merge reports a plan for every segment, but rewriting one alone would only cost its index.
             .Select(p => p.Inputs is [var alone] && !HasDeletes(alone)
                 ? new CompactionPlan(p.Channel, p.Partition, [alone.Id], CompactionPlanState.Completed, alone.Id)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Coordinator.Snapshots;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
@@ -24,6 +25,8 @@ internal sealed class DdlContext(IMetaStore meta, IStreamingClient streaming, II
     /// alone. Whoever holds it waits for no other gate.
     /// </summary>
     public AsyncGate Gate { get; } = new();
+
+    public SegmentCopies Copies { get; } = new(meta);
 
     public IMetaStore Meta => meta;
 

@@ -281,6 +281,7 @@ internal sealed class DdlExecutor(
         var properties = record.Properties.RemoveRange(command.Remove).SetItems(set);
         var changed = record with { Properties = properties, Schema = schema, Consistency = consistency };
         changed = LoadDdl.Follow(changed, [.. set.Keys, .. command.Remove]);
+        changed = await new HistoryRecorder(context).AddTimeToLiveAsync(record, changed, ct);
         return await context.UpdateAsync(changed, entry, ct);
     }
 }

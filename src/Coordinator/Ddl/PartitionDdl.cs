@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using MiniMilvus.Coordinator.Snapshots;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Coordinator.Ddl;
@@ -11,6 +11,8 @@ namespace MiniMilvus.Coordinator.Ddl;
 /// <summary>Partitions: an intent in the collection's record, a message in the log of every shard, then the commit (S11).</summary>
 internal sealed class PartitionDdl(DdlContext context)
 {
+    private readonly HistoryRecorder _history = new(context);
+
     public async ValueTask<long> CreateAsync(CreatePartition command, CancellationToken ct)
     {
         SchemaRules.CheckPartitionName(command.Name);
@@ -68,16 +70,16 @@ internal sealed class PartitionDdl(DdlContext context)
             // With its imported parts; and two, when the name was given again while the drop of the first was interrupted.
             dropping = [.. record.Partitions.Where(p => p.Name == command.Name).Select(p => p with { State = DdlState.Dropping })];
             var partitions = record.Partitions.Select(p => dropping.FirstOrDefault(d => d.Id == p.Id) ?? p).ToImmutableArray();
-            revision = partitions.SequenceEqual(record.Partitions)
-                ? entry.ModRevision
-                : await context.UpdateAsync(Changed(record, partitions, await context.NowAsync(ct)), entry, ct);
+            revision = entry.ModRevision;
+            if (!partitions.SequenceEqual(record.Partitions))
+            {
+                var dropped = record.Partitions.Except(partitions).Where(p => !p.Id.IsPart);
+                record = await _history.AddDropAsync(record, dropped, await context.NowAsync(ct), isTruncated: false, ct);
+                revision = await context.UpdateAsync(record with { Partitions = partitions }, entry, ct);
+            }
         }
 
         return dropping.IsEmpty ? revision : await FinishAsync(record, dropping, ct);
-
-        static CollectionRecord Changed(CollectionRecord old, ImmutableArray<PartitionRecord> partitions, Timestamp now) =>
-            DroppedPartition.AddTo(old, old.Partitions.Except(partitions).Where(p => !p.Id.IsPart), now, isTruncated: false)
-                with { Partitions = partitions, RowsDroppedAt = now };
     }
 
     /// <summary>
@@ -95,9 +97,8 @@ internal sealed class PartitionDdl(DdlContext context)
             var parts = record.Partitions.Where(p => p.State is DdlState.Created or DdlState.Importing && p.Id.IsPart).ToImmutableArray();
             var (id, now) = (await context.Ids.AllocateIdsAsync(full.Length, ct), await context.NowAsync(ct));
             dropping = [.. full.Concat(parts).Select(p => p with { State = DdlState.Dropping })];
-            record = DroppedPartition.AddTo(record, full, now, isTruncated: true) with
+            record = await _history.AddDropAsync(record, full, now, isTruncated: true, ct) with
             {
-                RowsDroppedAt = now,
                 Partitions =
                 [
                     .. full.Select((p, i) => p with { Id = new PartitionId(id + i), CreatedAt = now, Parts = 0 }),
@@ -121,9 +122,12 @@ internal sealed class PartitionDdl(DdlContext context)
         // Somebody else may have finished it, or dropped what was created here.
         if (await context.FindAsync(record.Id, ct) is { } known && Left(known) is { Count: > 0 } left)
         {
+            // A drop discards growing segments, so rows that a fork may need are sealed first (F5).
+            var retained = CollectionHistory.DroppedAfter(known, known.RowsDroppedAt).Select(p => p.Id).ToHashSet();
+            MessageBody[] seal = left.Exists(p => retained.Contains(p.Id)) ? [new ManualFlushBody(record.Id, [])] : [];
             await context.AppendToShardsAsync(
                 record,
-                [.. left.Select(p => state == DdlState.Dropping
+                [.. seal, .. left.Select(p => state == DdlState.Dropping
                     ? (MessageBody)new DropPartitionBody(record.Id, p.Id)
                     : new CreatePartitionBody(record.Id, p.Id))],
                 ct);

@@ -117,7 +117,8 @@ public sealed class ReplicaBalancer(IMetaStore meta, CatalogView catalog, TimePr
 
     private static IEnumerable<ShardLoad> ShardsOf(CollectionRecord collection, CatalogSnapshot view)
     {
-        var bytes = view.SegmentsOf(collection.Id).Values.Where(s => s.State == SegmentState.Flushed)
+        var partitions = collection.Partitions.Select(p => p.Id).ToHashSet();
+        var bytes = view.SegmentsOf(collection.Id).Values.Where(s => s.State == SegmentState.Flushed && partitions.Contains(s.Partition))
             .GroupBy(s => s.Channel).ToDictionary(g => g.Key, g => g.Sum(s => s.Bytes));
         var groups = view.GroupsOfReplicas(collection);
         return collection.Channels.Select(c => new ShardLoad(c, groups, bytes.GetValueOrDefault(c), view.ReplicasOf(c)));

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
@@ -133,13 +134,23 @@ internal sealed class CompactionCatalog(IMetaStore meta, TermFence fence, ILogge
     public async ValueTask DropAsync(DropSegments commit, CancellationToken ct)
     {
         var term = await fence.OfAsync(commit, ct);
+        var owner = await meta.GetAsync(CatalogKeys.Collection(commit.Collection), ct);
+        var drops = (owner is null ? null : CatalogCodec.Collection(owner).DroppedPartitions) ?? [];
         foreach (var id in commit.Segments)
         {
             await ChangeAsync(
-                term, CatalogKeys.Segment(commit.Collection, id), static (key, segment) => segment.State == SegmentState.Flushed
-                    ? new MetaOperation.Put(key, CatalogCodec.Encode(segment with { State = SegmentState.Dropped }))
+                term, CatalogKeys.Segment(commit.Collection, id), (key, segment) => segment.State == SegmentState.Flushed
+                    ? new MetaOperation.Put(key, CatalogCodec.Encode(Dropped(segment)))
                     : null, ct);
         }
+
+        // From now on, a fork before the drop of the partition would miss these rows (F5).
+        SegmentRecord Dropped(SegmentRecord segment) => segment with
+        {
+            State = SegmentState.Dropped,
+            PurgedUntil = drops.Where(drop => (drop.Retained ?? []).Any(p => p.Id == segment.Partition))
+                .Select(drop => drop.DroppedAt).Aggregate(segment.PurgedUntil, Timestamp.Later),
+        };
     }
 
     /// <summary>Changes a segment's record in the term; false when it is gone or nothing is to be changed.</summary>

@@ -15,13 +15,13 @@ namespace MiniMilvus.Coordinator.Segments;
 /// compare-and-set. Commits are idempotent, and those of a data node compare its term in the same transaction, so a deposed node that
 /// resumes after a pause commits nothing (S9).
 /// </summary>
-internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> requireStreamingTerm, ILogger logger)
+internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> requireStreamingTerm, SegmentCopies copies, ILogger logger)
 {
     private readonly TermFence _fence = new(meta);
     private readonly CompactionCatalog _compactions = new(meta, new TermFence(meta), logger);
     private readonly DeleteFileCatalog _deletes = new(meta, new TermFence(meta));
     private readonly ReplicaReports _replicas = new(meta);
-    private readonly InheritedFiles _inherited = new(meta, new TermFence(meta));
+    private readonly InheritedFiles _inherited = new(meta, new TermFence(meta), copies);
 
     /// <summary>Makes the caller the only data node of a pchannel, in a new term.</summary>
     public async ValueTask<Term> AcquireDataChannelAsync(PChannel channel, CancellationToken ct)

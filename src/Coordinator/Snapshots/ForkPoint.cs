@@ -26,16 +26,25 @@ internal sealed class ForkPoint(DdlContext context)
 
         at = at < now ? at : now;
         var retention = RetentionPeriod.Of(collection, context.Options.Retention.RetentionDuration);
-        Require(collection, at, now.Minus(retention), string.Create(
+        Require(collection, at, HorizonOf(collection, now), string.Create(
             CultureInfo.InvariantCulture, $"its retention period is {retention.TotalSeconds} s ({RetentionPeriod.Property})"));
         RequireHistory(collection, at);
         return at;
     }
 
+    /// <summary>The start of the retention period. A restart moves timestamps ahead of the clock, which must not shorten it.</summary>
+    public Timestamp HorizonOf(CollectionRecord collection, Timestamp now)
+    {
+        var retention = RetentionPeriod.Of(collection, context.Options.Retention.RetentionDuration);
+        var lead = Math.Clamp(
+            now.UnixMilliseconds - context.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0, context.Options.TimestampWindow.TotalMilliseconds);
+        return retention == TimeSpan.Zero ? now : now.Minus(retention + TimeSpan.FromMilliseconds(lead));
+    }
+
     public static void RequireHistory(CollectionRecord collection, Timestamp at)
     {
         Require(collection, at, collection.CreatedAt, "it was created then");
-        Require(collection, at, collection.RowsDroppedAt, "it was truncated, or a partition was dropped, then");
+        Require(collection, at, collection.RowsDroppedAt, "it was truncated or altered then, and its earlier state is not retained");
     }
 
     public static void Require(CollectionRecord collection, Timestamp at, Timestamp earliest, string reason)

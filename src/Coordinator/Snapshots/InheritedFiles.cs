@@ -12,7 +12,7 @@ namespace MiniMilvus.Coordinator.Snapshots;
 /// and its repair is passed on to every snapshot and fork, as are the indexes that it builds later. They switch first, so that a crash
 /// leaves the original's work to be done again. Until its commit, the new files are protected as an attempt in progress (S9).
 /// </summary>
-internal sealed class InheritedFiles(IMetaStore meta, TermFence fence)
+internal sealed class InheritedFiles(IMetaStore meta, TermFence fence, SegmentCopies copies)
 {
     /// <summary>Returns the commit to apply in place of the given one.</summary>
     public async ValueTask<SegmentCommit> PrepareAsync(SegmentCommit commit, CancellationToken ct)
@@ -25,17 +25,20 @@ internal sealed class InheritedFiles(IMetaStore meta, TermFence fence)
                 return report with { Channel = from.Channel, Collection = from.Channel.Collection, File = from.Id };
             case CommitFlush { Segment: var repaired }
                 when await SegmentAsync(repaired.Collection, repaired.Id, ct) is { IsDamaged: true, State: SegmentState.Flushed }:
-                await PassOnAsync(commit, CatalogKeys.SegmentPrefix, entry => Follow(CatalogCodec.Segment(entry), repaired), ct);
+                await PassOnAsync(commit, () => ListAsync(CatalogKeys.SegmentPrefix), e => Follow(CatalogCodec.Segment(e), repaired), ct);
                 return commit;
             case CommitDeletes { File: var repaired } when await DeleteFileAsync(repaired.Channel, repaired.Id, ct) is { IsDamaged: true }:
-                await PassOnAsync(commit, CatalogKeys.DeletePrefix, entry => Follow(CatalogCodec.DeleteFile(entry), repaired), ct);
+                await PassOnAsync(commit, () => ListAsync(CatalogKeys.DeletePrefix), e => Follow(CatalogCodec.DeleteFile(e), repaired), ct);
                 return commit;
             case CommitIndex built when await meta.GetAsync(CatalogKeys.Shared(built.Channel.Collection), ct) is not null:
-                await PassOnAsync(commit, CatalogKeys.SegmentPrefix, entry => Follow(CatalogCodec.Segment(entry), built), ct);
+                await PassOnAsync(commit, () => copies.FindAsync(built.Segment, ct), e => Follow(CatalogCodec.Segment(e), built), ct);
                 return commit;
             default:
                 return commit;
         }
+
+        // Repairs are rare, and unlike an index, a fork cannot make up for one that it missed.
+        async ValueTask<IEnumerable<MetaEntry>> ListAsync(string prefix) => (await meta.RangeAsync(prefix, ct)).Entries;
     }
 
     private static ReadOnlyMemory<byte>? Follow(SegmentRecord copy, SegmentRecord repaired) =>
@@ -64,8 +67,8 @@ internal sealed class InheritedFiles(IMetaStore meta, TermFence fence)
             ? CatalogCodec.Encode(copy with { Indexes = copy.Indexes.RemoveAll(i => i.IndexId == built.Index.IndexId).Add(built.Index) })
             : default(ReadOnlyMemory<byte>?);
 
-    private async ValueTask PassOnAsync(
-        SegmentCommit commit, string prefix, Func<MetaEntry, ReadOnlyMemory<byte>?> follow, CancellationToken ct)
+    private async ValueTask PassOnAsync(SegmentCommit commit, Func<ValueTask<IEnumerable<MetaEntry>>> candidates,
+        Func<MetaEntry, ReadOnlyMemory<byte>?> follow, CancellationToken ct)
     {
         for (var isDone = false; !isDone;)
         {
@@ -77,7 +80,7 @@ internal sealed class InheritedFiles(IMetaStore meta, TermFence fence)
             }
 
             isDone = true;
-            foreach (var entry in (await meta.RangeAsync(prefix, ct)).Entries)
+            foreach (var entry in await candidates())
             {
                 if (follow(entry) is { } value)
                 {

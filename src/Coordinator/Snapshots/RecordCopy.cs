@@ -37,7 +37,7 @@ internal sealed class RecordCopy(DdlContext context, CollectionId target, Timest
     /// <param name="owner">The entry of the collection or snapshot from which <paramref name="source"/> was read.</param>
     public async ValueTask<CollectionRecord?> TryUpdateAsync(CollectionRecord source, MetaEntry owner, CancellationToken ct)
     {
-        var contents = ContentsOf(source);
+        var contents = ContentsOf(CollectionHistory.At(source, at));
         var originals = await ReadAsync(source, contents, ct);
         var stale = _copies.Keys.Except(originals.Select(o => o.Version)).ToList();
         await context.Meta.DeleteAsync(stale.Select(version => _copies[version]), ct);
@@ -57,6 +57,7 @@ internal sealed class RecordCopy(DdlContext context, CollectionId target, Timest
                 return null;
             }
 
+            context.Copies.Invalidate();
             foreach (var (original, put) in chunk.Zip(puts))
             {
                 _copies[original.Version] = put.Key;
@@ -76,7 +77,7 @@ internal sealed class RecordCopy(DdlContext context, CollectionId target, Timest
 
     /// <summary>
     /// Partitions, fields and indexes keep their ids, which the files contain. Shards keep their logs, so that inherited log positions
-    /// precede the fork's own (F6). The parts of an import that had not ended at the timestamp are left out (S12).
+    /// precede the fork's own (F6).
     /// </summary>
     private CollectionRecord ContentsOf(CollectionRecord source) => new()
     {
@@ -86,8 +87,7 @@ internal sealed class RecordCopy(DdlContext context, CollectionId target, Timest
         Schema = source.Schema,
         State = DdlState.Creating,
         Channels = [.. source.Channels.Select((channel, shard) => VChannel.Of(channel.PChannel, target, shard))],
-        Partitions = [.. source.Partitions.Where(p => p.State == DdlState.Created && p.CreatedAt <= at)
-            .Select(p => p with { IsReleased = false })],
+        Partitions = [.. source.Partitions.Select(p => p with { IsReleased = false })],
         Indexes = source.Indexes,
         Consistency = source.Consistency,
         Properties = source.Properties,
@@ -102,7 +102,7 @@ internal sealed class RecordCopy(DdlContext context, CollectionId target, Timest
         var segments = (await context.Meta.RangeAsync(CatalogKeys.Segments(source.Id), ct)).Entries
             .Select(entry => (Entry: entry, Record: CatalogCodec.Segment(entry))).OrderBy(s => s.Record.Id).ToList();
         var purged = segments.Aggregate(Timestamp.Zero, (last, s) => Timestamp.Later(last, s.Record.PurgedUntil));
-        ForkPoint.Require(source, at, purged, "compaction has removed the rows that were deleted before then");
+        ForkPoint.Require(source, at, purged, "compaction has removed the rows that were deleted, expired or dropped by then");
 
         var partitions = contents.Partitions.Select(p => p.Id).ToHashSet();
         return

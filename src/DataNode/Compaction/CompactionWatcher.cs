@@ -216,8 +216,11 @@ internal sealed class CompactionWatcher(
                 var worn = await WornAsync(lease, segments, files, young, ct);
                 worn.UnionWith(segments.Where(s => expiry.ShareOf(s) >= options.Compaction.DeletedShare).Select(s => s.Id));
                 var ready = segments.Where(s => !_refused.Contains(s.ManifestPath) && (worn.Contains(s.Id) || !_dying.Contains(s, young)));
-                var plans = CompactionPlanner.Plan(ready, options.Compaction.For(collection), s => worn.Contains(s.Id), isForced: false,
-                    CompactionPlanner.HomesOf(collection, options.Compaction, horizon.Plus(_retention.PeriodOf(collection))));
+                var now = horizon.Plus(_retention.PeriodOf(collection));
+                var homeOf = CompactionPlanner.HomesOf(collection, options.Compaction, now, horizon);
+                _isWaitingForAge |= segments.Exists(s => homeOf(s.Partition).IsPart);
+                var plans = CompactionPlanner.Plan(
+                    ready, options.Compaction.For(collection), s => worn.Contains(s.Id), isForced: false, homeOf);
                 if (plans.FirstOrDefault() is { } plan)
                 {
                     return (lease, plan);

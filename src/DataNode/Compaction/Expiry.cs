@@ -8,12 +8,13 @@ namespace MiniMilvus.DataNode.Compaction;
 /// <summary>Which rows of a shard have outlived the collection's time to live for so long that no read can see them any more.</summary>
 /// <param name="Until">Those committed at or below it; zero = none.</param>
 /// <param name="Life">How long a row lives.</param>
-internal readonly record struct Expiry(Timestamp Until, TimeSpan Life)
+/// <param name="Since">The time to live may have been longer before this, so no row counts as expired earlier (F5).</param>
+internal readonly record struct Expiry(Timestamp Until, TimeSpan Life, Timestamp Since)
 {
     /// <param name="horizon">Reads below it are refused.</param>
     public static Expiry Of(CatalogSnapshot catalog, CollectionId id, VChannel channel, Timestamp horizon)
     {
-        if (catalog.FindCollection(id) is not { } collection || TimeToLive.Of(collection) is not { } life
+        if (catalog.FindCollection(id) is not { } collection || TimeToLive.LongestSince(collection, horizon) is not { } life
             || catalog.CheckpointOf(channel) is not { } checkpoint)
         {
             return default;
@@ -21,7 +22,8 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Life)
 
         // No row is younger than the checkpoint says.
         var now = checkpoint.Tick < horizon ? checkpoint.Tick : horizon;
-        return new Expiry(now.Minus(life), life);
+        var since = collection.FormerTimesToLive?.LastOrDefault(former => former.Until <= horizon)?.Until ?? Timestamp.Zero;
+        return new Expiry(now.Minus(life), life, since);
     }
 
     /// <summary>
@@ -41,7 +43,7 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Life)
         {
             if (rows.TickOf(row) <= Until.Value && rows.Drop(row))
             {
-                last = Timestamp.Later(last, new Timestamp(rows.TickOf(row)).Plus(Life));
+                last = Timestamp.Later(last, Timestamp.Later(Since, new Timestamp(rows.TickOf(row)).Plus(Life)));
             }
         }
 

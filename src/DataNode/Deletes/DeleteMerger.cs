@@ -41,7 +41,8 @@ internal sealed class DeleteMerger(
                 return;
             }
 
-            var kept = collection.Partitions.Where(p => p.State != DdlState.Dropping).Select(p => p.Id).ToHashSet();
+            var kept = collection.Partitions.Where(p => p.State != DdlState.Dropping)
+                .Concat(CollectionHistory.DroppedAfter(collection, collection.RowsDroppedAt)).Select(p => p.Id).ToHashSet();
             var segments = snapshot.SegmentsOf(id).Values
                 .Where(s => s.State == SegmentState.Flushed && s.Channel == channel && kept.Contains(s.Partition)).ToList();
             // Inherited files stay separate: a damaged merged file is rebuilt from this shard's log, which lacks their deletes (F6).

@@ -32,6 +32,7 @@ internal sealed class GarbageCollector(
 {
     private static readonly TimeSpan s_tick = TimeSpan.FromMilliseconds(1); // A shorter delay returns at once, so the wait would spin.
     private readonly DropTolerance _tolerance = new(options.Compaction, time);
+    private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -86,6 +87,7 @@ internal sealed class GarbageCollector(
         var snapshot = await catalog.RefreshAsync(ct);
         var now = await lease.NowAsync(ct);
         var shared = SharedFiles.Of(snapshot);
+        _retention.Keep(snapshot);
         var count = 0;
         var collections = snapshot.Collections.Values
             .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == lease.Channel))
@@ -105,7 +107,7 @@ internal sealed class GarbageCollector(
 
             foreach (var channel in collection.Channels.Where(c => c.PChannel == lease.Channel))
             {
-                await SettleAsync(lease, collection, channel, snapshot, isPast, settled, filled, ct);
+                await SettleAsync(lease, collection, channel, snapshot, isPast, settled, _retention.At(collection, now), filled, ct);
             }
         }
 
@@ -189,14 +191,16 @@ internal sealed class GarbageCollector(
         CatalogSnapshot snapshot,
         Func<long, bool> isPast,
         Timestamp settled,
+        Timestamp retainedFrom,
         HashSet<SegmentId> filled,
         CancellationToken ct)
     {
         var segments = snapshot.SegmentsOf(collection.Id).Values.Where(s => s.Channel == channel).ToList();
         // Files deleted in this pass still count, so a record outlives its last file by one pass.
-        var witness = WitnessOf(segments);
+        var present = collection.Partitions.Select(p => p.Id).ToHashSet();
+        var witnesses = segments.GroupBy(s => present.Contains(s.Partition) ? s.Partition.Whole : default).Select(WitnessOf).ToHashSet();
         var done = segments
-            .Where(s => !filled.Contains(s.Id) && s.Id != witness)
+            .Where(s => !filled.Contains(s.Id) && !witnesses.Contains(s.Id))
             .Where(s => s.State == SegmentState.Compacting ? isPast(s.Id.Value) : IsSettled(s, settled))
             .Select(s => s.Id).ToImmutableArray();
         if (!done.IsEmpty)
@@ -204,9 +208,10 @@ internal sealed class GarbageCollector(
             await lease.CommitAsync(new ForgetSegments(channel, lease.Term, collection.Id, done), ct);
         }
 
-        // A drop removes the partition's record last, so these segments are no longer used.
+        // A drop removes the partition's record last, so these segments are no longer used, except by a fork at an earlier time (F5).
+        var retained = CollectionHistory.DroppedAfter(collection, retainedFrom).Select(p => p.Id).ToHashSet();
         var orphans = segments
-            .Where(s => s.State == SegmentState.Flushed && collection.Partitions.All(p => p.Id != s.Partition))
+            .Where(s => s.State == SegmentState.Flushed && !present.Contains(s.Partition) && !retained.Contains(s.Partition))
             .Select(s => s.Id).ToImmutableArray();
         if (!orphans.IsEmpty)
         {
@@ -221,8 +226,7 @@ internal sealed class GarbageCollector(
             await lease.CommitAsync(new DiscardIndex(channel, lease.Term, segment.Id, collection.Id, file.IndexId, file.Path), ct);
         }
 
-        var kept = collection.Partitions.Where(p => p.State != DdlState.Dropping).Select(p => p.Id).ToHashSet();
-        var live = segments.Where(s => s.State == SegmentState.Flushed && kept.Contains(s.Partition)).ToList();
+        var live = segments.Where(s => s.State == SegmentState.Flushed && !orphans.Contains(s.Id)).ToList();
         var checkpoint = snapshot.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
         // Every row below the checkpoint is in a flushed segment, so only these segments can still need a delete (S7).
         var applied = snapshot.DeleteFilesOf(channel).Values
@@ -235,7 +239,8 @@ internal sealed class GarbageCollector(
     }
 
     // A later reader must be able to learn the tick below which rows were purged (Q7), even if a compaction left no rows.
-    private static SegmentId WitnessOf(List<SegmentRecord> segments) =>
+    // Query nodes ignore dropped partitions, so each partition needs its own witness.
+    private static SegmentId WitnessOf(IEnumerable<SegmentRecord> segments) =>
         segments
             .Where(s => s.State is SegmentState.Flushed or SegmentState.Dropped && s.PurgedUntil > Timestamp.Zero)
             .MaxBy(s => (s.PurgedUntil, s.State == SegmentState.Flushed))?.Id ?? SegmentId.None;

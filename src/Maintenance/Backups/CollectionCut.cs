@@ -29,9 +29,9 @@ internal sealed class CollectionCut
     private readonly LogInspector _logs;
     private readonly IObjectStore _store;
     private readonly CatalogSnapshot _catalog;
-    private readonly CollectionRecord _collection;
     private readonly List<(LogInspection Log, LogPosition From)> _sources = [];
     private readonly Dictionary<PChannel, LogPosition> _until = [];
+    private CollectionRecord _collection;
     private DeletesAtTick _deleted = new(Timestamp.Zero);
 
     private CollectionCut(LogInspector logs, IObjectStore store, CatalogSnapshot catalog, CollectionRecord collection) =>
@@ -40,9 +40,6 @@ internal sealed class CollectionCut
     public CollectionRecord Collection => _collection;
 
     public Timestamp Tick { get; private set; }
-
-    /// <summary>When the collection was created or last truncated: its partitions were made anew then.</summary>
-    private Timestamp RowsBeganAt => _collection.FindPartition(CollectionRecord.DefaultPartition)?.CreatedAt ?? Timestamp.Zero;
 
     public ImmutableArray<BackupShard> Shards => [.. _collection.Channels.Select(c => new BackupShard(c, _until[c.PChannel]))];
 
@@ -64,11 +61,13 @@ internal sealed class CollectionCut
         var cut = new CollectionCut(logs, store, snapshot, Find(snapshot, of));
         cut.Begin(inspected);
         cut.Tick = await cut.FindTickAsync(point, now, ct);
-        if (cut.Tick < cut.RowsBeganAt)
+        var knownFrom = HistoryStartOf(cut.Collection);
+        if (cut.Tick < knownFrom)
         {
-            throw Refused(cut.Tick, $"at or above {Text(cut.RowsBeganAt)}, when the collection was truncated");
+            throw Refused(cut.Tick, $"at or above {Text(knownFrom)}, when the collection was truncated or altered");
         }
 
+        cut._collection = CollectionHistory.At(cut.Collection, cut.Tick);
         cut._deleted = new DeletesAtTick(cut.Tick, TimeToLive.ExpiredAt(cut.Collection, cut.Tick));
         await cut.ReadDeletesAsync(ct);
         return cut;
@@ -164,6 +163,12 @@ internal sealed class CollectionCut
             $"database '{of.Database}': expected a collection '{of.Name}', found {(names.Count > 0 ? string.Join(", ", names) : "none")}");
     }
 
+    // A record of cluster version 1 shows a truncation only by the age of its default partition.
+    private static Timestamp HistoryStartOf(CollectionRecord collection) => Timestamp.Later(
+        collection.RowsDroppedAt,
+        CollectionHistory.DroppedAfter(collection, collection.RowsDroppedAt).Concat(collection.Partitions)
+            .Where(p => p.State == DdlState.Created).Select(p => p.CreatedAt).DefaultIfEmpty().Min());
+
     private void Begin(List<LogInspection> inspected)
     {
         foreach (var channel in _collection.Channels.GroupBy(c => c.PChannel))
@@ -186,16 +191,11 @@ internal sealed class CollectionCut
     {
         var segments = _catalog.SegmentsOf(_collection.Id).Values;
         var latest = Timestamp.Later(
-            Timestamp.Later(_collection.CreatedAt, RowsBeganAt),
+            CollectionHistory.LastChangeOf(_collection),
             segments.Aggregate(Timestamp.Zero, (last, s) => Timestamp.Later(last, s.MaxTick)));
         foreach (var (log, _) in _sources)
         {
             latest = Timestamp.Later(latest, await BackupPoint.LastTickAsync(_logs, log, ct));
-        }
-
-        foreach (var imported in _collection.Partitions.Where(p => p.Id.IsPart && p.State == DdlState.Created))
-        {
-            latest = Timestamp.Later(latest, imported.CreatedAt);
         }
 
         foreach (var channel in _collection.Channels)
@@ -290,9 +290,7 @@ internal sealed class CollectionCut
         }
     }
 
-    // The rows of an import have ticks from before it was complete, when no read saw them yet (S12).
-    private bool IsThere(PartitionId partition) => _collection.Partitions.Any(
-        p => p.Id == partition && p.State == DdlState.Created && (!partition.IsPart || p.CreatedAt <= Tick));
+    private bool IsThere(PartitionId partition) => _collection.Partitions.Any(p => p.Id == partition);
 
     private static MiniMilvusException Refused(Timestamp tick, string expected) =>
         MiniMilvusException.Invalid($"--at {Text(tick)}: expected a point {expected}");

@@ -19,8 +19,9 @@ internal sealed class SegmentHandler(Catalog catalog, IQueryRouter router)
         var snapshot = await catalog.FreshAsync(ct);
         var collection = Catalog.Require(snapshot, database, name);
         var answer = new GetPersistentSegmentInfoResponse { Status = StatusMapper.Success() };
+        var partitions = collection.Partitions.Select(p => p.Id).ToHashSet();
         foreach (var segment in snapshot.SegmentsOf(collection.Id).Values
-            .Where(s => s.State is SegmentState.Growing or SegmentState.Flushed))
+            .Where(s => s.State is SegmentState.Growing or SegmentState.Flushed && partitions.Contains(s.Partition)))
         {
             answer.Infos.Add(new PersistentSegmentInfo
             {

@@ -35,8 +35,7 @@ internal sealed class FlushHandler(Catalog catalog, IStreamingClient streaming, 
         foreach (var (name, record) in collections)
         {
             var already = new LongArray();
-            already.Data.AddRange(
-                snapshot.SegmentsOf(record.Id).Values.Where(s => s.State == SegmentState.Flushed).Select(s => s.Id.Value));
+            already.Data.AddRange(Catalog.FlushedSegments(snapshot, record).Select(s => s.Id.Value));
             var (segments, tick) = await SealAsync(record, ct);
             var sealedNow = new LongArray();
             sealedNow.Data.AddRange(segments.Select(s => s.Value));

@@ -66,10 +66,19 @@ public static class CompactionPlanner
         }
     }
 
-    /// <summary>Rows that were imported come to lie in the partition itself once they have been visible for long enough.</summary>
-    public static Func<PartitionId, PartitionId> HomesOf(CollectionRecord collection, CompactionOptions options, Timestamp now)
+    /// <summary>Like the other overload, for a server without a default retention period.</summary>
+    public static Func<PartitionId, PartitionId> HomesOf(CollectionRecord collection, CompactionOptions options, Timestamp now) =>
+        HomesOf(collection, options, now, now.Minus(RetentionPeriod.Of(collection, TimeSpan.Zero)));
+
+    /// <summary>
+    /// Maps an imported part to its partition once no read or fork can precede the import. Only the part records when its rows became
+    /// visible, so merging it into the partition ends the history before that time (S12, F5).
+    /// </summary>
+    /// <param name="horizon">The start of the retention period.</param>
+    public static Func<PartitionId, PartitionId> HomesOf(
+        CollectionRecord collection, CompactionOptions options, Timestamp now, Timestamp horizon)
     {
-        var fresh = collection.Partitions.Where(p => p.Id.IsPart && p.CreatedAt.Plus(options.ImportedAge) > now)
+        var fresh = collection.Partitions.Where(p => p.Id.IsPart && (p.CreatedAt > horizon || p.CreatedAt.Plus(options.ImportedAge) > now))
             .Select(p => p.Id).ToHashSet();
         return partition => fresh.Contains(partition) ? partition : partition.Whole;
     }

@@ -84,6 +84,13 @@ internal sealed class Verbs
             case ["fork-steps", var kind, var first, var stride]:
                 EveryStep(kind, Number(first), Number(stride), ForkRun.RunStory);
                 break;
+            case ["undo", var first, var count]:
+                foreach (var seed in Enumerable.Range(Number(first), Number(count)))
+                {
+                    Report(UndoRun.Run(seed), $"undo-{seed}");
+                }
+
+                break;
             case ["updates", var first, var count]:
                 foreach (var seed in Enumerable.Range(Number(first), Number(count)))
                 {
@@ -134,7 +141,7 @@ internal sealed class Verbs
                     + "explore PLACE PLOT FAULTS RUNS | seeds N… | range FIRST COUNT | fresh FIRST SECONDS | calm N\n"
                     + "replicas FIRST COUNT | owners FIRST COUNT | coordinators FIRST COUNT | imports FIRST COUNT | updates FIRST COUNT\n"
                     + "trace [coordinators] N FILE | steps FAULT FIRST STRIDE | stations | mutant\n"
-                    + "forks FIRST COUNT | fork-steps FAULT FIRST STRIDE");
+                    + "forks FIRST COUNT | fork-steps FAULT FIRST STRIDE | undo FIRST COUNT");
                 return 2;
         }
 

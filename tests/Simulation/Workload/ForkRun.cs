@@ -244,7 +244,7 @@ internal sealed class ForkRun
     }
 
     /// <summary>Names are never reused, so a taken one means that an earlier attempt succeeded.</summary>
-    private static Status Repeatable(Status status) =>
+    internal static Status Repeatable(Status status) =>
         status.Reason.Contains("already exists", StringComparison.Ordinal) ? new Status() : status;
 
     private Task LoadAsync(string name) =>

@@ -42,7 +42,7 @@ internal sealed class ImportRun(SimWorld world, Random random)
     }
 
     /// <summary>Reads that wait long end before the rows that they do not see come to lie where they look.</summary>
-    private static SimOptions Options(SimFiles files)
+    internal static SimOptions Options(SimFiles files)
     {
         var options = new SimOptions { ImportFiles = files };
         var compaction = options.DataNode.Compaction with { ImportedAge = TimeSpan.FromSeconds(5) };
@@ -76,7 +76,7 @@ internal sealed class ImportRun(SimWorld world, Random random)
 
             var next = _rows + (fails ? 0 : count * each);
             _allowed.Add(next);
-            await ImportAsync(client, paths, fails);
+            await ImportAsync(world, random, client, new ImportRequest { CollectionName = Name, Files = { paths } }, fails);
             _rows = next;
             await CheckAsync(client, "after an import");
             _allowed.RemoveWhere(r => r != _rows);
@@ -90,20 +90,20 @@ internal sealed class ImportRun(SimWorld world, Random random)
         }
     }
 
-    private async Task ImportAsync(SimClient client, List<string> paths, bool fails)
+    internal static async Task ImportAsync(SimWorld world, Random random, SimClient client, ImportRequest request, bool fails)
     {
         var job = 0L;
         await client.UntilOkAsync("import", async (service, call) =>
         {
             // The reply to an earlier try may have been lost.
-            var known = await service.ListImportTasks(new ListImportTasksRequest { CollectionName = Name }.Sent(), call);
-            if (known.Tasks.FirstOrDefault(t => t.Infos.Any(i => i.Value == string.Join(',', paths))) is { } found)
+            var known = await service.ListImportTasks(new ListImportTasksRequest { CollectionName = request.CollectionName }.Sent(), call);
+            if (known.Tasks.FirstOrDefault(t => t.Infos.Any(i => i.Value == string.Join(',', request.Files))) is { } found)
             {
                 job = found.Id;
                 return known.Status;
             }
 
-            var answer = await service.Import(new ImportRequest { CollectionName = Name, Files = { paths } }.Sent(), call);
+            var answer = await service.Import(request.Sent(), call);
             job = answer.Tasks.FirstOrDefault();
             return answer.Status;
         });

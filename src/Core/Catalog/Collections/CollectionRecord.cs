@@ -59,7 +59,11 @@ public sealed record CollectionRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PrewarmRecord? Prewarm { get; init; }
 
-    /// <summary>When the collection was last truncated or a partition was dropped. It cannot be forked at an earlier time (F5).</summary>
+    /// <summary>Oldest first; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<FormerTimeToLive>? FormerTimesToLive { get; init; }
+
+    /// <summary>The latest change that <see cref="CollectionHistory"/> has forgotten. No fork can reach an earlier time (F5).</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Timestamp RowsDroppedAt { get; init; }
 

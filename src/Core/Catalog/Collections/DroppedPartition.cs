@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Catalog;
@@ -8,6 +10,10 @@ public sealed record DroppedPartition(PartitionId Id, string Name, Timestamp Cre
 {
     private const int EarlierKept = 256;
 
+    /// <summary>The records of the partition and its imported parts before the drop; null if no fork can reach them (F5).</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PartitionRecord>? Retained { get; init; }
+
     /// <summary>Adds the partitions that one catalog transaction drops.</summary>
     public static CollectionRecord AddTo(
         CollectionRecord collection, IEnumerable<PartitionRecord> dropped, Timestamp at, bool isTruncated) =>
@@ -15,6 +21,7 @@ public sealed record DroppedPartition(PartitionId Id, string Name, Timestamp Cre
         {
             DroppedPartitions =
             [
+                .. (collection.DroppedPartitions ?? []).SkipLast(EarlierKept).Where(p => p.Retained is not null),
                 .. (collection.DroppedPartitions ?? []).TakeLast(EarlierKept),
                 .. dropped.Select(p => new DroppedPartition(p.Id, p.Name, p.CreatedAt, at, isTruncated)),
             ],

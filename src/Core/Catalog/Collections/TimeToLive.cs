@@ -16,10 +16,12 @@ public static class TimeToLive
     private const long SecondsMax = 3_155_760_000;
 
     /// <summary>Null = for ever: no such property, −1 or 0.</summary>
-    public static TimeSpan? Of(CollectionRecord collection) =>
-        collection.Properties.TryGetValue(Property, out var text) && TryParse(text, out var seconds) && seconds is > 0 and <= SecondsMax
-            ? TimeSpan.FromSeconds(seconds)
-            : null;
+    public static TimeSpan? Of(CollectionRecord collection) => Parse(collection.Properties.GetValueOrDefault(Property));
+
+    /// <summary>The longest time to live that was in effect from a timestamp until now; null = unlimited.</summary>
+    public static TimeSpan? LongestSince(CollectionRecord collection, Timestamp since) =>
+        (collection.FormerTimesToLive ?? []).Where(former => former.Until > since).Select(former => Parse(former.Value))
+            .Append(Of(collection)).MaxBy(life => life ?? TimeSpan.MaxValue);
 
     /// <summary>The rows committed at or below this are expired for a read at <paramref name="at"/>; zero = none is.</summary>
     public static Timestamp ExpiredAt(CollectionRecord collection, Timestamp at) =>
@@ -46,6 +48,9 @@ public static class TimeToLive
         }
     }
 
-    private static bool TryParse(string text, out long seconds) =>
+    private static TimeSpan? Parse(string? text) =>
+        TryParse(text, out var seconds) && seconds is > 0 and <= SecondsMax ? TimeSpan.FromSeconds(seconds) : null;
+
+    private static bool TryParse(string? text, out long seconds) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out seconds);
 }

@@ -44,7 +44,7 @@ public sealed record SegmentRecord
     public LogPosition DeletesUntil { get; init; }
     /// <summary>
     /// The latest tick of a delete, or of the end of a life, whose row is no longer in the files, or of the end of an import whose rows are
-    /// among them: no read below it may use them (Q7, S12).
+    /// among them: no read below it may use them (Q7, S12). For a segment that was dropped with its partition, the time of that drop (F5).
     /// </summary>
     public Timestamp PurgedUntil { get; init; }
     /// <summary>

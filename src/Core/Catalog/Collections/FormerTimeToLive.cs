@@ -1,0 +1,8 @@
+using MiniMilvus.Core.Time;
+
+namespace MiniMilvus.Core.Catalog;
+
+/// <summary>A value that the property <see cref="TimeToLive.Property"/> had before a change.</summary>
+/// <param name="Value">Null if the property was not set.</param>
+/// <param name="Until">The timestamp of the change.</param>
+public sealed record FormerTimeToLive(string? Value, Timestamp Until);
