@@ -83,6 +83,10 @@ public sealed partial record WoodpeckerOptions
     [Range(0.0, 1L << 30)]
     public long PreallocateBytesMax { get; init; } = 16 * 1024 * 1024;
 
+    /// <summary>Files of 64 KiB that each local log keeps for its next segments, so that it can be opened on a full disk.</summary>
+    [Range(0, 1024)]
+    public int SpareSegments { get; init; }
+
     /// <summary>
     /// How much of a log a reader that reads on takes from a file at once; up to three times as much is on its way behind it.
     /// </summary>
@@ -135,7 +139,8 @@ public sealed partial record WoodpeckerOptions
 
     /// <summary>Whether appends are refused with so many bytes free of so many.</summary>
     public bool RefusesWith(long freeBytes, long totalBytes) =>
-        freeBytes < DiskFreeBytesMin || (totalBytes > 0 && 1 - ((double)freeBytes / totalBytes) > DiskUsedFractionMax);
+        freeBytes < Math.Max(DiskFreeBytesMin, totalBytes > 0 ? 1 : 0)
+        || (totalBytes > 0 && 1 - ((double)freeBytes / totalBytes) > DiskUsedFractionMax);
 
     /// <summary>Appends are slowed, the more the less there is, while fewer bytes than this are left until they are refused.</summary>
     [Range(0.0, 1L << 49)]

@@ -52,7 +52,7 @@ internal sealed class Stores(
         if (options.MetaType == MetaType.Embedded)
         {
             await TakeAsync(async () => Ownership = await OwnAsync("meta", ct), WhenUnlockedAsync, ct);
-            var embedded = await EmbeddedMetaStore.OpenAsync(_disk!, "meta", time, new EmbeddedMetaStoreOptions(), ct);
+            var embedded = await EmbeddedMetaStore.OpenAsync(_disk!, "meta", time, new() { JournalReserveBytes = 4 << 20 }, ct);
             resources.Add(embedded);
             _ = ForwardFailureAsync(embedded);
             return embedded;

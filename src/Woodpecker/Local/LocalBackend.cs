@@ -11,6 +11,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
 {
     private readonly ReadBudget _readAhead = new(options.ReadAheadBytesMax);
     private readonly DiskSpaceGuard _space = new(disk, options, time);
+    private readonly SpareSegments _spares = new(disk, options.SpareSegments);
 
     /// <summary>
     /// One being flushed, one being written behind it: a disk gains nothing from two flushes at once, and what arrives meanwhile shares the
@@ -47,7 +48,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
     public ValueTask<ISegmentWriter> CreateSegmentAsync(string log, long segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
         GuardAsync<ISegmentWriter>(
             $"create of log segment {log}/{segment}", async () =>
-                await LocalSegmentWriter.CreateAsync(disk, log, segment, epoch, options, ct));
+                await LocalSegmentWriter.CreateAsync(disk, log, segment, epoch, options, await _spares.TryTakeAsync(log, segment, ct), ct));
 
     public ValueTask<ISegmentReader?> OpenSegmentAsync(string log, LogSegmentRecord segment, CancellationToken ct) =>
         GuardAsync<ISegmentReader?>($"open of log segment {log}/{segment.Number}", async () =>

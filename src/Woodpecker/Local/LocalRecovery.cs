@@ -115,8 +115,17 @@ internal static class LocalRecovery
 
         var footer = new byte[BlockHeader.Bytes];
         EncodedBlock.Footer(segment.Number, segment.End.Entry, epoch.Value, segment.End).WriteTo(footer, log, reader.Offset);
-        await file.SetLengthAsync(reader.Offset, ct);
-        await file.WriteAtAsync(reader.Offset, footer, ct);
+        var (length, end) = (file.Length, reader.Offset + footer.Length);
+        try
+        {
+            await file.SetLengthAsync(Math.Min(length, end), ct); // Keeps the footer's space, which a full disk would not give back.
+            await file.WriteAtAsync(reader.Offset, footer, ct);
+        }
+        catch (IOException e) when (DiskErrors.IsNoSpace(e) && length < end)
+        {
+            await file.SetLengthAsync(reader.Offset, ct); // The log must open. Readers take the end from the metadata.
+        }
+
         await file.FlushAsync(ct);
     }
 

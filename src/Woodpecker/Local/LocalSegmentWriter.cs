@@ -36,16 +36,25 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
         _zeroedUntil = Math.Max(SegmentHeader.Bytes, options.PreallocateBytesFirst);
     }
 
+    /// <param name="isSpare">Whether the file already consists of zeros, whose space it must keep.</param>
     public static async ValueTask<LocalSegmentWriter> CreateAsync(
-        IDisk disk, string log, long segment, Term epoch, WoodpeckerOptions options, CancellationToken ct)
+        IDisk disk, string log, long segment, Term epoch, WoodpeckerOptions options, bool isSpare, CancellationToken ct)
     {
         // We already own the metadata record, so an existing file was left by our own crashed attempt or by an older writer.
         var file = await disk.OpenAsync(LocalPaths.Segment(log, segment), DiskOpenMode.OpenOrCreate, ct);
         try
         {
             var writer = new LocalSegmentWriter(file, log, options);
-            await file.SetLengthAsync(0, ct);
-            await file.PreallocateAsync(writer._zeroedUntil, ct);
+            if (isSpare)
+            {
+                writer._zeroedUntil = file.Length;
+            }
+            else
+            {
+                await file.SetLengthAsync(0, ct);
+                await file.PreallocateAsync(writer._zeroedUntil, ct);
+            }
+
             await file.WriteAtAsync(0, SegmentHeader.Encode(log, segment, epoch.Value), ct);
             await file.FlushAsync(ct);
             await disk.FlushDirectoryAsync(LocalPaths.Folder(log), ct);

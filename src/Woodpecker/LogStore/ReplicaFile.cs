@@ -52,7 +52,8 @@ internal sealed class ReplicaFile : IAsyncDisposable
     }
 
     public Task CreateAsync(long epoch) => RunAsync(async () =>
-        _writer = await LocalSegmentWriter.CreateAsync(_disk, _id.Log, _id.Segment, new Term(epoch), _options, CancellationToken.None));
+        _writer = await LocalSegmentWriter.CreateAsync(
+            _disk, _id.Log, _id.Segment, new Term(epoch), _options, isSpare: false, CancellationToken.None));
 
     public Task ContinueAsync(long offset) => RunAsync(async () =>
         _writer = await LocalSegmentWriter.ContinueAsync(_disk, _id.Log, _id.Segment, offset, _options, CancellationToken.None));

@@ -84,6 +84,60 @@ public sealed class DiskTests
         await AssertAllThereAsync(disk, ledger);
     }
 
+    [SmallDiskFact]
+    public async Task Server_restarts_on_a_disk_that_stays_full_and_accepts_writes_after_a_drop()
+    {
+        await using var disk = await SmallDisk.MountAsync(SizeBytes);
+        string[] settings = [.. s_settings, "--woodpecker.diskFreeBytesMin", $"{1 << 20}"];
+        var (kept, small, large) = (new Ledger("kept"), new Ledger("small"), new Ledger("large"));
+        await using (var server = await ServerProcess.StartAsync(disk.Data, settings))
+        {
+            using var client = server.Connect();
+            foreach (var ledger in new[] { kept, small, large })
+            {
+                await ledger.CreateAsync(client);
+                Assert.True(await ledger.InsertAsync(client, 0, ledger == large ? 50_000 : Ledger.BatchRows));
+            }
+
+            await client.GetCollection(large.Collection).FlushAsync();
+            await server.KillAsync();
+        }
+
+        using var stop = new CancellationTokenSource();
+        var filling = disk.KeepFullAsync(stop.Token);
+        try
+        {
+            await using (var server = await ServerProcess.StartAsync(disk.Data, settings))
+            {
+                using var client = server.Connect();
+                await client.GetCollection(kept.Collection).WaitForCollectionLoadAsync();
+                await kept.AssertByQueryAsync(client);
+                await client.GetCollection(small.Collection).DropAsync();
+                Assert.Equal(0, await server.StopAsync());
+            }
+
+            await using (var server = await ServerProcess.StartAsync(disk.Data, settings))
+            {
+                using var client = server.Connect();
+                Assert.False(await client.HasCollectionAsync(small.Collection));
+                await AssertRefusedAsync(client, kept, disk);
+                await stop.CancelAsync();
+                await filling;
+                await client.GetCollection(large.Collection).DropAsync();
+                await InsertUntilTakenAsync(client, kept, Ledger.BatchRows);
+                await server.KillAsync();
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await filling;
+        }
+
+        disk.Empty();
+        await AssertAllThereAsync(disk, kept);
+    }
+
     [Fact]
     public async Task A_read_only_disk_stops_the_start_with_its_name_and_loses_nothing()
     {

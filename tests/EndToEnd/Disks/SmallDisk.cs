@@ -62,6 +62,20 @@ internal sealed class SmallDisk : IAsyncDisposable
         }
     }
 
+    /// <summary>Takes all free space, and whatever is freed later, until cancelled.</summary>
+    public async Task KeepFullAsync(CancellationToken ct)
+    {
+        while (!ct.IsCancellationRequested)
+        {
+            if (new DriveInfo(Place).AvailableFreeSpace > 0)
+            {
+                Squeeze();
+            }
+
+            await Task.Delay(1, CancellationToken.None);
+        }
+    }
+
     public void Empty() => File.Delete(Ballast);
 
     public async Task SetReadOnlyAsync(bool isReadOnly)

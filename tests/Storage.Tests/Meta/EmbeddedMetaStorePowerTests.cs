@@ -10,6 +10,7 @@ namespace MiniMilvus.Storage.Tests.Meta;
 public sealed class EmbeddedMetaStorePowerTests
 {
     private static readonly EmbeddedMetaStoreOptions Small = new() { JournalBytesMax = 1500 };
+    private static readonly EmbeddedMetaStoreOptions WithReserve = Small with { JournalReserveBytes = 32_000 };
 
     private static CancellationToken None => CancellationToken.None;
 
@@ -59,19 +60,42 @@ public sealed class EmbeddedMetaStorePowerTests
     }
 
     [Fact]
-    public void Cut_at_any_step_under_writers_that_never_pause_the_store_keeps_every_acked_transaction()
+    public void Store_opens_and_commits_on_a_disk_that_stays_full_whichever_step_is_cut()
+    {
+        var cuts = 0;
+        for (var step = 1; step <= 120; step++)
+        {
+            Pump.Run(async () =>
+            {
+                var (disk, model) = (new SimulatedDisk(TimeProvider.System, step), new Model());
+                await CheckAndWorkAsync(disk, model);
+                var at = disk.Steps + step;
+                disk.OnStep = s => s.Number == at ? new DiskFault.Torn(step * 37, ThenCut: true) : NoNewSpace(s);
+                cuts += await Record.ExceptionAsync(() => CheckAndWorkAsync(disk, model)) is { } e
+                    && Assert.IsType<MiniMilvusException>(e).Kind == ErrorKind.Unavailable ? 1 : 0;
+                await RestartOnFullDiskAsync(disk, model, step);
+            });
+        }
+
+        Assert.Equal(120, cuts);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Cut_at_any_step_under_writers_that_never_pause_the_store_keeps_every_acked_transaction(bool isThenFull)
     {
         var cuts = 0;
         for (var step = 4L; step <= 160; step++)
         {
-            Pump.Run(async () => cuts += await RunBusyAsync(step) ? 1 : 0);
+            Pump.Run(async () => cuts += await RunBusyAsync(step, isThenFull) ? 1 : 0);
         }
 
         Assert.True(cuts > 100, $"{cuts} of 157 cuts struck the writers");
     }
 
     /// <summary>Flushes take time, and six writers go on meanwhile: a snapshot is taken of a state that is ahead of the journal.</summary>
-    private static async Task<bool> RunBusyAsync(long cutAt)
+    private static async Task<bool> RunBusyAsync(long cutAt, bool isThenFull)
     {
         var struck = false;
         var time = new ManualTime();
@@ -90,6 +114,11 @@ public sealed class EmbeddedMetaStorePowerTests
         }
 
         await work;
+        if (isThenFull && model.HasAcked)
+        {
+            await RestartOnFullDiskAsync(disk, model, (int)cutAt);
+        }
+
         disk.OnStep = null;
         disk.PowerCut((int)cutAt + 1);
         await using var reopened = await EmbeddedMetaStore.OpenAsync(disk.Mount(), "meta", TimeProvider.System, Small, None);
@@ -100,7 +129,7 @@ public sealed class EmbeddedMetaStorePowerTests
         {
             try
             {
-                var store = await EmbeddedMetaStore.OpenAsync(disk.Mount(), "meta", time, Small, None);
+                var store = await EmbeddedMetaStore.OpenAsync(disk.Mount(), "meta", time, isThenFull ? WithReserve : Small, None);
                 await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => model.WorkAsync(store)));
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
@@ -108,6 +137,30 @@ public sealed class EmbeddedMetaStorePowerTests
                 struck = true;
             }
         }
+    }
+
+    private static DiskFault.NoSpace? NoNewSpace(DiskStep step) =>
+        step.Kind == DiskStepKind.Preallocate || (step.Kind == DiskStepKind.Write && step.Path.EndsWith(".tmp", StringComparison.Ordinal))
+            ? new DiskFault.NoSpace()
+            : null;
+
+    /// <summary>Starts with no space, with space for a snapshot only, and twice with enough.</summary>
+    private static async Task RestartOnFullDiskAsync(SimulatedDisk disk, Model model, int seed)
+    {
+        Func<DiskStep, DiskFault?>?[] starts = [NoNewSpace, s => s.Kind == DiskStepKind.Preallocate ? NoNewSpace(s) : null, null, null];
+        foreach (var faults in starts)
+        {
+            disk.OnStep = faults;
+            disk.PowerCut(seed++);
+            await CheckAndWorkAsync(disk, model);
+        }
+    }
+
+    private static async Task CheckAndWorkAsync(SimulatedDisk disk, Model model)
+    {
+        await using var store = await EmbeddedMetaStore.OpenAsync(disk.Mount(), "meta", TimeProvider.System, WithReserve, None);
+        await model.CheckAsync(store);
+        await model.WorkAsync(store);
     }
 
     private static long StepsOfOneRun()
@@ -193,6 +246,8 @@ public sealed class EmbeddedMetaStorePowerTests
         private long _acked;
         private long _tried;
         private long _revision;
+
+        public bool HasAcked => _acked > 0;
 
         public async Task WorkAsync(EmbeddedMetaStore store)
         {

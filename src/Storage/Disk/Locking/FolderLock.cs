@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Storage.Disk;
@@ -27,7 +28,19 @@ public sealed class FolderLock : IDisposable
     {
         // Windows must allow Forget to delete the open file. Elsewhere, only None makes the lock exclusive.
         var held = Lock(folder, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None);
-        File.WriteAllText(Path.Combine(folder, OwnerName), Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
+        try
+        {
+            // Overwritten in place, so that the file keeps its space on a full disk.
+            using var owner = File.OpenHandle(Path.Combine(folder, OwnerName), FileMode.OpenOrCreate, FileAccess.Write);
+            var id = Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
+            RandomAccess.Write(owner, id, 0);
+            RandomAccess.SetLength(owner, id.Length);
+        }
+        catch (IOException e) when (DiskErrors.IsNoSpace(e))
+        {
+            File.Delete(Path.Combine(folder, OwnerName)); // The id only improves a message.
+        }
+
         return new FolderLock(held, IsHeld(held.Name));
     }
 

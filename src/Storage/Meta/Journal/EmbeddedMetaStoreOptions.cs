@@ -6,6 +6,9 @@ public sealed record EmbeddedMetaStoreOptions
     /// <summary>A journal of this size is followed by a snapshot and a new one.</summary>
     public long JournalBytesMax { get; init; } = 4 * 1024 * 1024;
 
+    /// <summary>Further preallocated bytes, in which a journal continues while the disk has no space for the next one.</summary>
+    public long JournalReserveBytes { get; init; }
+
     /// <summary>How long a commit waits for the disk before the store fails (W13).</summary>
     public TimeSpan CommitTimeMax { get; init; } = TimeSpan.FromMinutes(1);
 

@@ -29,6 +29,7 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
     private IDiskFile? _file;
     private long _generation;
     private long _offset;
+    private long _capacity;
     private long _durable;
     private long _snapshotGeneration;
     private long _snapshotTried;
@@ -39,8 +40,11 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
     /// <summary>Told once, with the first failure.</summary>
     public Action<Exception>? Failed { get; set; }
 
+    private long JournalFileBytes => options.JournalBytesMax + options.JournalReserveBytes;
+
     /// <summary>
     /// Starts a new generation: the recovered state as a snapshot, made durable before anything is served (W16), and an empty journal.
+    /// On a full disk it continues the last journal instead, which needs no new space.
     /// </summary>
     public async ValueTask BeginAsync(MetaRecovered recovered, CancellationToken ct)
     {
@@ -49,10 +53,29 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
         await disk.FlushDirectoryAsync(folder, ct); // what was recovered from may have been named just before a crash
         await DeleteBelowAsync(recovered.Generation, ct);
         var generation = recovered.HighestGeneration + 1;
-        await MetaFiles.WriteWholeAsync(
-            disk, MetaFiles.Snapshot(folder, generation), MetaSnapshotFormat.Encode(generation, recovered.State), ct);
-        await OpenJournalAsync(generation, _durable + 1, ct);
-        _snapshotGeneration = generation;
+        var tail = recovered.Tail;
+
+        // The last free bytes are left to the logs, unless the journal needs them.
+        if (tail is null || tail.Offset > tail.Bytes.Length / 2 || FindRefusal() is null)
+        {
+            try
+            {
+                await MetaFiles.WriteWholeAsync(
+                    disk, MetaFiles.Snapshot(folder, generation), MetaSnapshotFormat.Encode(generation, recovered.State), ct);
+                await OpenJournalAsync(generation, _durable + 1, ct);
+                _snapshotGeneration = generation;
+                return;
+            }
+            catch (IOException e) when (DiskErrors.IsNoSpace(e) && tail is not null)
+            {
+                await disk.DeleteFileAsync(MetaFiles.Snapshot(folder, generation), ct);
+            }
+        }
+
+        await disk.FlushDirectoryAsync(folder, ct); // No deleted snapshot may reappear.
+        _file = await disk.OpenAsync(tail.Path, DiskOpenMode.ReadWrite, ct);
+        (_offset, _capacity) = (await tail.RewriteAsync(_file, recovered.State, ct), tail.Bytes.Length);
+        (_generation, _snapshotTried, _snapshotGeneration) = (generation - 1, generation - 1, recovered.Generation);
     }
 
     public void RequireRoom(bool isGrowth)
@@ -66,7 +89,7 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
         }
 
         // The rest of the journal is for timestamps, checkpoints and drops, and for what has been accepted.
-        if (Interlocked.Read(ref _offset) <= options.JournalBytesMax / 16 * (isGrowth ? 12 : 15))
+        if (Interlocked.Read(ref _offset) <= Interlocked.Read(ref _capacity) / 16 * (isGrowth ? 12 : 15))
         {
             return;
         }
@@ -251,7 +274,7 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
         try
         {
             var (free, _) = disk.Space();
-            var expected = 2 * options.JournalBytesMax;
+            var expected = options.JournalBytesMax + JournalFileBytes;
             return free >= expected
                 ? null
                 : $"the metadata disk of {folder} is full: expected {expected} bytes free, found {free}; "
@@ -292,7 +315,16 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
 
         if (_offset > MetaJournalFormat.FileHeaderBytes && _offset + buffer.WrittenCount > options.JournalBytesMax)
         {
-            await OpenJournalAsync(_generation + 1, first, CancellationToken.None);
+            try
+            {
+                await OpenJournalAsync(_generation + 1, first, CancellationToken.None);
+            }
+            catch (IOException e) when (DiskErrors.IsNoSpace(e) && _offset + buffer.WrittenCount <= _capacity)
+            {
+                // The group goes into the reserve. The abandoned journal must not reappear, because it would end this one here.
+                await disk.DeleteFileAsync(MetaFiles.Journal(folder, _generation + 1), CancellationToken.None);
+                await disk.FlushDirectoryAsync(folder, CancellationToken.None);
+            }
         }
 
         await _file!.WriteAtAsync(_offset, buffer.WrittenMemory, CancellationToken.None);
@@ -329,7 +361,7 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
         var file = await disk.OpenAsync(MetaFiles.Journal(folder, generation), DiskOpenMode.CreateNew, ct);
         try
         {
-            await file.PreallocateAsync(options.JournalBytesMax, ct);
+            await file.PreallocateAsync(JournalFileBytes, ct);
             await file.WriteAtAsync(0, MetaJournalFormat.FileHeader(generation, baseSequence), ct);
             await file.FlushAsync(ct);
             await disk.FlushDirectoryAsync(folder, ct);
@@ -351,7 +383,7 @@ internal sealed class JournalCommit(IDisk disk, string folder, TimeProvider time
             await _file.DisposeAsync();
         }
 
-        (_file, _generation, _offset) = (file, generation, MetaJournalFormat.FileHeaderBytes);
+        (_file, _generation, _offset, _capacity) = (file, generation, MetaJournalFormat.FileHeaderBytes, JournalFileBytes);
     }
 
     /// <summary>Removes what no recovery needs. A file that survives a cut between is removed the next time.</summary>

@@ -6,7 +6,7 @@ namespace MiniMilvus.Storage.Meta;
 /// <summary>
 /// What a folder holds: the state, the generation it was read from (0 = none) and the highest generation that any file has.
 /// </summary>
-internal sealed record MetaRecovered(MetaState State, long Generation, long HighestGeneration);
+internal sealed record MetaRecovered(MetaState State, long Generation, long HighestGeneration, JournalTail? Tail = null);
 
 /// <summary>
 /// Reads the newest snapshot that verifies and the journals behind it. A record that does not verify is the torn tail, and is cut, unless
@@ -52,28 +52,30 @@ internal static class MetaRecovery
             }
         }
 
+        JournalTail? tail = null;
         for (var i = 0; i < files.Count; i++)
         {
-            Replay(state, history, files[i].Path, files[i].Bytes, files[i].Base, i + 1 < files.Count ? files[i + 1].Base : null);
+            tail = Replay(state, history, files[i].Path, files[i].Bytes, files[i].Base, i + 1 < files.Count ? files[i + 1].Base : null);
         }
 
-        return new MetaRecovered(state, generation, highest);
+        // A newer snapshot that became readable again would hide records appended to an older journal.
+        return new MetaRecovered(state, generation, highest, generation == snapshots[^1] ? tail : null);
     }
 
-    private static void Replay(MetaState state, MetaHistory history, string path, byte[] bytes, long first, long? end)
+    private static JournalTail Replay(MetaState state, MetaHistory history, string path, byte[] bytes, long first, long? end)
     {
         if (first > state.Sequence + 1)
         {
             throw MiniMilvusException.Corrupted($"{path}: begins with record {first}, expected at most {state.Sequence + 1}");
         }
 
-        var at = MetaJournalFormat.FileHeaderBytes;
-        for (var next = first; end is null || next < end; next++)
+        var (at, next) = (MetaJournalFormat.FileHeaderBytes, first);
+        for (; end is null || next < end; next++)
         {
             if (MetaJournalFormat.TryRead(bytes.AsSpan(at)) is not { } record || record.Sequence != next)
             {
                 RequireTornTail(path, bytes, at, next, end);
-                return;
+                break;
             }
 
             if (next > state.Sequence)
@@ -85,6 +87,8 @@ internal static class MetaRecovery
 
             at += MetaJournalFormat.RecordHeaderBytes + record.Length;
         }
+
+        return new JournalTail(path, bytes, at, next);
     }
 
     private static void Apply(MetaState state, MetaHistory history, MetaRecord record, string where)
@@ -122,7 +126,8 @@ internal static class MetaRecovery
 
     private static int? FindRecord(byte[] bytes, int from, Func<JournalRecord, bool> matches)
     {
-        for (var at = from; at <= bytes.Length - MetaJournalFormat.RecordHeaderBytes; at++)
+        var last = bytes.AsSpan().LastIndexOfAnyExcept((byte)0);
+        for (var at = from; at <= last; at++)
         {
             if (MetaJournalFormat.TryRead(bytes.AsSpan(at)) is { } record && matches(record))
             {

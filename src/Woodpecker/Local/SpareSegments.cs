@@ -1,0 +1,78 @@
+using MiniMilvus.Storage.Disk;
+
+namespace MiniMilvus.Woodpecker.Local;
+
+/// <summary>
+/// Files of zeros that become a log's next segments. Opening a log starts a segment, and a rename needs no free space. A ballast file would
+/// not do: another program could take its space as soon as it is deleted.
+/// </summary>
+internal sealed class SpareSegments(IDisk disk, int count)
+{
+    private const string Suffix = ".spare";
+    private static readonly byte[] s_zeros = new byte[64 * 1024];
+
+    /// <summary>Replenishes the spares as far as space allows, and renames one to the segment's file, unless that exists.</summary>
+    public async ValueTask<bool> TryTakeAsync(string log, long segment, CancellationToken ct)
+    {
+        var path = LocalPaths.Segment(log, segment);
+        if (count == 0 || await disk.ExistsAsync(path, ct))
+        {
+            return false;
+        }
+
+        var spares = await ListCompleteAsync(LocalPaths.Folder(log), ct);
+        var names = Enumerable.Range(0, count + 1).Select(i => $"{LocalPaths.Folder(log)}/{segment}-{i}{Suffix}");
+        foreach (var name in names.Except(spares).Take(count + 1 - spares.Count).ToList())
+        {
+            if (!await TryCreateAsync(name, ct))
+            {
+                break;
+            }
+
+            spares.Add(name);
+        }
+
+        if (spares.Count > 0)
+        {
+            await disk.RenameAsync(spares[0], path, ct);
+        }
+
+        return spares.Count > 0;
+    }
+
+    /// <summary>Deletes short files: a crash left them, or a deposed writer is still filling them with zeros.</summary>
+    private async ValueTask<List<string>> ListCompleteAsync(string folder, CancellationToken ct)
+    {
+        var complete = new List<string>();
+        foreach (var name in (await disk.ListFilesAsync(folder, ct)).Where(n => n.EndsWith(Suffix, StringComparison.Ordinal)))
+        {
+            var path = $"{folder}/{name}";
+            await using var file = await disk.OpenAsync(path, DiskOpenMode.Read, ct);
+            if (file.Length == s_zeros.Length)
+            {
+                complete.Add(path);
+            }
+            else
+            {
+                await disk.DeleteFileAsync(path, ct);
+            }
+        }
+
+        return complete;
+    }
+
+    private async ValueTask<bool> TryCreateAsync(string path, CancellationToken ct)
+    {
+        try
+        {
+            await using var file = await disk.OpenAsync(path, DiskOpenMode.CreateNew, ct);
+            await file.WriteAtAsync(0, s_zeros, ct);
+            return true;
+        }
+        catch (IOException e) when (DiskErrors.IsNoSpace(e))
+        {
+            await disk.DeleteFileAsync(path, ct);
+            return false;
+        }
+    }
+}
