@@ -196,12 +196,16 @@ internal sealed partial class FilterBinder(
 
     /// <param name="minimum">How many of the words; null = any.</param>
     public FilterExpression TextMatch(FilterNode left, FilterNode text, FilterNode? minimum) => new TextMatchFilter(
-        AsMatched(left), AsText(text, "the text to match"),
+        AsMatched(left), TextFilter.CheckQuery(AsText(text, "the text to match")),
         (int)AsCount(minimum, "minimum_should_match", 1, TextMatchFilter.MinimumMax));
 
     /// <param name="slop">How far apart the words may be; null = not at all.</param>
     public FilterExpression PhraseMatch(FilterNode left, FilterNode text, FilterNode? slop) =>
-        new PhraseMatchFilter(AsMatched(left), AsText(text, "the text to match"), AsCount(slop, "slop", 0, uint.MaxValue));
+        new PhraseMatchFilter(AsMatched(left), AsPhrase(text), AsCount(slop, "slop", 0, uint.MaxValue));
+
+    private string AsPhrase(FilterNode node) => AsText(node, "the text to match") is { Length: <= PhraseMatchFilter.PhraseLengthMax } text
+        ? text
+        : throw lexer.Error(node.Position, $"expected a phrase of at most {PhraseMatchFilter.PhraseLengthMax} characters", "a longer one");
 
     private FieldOperand AsMatched(FilterNode left)
     {

@@ -56,7 +56,9 @@ public sealed record LikePattern
     /// <summary>What every match begins with.</summary>
     public string Prefix { get; }
 
-    public bool IsMatch(string value)
+    public bool IsMatch(string value) => IsMatch(value, CancellationToken.None);
+
+    public bool IsMatch(string value, CancellationToken ct)
     {
         if (_isPrefix)
         {
@@ -83,6 +85,7 @@ public sealed record LikePattern
             }
             else if (retryPattern >= 0)
             {
+                ct.ThrowIfCancellationRequested();
                 pattern = retryPattern;
                 retryAt += Width(value, retryAt);
                 at = retryAt;

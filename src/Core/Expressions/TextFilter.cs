@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 
@@ -7,11 +8,32 @@ namespace MiniMilvus.Core.Expressions;
 /// <summary>A question to the words of a text field, which is cut as the field says.</summary>
 public abstract record TextFilter(FieldOperand Operand, string Text) : FilterExpression
 {
+    private const int QueryLengthMax = 1 << 20;
+    private const int RunLengthMax = 1 << 16;
+
     private TextAnalyzer? _analyzer;
 
     private protected TextAnalyzer Analyzer => _analyzer ?? TextAnalyzer.Of(Operand.Field);
 
     public abstract TextQuery Compile();
+
+    /// <summary>
+    /// Throws Invalid for a text that is too long for a read to analyze. Tokenizers and stemmers cannot be cancelled, and some take
+    /// quadratic time in a run without whitespace.
+    /// </summary>
+    public static string CheckQuery(string text)
+    {
+        foreach (var run in text.AsSpan().SplitAny(" \t\r\n"))
+        {
+            if (text.Length > QueryLengthMax || text.AsSpan(run).Length > RunLengthMax)
+            {
+                throw MiniMilvusException.Invalid($"text to analyze: expected at most {QueryLengthMax} characters, and {RunLengthMax} "
+                    + $"without whitespace, found {text.Length} and {text.AsSpan(run).Length}");
+            }
+        }
+
+        return text;
+    }
 
     /// <summary>Gives each text condition its field's analyzer. Without this, only fields of analyzer version 1 compile.</summary>
     public static FilterExpression WithAnalyzers(FilterExpression filter, Func<FieldSchema, TextAnalyzer> analyzerOf) => filter switch
@@ -45,5 +67,8 @@ public sealed record TextMatchFilter(FieldOperand Operand, string Text, int Mini
 /// <summary>phrase_match: whether a text has the tokens of another in their order, up to so many places apart.</summary>
 public sealed record PhraseMatchFilter(FieldOperand Operand, string Text, long Slop) : TextFilter(Operand, Text)
 {
+    /// <summary>Matching one row costs its length times that of the phrase, and cannot be cancelled.</summary>
+    internal const int PhraseLengthMax = 1 << 16;
+
     public override TextQuery Compile() => TextQuery.Phrase(Analyzer, Text, Slop);
 }

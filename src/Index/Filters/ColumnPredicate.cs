@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
 
@@ -26,6 +27,9 @@ public sealed class ColumnPredicate
     /// <summary>One row in so many: to pick more costs as much as to scan all.</summary>
     private const int FewRows = 16;
 
+    /// <summary>Index lookups cannot be cancelled, so a filter that needs more per segment scans the rows.</summary>
+    private const int LookupsMax = 1024;
+
     /// <summary>Words that hold one bit for each of so many rows.</summary>
     public static int WordsFor(int rows) => (int)((rows + 63L) >> 6);
 
@@ -39,10 +43,16 @@ public sealed class ColumnPredicate
     /// <summary>
     /// The rows of a segment that may pass, when indexes by value know that these are few: the others need no look. Else null.
     /// </summary>
-    public BitSet? FindFew(FindValues find, int rows) => FilterRows.Find(_filter, find, rows, rows / FewRows)?.Of(rows);
+    public BitSet? FindFew(FindValues find, int rows) => Find(find, rows)?.Of(rows);
 
     /// <summary>About how many these are.</summary>
-    public long? CountFew(FindValues find, int rows) => FilterRows.Find(_filter, find, rows, rows / FewRows)?.CountOf(rows);
+    public long? CountFew(FindValues find, int rows) => Find(find, rows)?.CountOf(rows);
+
+    private FoundRows? Find(FindValues find, int rows)
+    {
+        int lookups = 0;
+        return FilterRows.Find(_filter, (of, range) => ++lookups <= LookupsMax ? find(of, range) : null, rows, rows / FewRows);
+    }
 
     /// <summary>The same for a part of a segment.</summary>
     /// <param name="seed">Another chooses other rows for random_sample.</param>
@@ -66,6 +76,9 @@ public sealed class ColumnPredicate
 /// <summary>The columns of a run of rows, as predicates see them.</summary>
 internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, CancellationToken stop)
 {
+    // The picked rows of each column, copied once however often the filter names the field.
+    private readonly Column?[]? _taken;
+
     public CancellationToken Stop { get; } = stop;
 
     public int Rows { get; } = rows;
@@ -79,7 +92,11 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
     public KnownWords? Words { get; init; }
 
     /// <summary>The rows that it has of the run's; empty = the first ones.</summary>
-    public ReadOnlyMemory<int> Picked { get; init; }
+    public ReadOnlyMemory<int> Picked
+    {
+        get;
+        init => (field, _taken) = (value, value.IsEmpty ? null : new Column?[columns.Length]);
+    }
 
     /// <summary>A row's number in the segment.</summary>
     public int NumberOf(int row) => FirstRow + (Picked.IsEmpty ? row : Picked.Span[row]);
@@ -87,9 +104,9 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
     /// <summary>Null when the batch was written before the field existed.</summary>
     public Column? Find(Core.FieldId field)
     {
-        foreach (Column column in columns)
+        for (int i = 0; i < columns.Length; i++)
         {
-            if (column.Field == field) return Picked.IsEmpty ? column : column.Take(Picked.Span);
+            if (columns[i].Field == field) return _taken is null ? columns[i] : _taken[i] ??= columns[i].Take(Picked.Span);
         }
 
         return null;

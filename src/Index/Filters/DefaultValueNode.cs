@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 
@@ -8,7 +9,8 @@ namespace MiniMilvus.Index.Filters;
 /// </summary>
 internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : PredicateNode
 {
-    private readonly bool _holds = Holds(test, ColumnTypes.Of(field).NewDefault(field, 1));
+    // Computed on first use, when the request's token is known.
+    private StrongBox<bool>? _holds;
 
     /// <summary>The test itself where a field has no default value.</summary>
     public static PredicateNode Over(FieldSchema field, PredicateNode test) =>
@@ -18,7 +20,7 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : 
     {
         if (batch.Find(field.Id) is not { } column)
         {
-            if (_holds) SetAll(into, batch.Rows);
+            if (Holds(batch.Stop)) SetAll(into, batch.Rows);
             else into.Clear();
             return;
         }
@@ -27,15 +29,16 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : 
         for (int row = 0; column.Valid is not null && row < batch.Rows; row++)
         {
             if (column.Valid[row]) continue;
-            if (_holds) into[row >> 6] |= 1UL << row;
+            if (Holds(batch.Stop)) into[row >> 6] |= 1UL << row;
             else into[row >> 6] &= ~(1UL << row);
         }
     }
 
-    private static bool Holds(PredicateNode test, Column value)
+    private bool Holds(CancellationToken stop)
     {
+        if (_holds is { } known) return known.Value;
         Span<ulong> word = stackalloc ulong[1];
-        test.Evaluate(new ColumnBatch([value], 1, CancellationToken.None), word);
-        return word[0] != 0;
+        test.Evaluate(new ColumnBatch([ColumnTypes.Of(field).NewDefault(field, 1)], 1, stop), word);
+        return (_holds = new(word[0] != 0)).Value;
     }
 }

@@ -85,7 +85,7 @@ internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool is
 }
 
 /// <summary>A VarChar column against a test of one string: comparison, membership, LIKE.</summary>
-internal sealed class TextNode(Core.FieldId field, Func<string, bool> test, bool isNegated) : PredicateNode
+internal sealed class TextNode(Core.FieldId field, Func<string, CancellationToken, bool> test, bool isNegated) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
@@ -94,7 +94,8 @@ internal sealed class TextNode(Core.FieldId field, Func<string, bool> test, bool
         ReadOnlySpan<string> values = column.Values.Span[..batch.Rows];
         for (int row = 0; row < values.Length; row++)
         {
-            if (!column.IsNull(row) && test(values[row]) != isNegated) into[row >> 6] |= 1UL << row;
+            batch.Stop.ThrowIfCancellationRequested();
+            if (!column.IsNull(row) && test(values[row], batch.Stop) != isNegated) into[row >> 6] |= 1UL << row;
         }
     }
 }

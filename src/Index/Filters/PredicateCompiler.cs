@@ -60,17 +60,17 @@ internal static class PredicateCompiler
         _ => null,
     };
 
-    private static Func<string, bool> TextTest(CompareOperator op, FilterValue value)
+    private static Func<string, CancellationToken, bool> TextTest(CompareOperator op, FilterValue value)
     {
         string text = value.Text;
         return op switch
         {
-            CompareOperator.Equal => found => found == text,
-            CompareOperator.NotEqual => found => found != text,
-            CompareOperator.Less => found => Utf8Order.Compare(found, text) < 0,
-            CompareOperator.LessOrEqual => found => Utf8Order.Compare(found, text) <= 0,
-            CompareOperator.Greater => found => Utf8Order.Compare(found, text) > 0,
-            _ => found => Utf8Order.Compare(found, text) >= 0,
+            CompareOperator.Equal => (found, _) => found == text,
+            CompareOperator.NotEqual => (found, _) => found != text,
+            CompareOperator.Less => (found, _) => Utf8Order.Compare(found, text) < 0,
+            CompareOperator.LessOrEqual => (found, _) => Utf8Order.Compare(found, text) <= 0,
+            CompareOperator.Greater => (found, _) => Utf8Order.Compare(found, text) > 0,
+            _ => (found, _) => Utf8Order.Compare(found, text) >= 0,
         };
     }
 
@@ -94,7 +94,8 @@ internal static class PredicateCompiler
         {
             FilterValueKind.Int or FilterValueKind.Timestamp when set.HasOnlyIntegers =>
                 DefaultValueNode.Over(field.Field, new IntegerInNode(field.Field.Id, set, isNegated)),
-            FilterValueKind.Text => DefaultValueNode.Over(field.Field, new TextNode(field.Field.Id, set.Contains, isNegated)),
+            FilterValueKind.Text =>
+                DefaultValueNode.Over(field.Field, new TextNode(field.Field.Id, (text, _) => set.Contains(text), isNegated)),
             _ => new InRowNode(field, set, isNegated),
         };
     }

@@ -16,7 +16,7 @@ internal abstract class RowNode(bool isNegated) : PredicateNode
         Func<int, bool?> test = Bind(batch);
         for (int row = 0; row < batch.Rows; row++)
         {
-            if ((row & 4095) == 0) batch.Stop.ThrowIfCancellationRequested();
+            batch.Stop.ThrowIfCancellationRequested();
             if (test(row) == !isNegated) into[row >> 6] |= 1UL << row;
         }
     }
@@ -56,10 +56,11 @@ internal sealed class LikeRowNode(FilterOperand operand, LikePattern pattern, bo
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
         RowOperand bound = RowOperand.Bind(operand, batch);
+        CancellationToken stop = batch.Stop;
         return row =>
         {
             FilterValue value = bound.At(row);
-            return value.Kind == FilterValueKind.None ? null : value.Kind == FilterValueKind.Text && pattern.IsMatch(value.Text);
+            return value.Kind == FilterValueKind.None ? null : value.Kind == FilterValueKind.Text && pattern.IsMatch(value.Text, stop);
         };
     }
 }

@@ -22,7 +22,8 @@ internal abstract class RowOperand
         ArrayLengthOperand o => batch.Find(o.Array.Field.Id) is JsonColumn c
             ? new ArrayLengthValue(c, new JsonPath(o.Array.Path))
             : new ConstantValue(FilterValue.Null),
-        ArithmeticOperand o => new ArithmeticValue(Bind(o.Left, batch, isSingle), o.Operator, Bind(o.Right, batch, isSingle), isSingle),
+        ArithmeticOperand o =>
+            new ArithmeticValue(Bind(o.Left, batch, isSingle), o.Operator, Bind(o.Right, batch, isSingle), isSingle, batch.Stop),
         StringToDoubleOperand o => new StringToDoubleValue(Bind(o.Operand, batch)),
         IntervalOperand o => new IntervalValue(Bind(o.Operand, batch), o.Interval),
         _ => throw new NotSupportedException(operand.GetType().Name),
@@ -85,10 +86,12 @@ internal abstract class RowOperand
             time.At(row) is { Kind: FilterValueKind.Int } value ? FilterValue.Of(interval.AddTo(value.Int)) : FilterValue.Null;
     }
 
-    private sealed class ArithmeticValue(RowOperand left, ArithmeticOperator op, RowOperand right, bool isSingle) : RowOperand
+    private sealed class ArithmeticValue(RowOperand left, ArithmeticOperator op, RowOperand right, bool isSingle, CancellationToken stop)
+        : RowOperand
     {
         public override FilterValue At(int row)
         {
+            stop.ThrowIfCancellationRequested();
             FilterValue value = ArithmeticOperand.Compute(left.At(row), op, right.At(row));
             return isSingle ? Single(value) : value;
         }

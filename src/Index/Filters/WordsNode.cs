@@ -14,11 +14,17 @@ public delegate BitSet? FindWords(FieldId field, TextQuery query);
 /// <summary>Asks an index once for each part of a predicate, however many batches there are. One owner.</summary>
 internal sealed class KnownWords(FindWords find)
 {
+    /// <summary>32 MiB of bitmaps. Further conditions read the texts instead.</summary>
+    private const long BitsMax = 1 << 28;
+
     private readonly Dictionary<TextQuery, BitSet?> _found = [];
+    private long _bits;
 
     public BitSet? RowsOf(FieldId field, TextQuery query)
     {
-        if (!_found.TryGetValue(query, out BitSet? rows)) _found[query] = rows = find(field, query);
+        if (_found.TryGetValue(query, out BitSet? rows) || _bits >= BitsMax) return rows;
+        _found[query] = rows = find(field, query);
+        _bits += rows?.Length ?? 0;
         return rows;
     }
 }
@@ -45,7 +51,7 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
 
         for (int row = known; row < texts.Length; row++)
         {
-            if (query.HasOrder || (row & 1023) == 0) batch.Stop.ThrowIfCancellationRequested();
+            batch.Stop.ThrowIfCancellationRequested();
             if (column.IsNull(row)) continue;
             bool? isFound = batch.Picked.IsEmpty ? null : IsFound(found, batch.NumberOf(row));
             if (isFound == false) continue;

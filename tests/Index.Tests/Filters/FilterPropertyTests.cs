@@ -46,7 +46,8 @@ public sealed class FilterPropertyTests
     [InlineData("st_dwithin(shape, 'POINT (0 0)', 111100)", "0")]
     [InlineData("st_dwithin(shape, 'POINT (0 0)', 111200)", "0,1")]
     [InlineData("st_dwithin(shape, 'POINT (-179.5 0)', 111200)", "2")]
-    [InlineData("st_dwithin(shape, 'POINT (10 62)', 89000)", "3")]
+    [InlineData("st_dwithin(shape, 'POINT (10 62)', 111100)", "")]
+    [InlineData("st_dwithin(shape, 'POINT (10 62)', 111200)", "3")]
     [InlineData("st_dwithin(shape, 'POINT (180 85)', 1)", "6")]
     [InlineData("not st_isvalid(shape)", "4")]
     [InlineData("st_intersects(shape, 'GEOMETRYCOLLECTION (POINT Z (0 1 9), POINT (20.25 20.5))')", "1,4")]
@@ -117,14 +118,14 @@ public sealed class FilterPropertyTests
     private static FilterExpression Parse(string text, CollectionSchema schema) =>
         FilterExpression.ParseWritten(FilterExpression.ParseWritten(text, schema)!.ToText(), schema)!;
 
-    private static int[] Matching(string text, ImmutableArray<Column> columns, CollectionSchema? schema = null)
+    internal static int[] Matching(string text, ImmutableArray<Column> columns, CollectionSchema? schema = null)
     {
         var bitmap = new PredicateBitmap(ColumnPredicate.Compile(Parse(text, schema ?? RandomFilter.Schema)), columns[0].Count);
         bitmap.Append(columns, columns[0].Count);
         return [.. Enumerable.Range(0, columns[0].Count).Where(bitmap.ToBitSet().Get)];
     }
 
-    private static int[]? Candidates(string text, ImmutableArray<Column> columns)
+    internal static int[]? Candidates(string text, ImmutableArray<Column> columns)
     {
         int rows = columns[0].Count;
         return FilterRows.Find(Parse(text, RandomFilter.Schema), Find, rows, long.MaxValue) is { } found

@@ -1,0 +1,85 @@
+using NetTopologySuite.Geometries;
+using NetTopologySuite.Index.Chain;
+using NetTopologySuite.Index.Strtree;
+using NetTopologySuite.Operation.RelateNG;
+
+namespace MiniMilvus.Index.Spatial;
+
+/// <summary>Relates one shape to many others, with cancellation and within <see cref="ShapeComplexity"/>. Not thread-safe.</summary>
+internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
+{
+    private readonly RelateNG _relate = RelateNG.Prepare(shape);
+    private readonly int _vertices = shape.NumPoints;
+    private STRtree<MonotoneChain>? _chains;
+
+    public bool Evaluate(Geometry other, TopologyPredicate predicate)
+    {
+        bool isChecked = _vertices + other.NumPoints <= ShapeComplexity.FewVertices;
+
+        // In a collection of polygons, even locating a point sorts the edges around it.
+        if (IsAreaCollection(shape) || IsAreaCollection(other)) CheckOnce();
+        return _relate.Evaluate(other, new GuardedPredicate(predicate, CheckOnce, ct));
+
+        void CheckOnce()
+        {
+            if (!isChecked) CheckComplexity(other);
+            isChecked = true;
+        }
+    }
+
+    private static bool IsAreaCollection(Geometry geometry) =>
+        geometry is { OgcGeometryType: OgcGeometryType.GeometryCollection, Dimension: Dimension.Surface };
+
+    private void CheckComplexity(Geometry other)
+    {
+        if (_chains is null)
+        {
+            _chains = new STRtree<MonotoneChain>();
+            foreach (MonotoneChain chain in ShapeComplexity.ChainsOf(shape)) _chains.Insert(chain.Envelope, chain);
+        }
+
+        Envelope common = shape.EnvelopeInternal.Intersection(other.EnvelopeInternal);
+        new ShapeComplexity(ct).Check(
+            [.. _chains.Query(common), .. ShapeComplexity.ChainsOf(other).Where(chain => common.Intersects(chain.Envelope))]);
+    }
+
+    /// <summary>
+    /// RelateNG takes no token, but it reads <see cref="IsKnown"/> after every step. It calls <see cref="RequireSelfNoding"/> only when it
+    /// is about to intersect edges, so relations that bounding boxes or vertices decide are never rejected.
+    /// </summary>
+    private sealed class GuardedPredicate(TopologyPredicate inner, Action checkEdges, CancellationToken ct) : TopologyPredicate(inner.Name)
+    {
+        public override bool IsKnown
+        {
+            get
+            {
+                ct.ThrowIfCancellationRequested();
+                return inner.IsKnown;
+            }
+        }
+
+        public override bool Value => inner.Value;
+
+        public override bool RequireSelfNoding()
+        {
+            if (!inner.RequireSelfNoding()) return false; // st_intersects stops at the first intersection.
+            checkEdges();
+            return true;
+        }
+
+        public override bool RequireInteraction() => inner.RequireInteraction();
+
+        public override bool RequireCovers(bool isSourceA) => inner.RequireCovers(isSourceA);
+
+        public override bool RequireExteriorCheck(bool isSourceA) => inner.RequireExteriorCheck(isSourceA);
+
+        public override void Init(Dimension dimA, Dimension dimB) => inner.Init(dimA, dimB);
+
+        public override void Init(Envelope envA, Envelope envB) => inner.Init(envA, envB);
+
+        public override void UpdateDimension(Location locA, Location locB, Dimension dimension) =>
+            inner.UpdateDimension(locA, locB, dimension);
+
+        public override void Finish() => inner.Finish();
+    }
+}

@@ -1,0 +1,108 @@
+using System.Runtime.InteropServices;
+using MiniMilvus.Core.Errors;
+using NetTopologySuite.Algorithm;
+using NetTopologySuite.Geometries;
+using NetTopologySuite.Geometries.Utilities;
+using NetTopologySuite.Index.Chain;
+using NetTopologySuite.Index.Strtree;
+
+namespace MiniMilvus.Index.Spatial;
+
+/// <summary>
+/// Counts the work that NetTopologySuite would do on some edges, and throws Invalid above a limit. The size of a shape does not bound that
+/// work: n edges can intersect n² times.
+/// </summary>
+internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverlapAction
+{
+    /// <summary>Shapes with at most this many vertices in total cannot reach a limit.</summary>
+    public const int FewVertices = 256;
+
+    /// <summary>Validation compares every pair of nearby edges without interruption.</summary>
+    private const long ComparisonsMax = 20_000_000;
+
+    /// <summary>A relation keeps every intersection in memory.</summary>
+    private const int IntersectionsMax = 500_000;
+
+    /// <summary>The edges around a point are sorted in quadratic time, without interruption.</summary>
+    private const int IntersectionsAtPointMax = 50_000;
+
+    /// <summary>Locating a point in a ring of this many vertices costs about one comparison of edges.</summary>
+    private const int VerticesPerComparison = 32;
+
+    private readonly RobustLineIntersector _intersector = new();
+    private readonly Dictionary<(double X, double Y), int> _atPoint = [];
+    private long _comparisons;
+    private int _intersections;
+    private bool _hasCrossing;
+
+    /// <summary>The edges of a shape, in runs that cannot intersect themselves.</summary>
+    public static IEnumerable<MonotoneChain> ChainsOf(Geometry shape) => LinearComponentExtracter.GetLines(shape)
+        .Select(line => CoordinateArrays.RemoveRepeatedPoints(line.Coordinates)).Where(vertices => vertices.Length > 1)
+        .SelectMany(vertices => MonotoneChainBuilder.GetChains(vertices, vertices));
+
+    public void Check(List<MonotoneChain> chains)
+    {
+        foreach (var (a, b) in NearbyPairs(chains, chain => chain.Envelope)) a.ComputeOverlaps(b, this);
+    }
+
+    /// <summary><see cref="Geometry.IsValid"/> within the limits.</summary>
+    public bool IsValid(Geometry shape)
+    {
+        ct.ThrowIfCancellationRequested();
+        if (shape.OgcGeometryType == OgcGeometryType.GeometryCollection) return ((GeometryCollection)shape).Geometries.All(IsValid);
+        if (shape is not IPolygonal || shape.NumPoints <= FewVertices) return shape.IsValid;
+        foreach (var (a, b) in NearbyPairs([.. ChainsOf(shape)], chain => chain.Envelope))
+        {
+            a.ComputeOverlaps(b, this);
+            if (_hasCrossing) return false;
+        }
+
+        foreach (var (a, b) in NearbyPairs([.. LinearComponentExtracter.GetLines(shape)], ring => ring.EnvelopeInternal))
+            Compare((a.NumPoints + b.NumPoints) / VerticesPerComparison);
+        return shape.IsValid;
+    }
+
+    public override void Overlap(MonotoneChain mc1, int start1, MonotoneChain mc2, int start2)
+    {
+        Compare(1);
+        var (a, b) = ((Coordinate[])mc1.Context, (Coordinate[])mc2.Context);
+        if (a == b && Math.Abs(start1 - start2) == 1) return;
+        _intersector.ComputeIntersection(a[start1], a[start1 + 1], b[start2], b[start2 + 1]);
+        if (!_intersector.HasIntersection) return;
+        _hasCrossing |= _intersector.IsProper;
+        Coordinate at = _intersector.GetIntersection(0);
+        Require(++_intersections, IntersectionsMax, "pairs of edges that intersect");
+        Require(++CollectionsMarshal.GetValueRefOrAddDefault(_atPoint, (at.X, at.Y), out _), IntersectionsAtPointMax,
+            "pairs of edges that meet at one point");
+    }
+
+    private IEnumerable<(T, T)> NearbyPairs<T>(List<T> items, Func<T, Envelope> boundsOf)
+    {
+        var tree = new STRtree<int>();
+        for (int i = 0; i < items.Count; i++) tree.Insert(boundsOf(items[i]), i);
+        for (int i = 0; i < items.Count; i++)
+        {
+            foreach (int other in tree.Query(boundsOf(items[i])))
+            {
+                if (other <= i) continue;
+                Compare(1);
+                yield return (items[i], items[other]);
+            }
+        }
+    }
+
+    private void Compare(int count)
+    {
+        ct.ThrowIfCancellationRequested();
+        Require(_comparisons += count, ComparisonsMax, "comparisons of nearby edges");
+    }
+
+    private static void Require(long count, long max, string what)
+    {
+        if (count > max)
+        {
+            throw MiniMilvusException.Invalid(
+                $"spatial filter is too complex: one row needs more than {max} {what}; simplify the stored geometry or the filter's shape");
+        }
+    }
+}
