@@ -21,6 +21,20 @@ public sealed class ComputePoolTests
     }
 
     [Fact]
+    public async Task Queued_work_is_cancelled_without_waiting_for_a_thread()
+    {
+        using var hold = new ManualResetEventSlim();
+        using var pool = new ThreadComputePool("work", 1);
+        using var deadline = new CancellationTokenSource();
+        var running = pool.RunAsync(() => hold.Wait(Soon), CancellationToken.None);
+        var queued = pool.RunAsync(() => true, deadline.Token);
+        await deadline.CancelAsync();
+        var isCancelled = queued.IsCanceled;
+        hold.Set();
+        Assert.True(isCancelled && await running);
+    }
+
+    [Fact]
     public async Task Short_work_is_done_by_its_caller_while_few_callers_are_at_it()
     {
         using var pool = new ThreadComputePool("work", 1);

@@ -57,7 +57,7 @@ public sealed class HighlighterTests
         return Assert.Single(highlights.Datas).Fragments;
     }
 
-    private static async Task<SearchRequest> RequestAsync(Harness world, string search, HighlightType type, string parameters)
+    internal static async Task<SearchRequest> RequestAsync(Harness world, string search, HighlightType type, string parameters)
     {
         var text = VarChar("text", 1000);
         text.TypeParams.Add(Pair("enable_analyzer", "true"));

@@ -52,7 +52,14 @@ internal sealed class ThreadComputePool : IComputePool, IDisposable
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isOver, this);
-            _work.Enqueue(() => Complete(work, done, ct));
+
+            // Queued work is cancelled at once. Running work is awaited, because it may use the caller's buffers.
+            var queued = ct.Register(() => done.TrySetCanceled(ct));
+            _work.Enqueue(() =>
+            {
+                queued.Dispose();
+                Complete(work, done, ct);
+            });
             Monitor.Pulse(_gate);
         }
 

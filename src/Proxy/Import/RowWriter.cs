@@ -30,7 +30,7 @@ internal sealed partial class RowWriter(
         {
             var allowsKeys = AutoIdProperties.AllowsInsert(collection);
             var rows = validator.Validate(
-                collection, [.. chunk.Columns], (uint)chunk.Rows, allowsKeys ? KeyRule.Either : KeyRule.BySchema);
+                collection, [.. chunk.Columns], (uint)chunk.Rows, allowsKeys ? KeyRule.Either : KeyRule.BySchema, isPartial: false, ct);
             var keys = rows.Keys ?? await generator.NewAsync(collection, rows.Count, ct);
             return await router.RouteAsync(collection, part, new RowBatch(collection.Schema.PrimaryKey.Id, [keys, .. rows.Columns]), ct);
         }

@@ -41,7 +41,7 @@ internal sealed class InsertHandler(
     {
         Emit(Station.InsertHandler, collection, request.NumRows);
         var keyRule = AutoIdProperties.AllowsInsert(collection) ? KeyRule.Either : KeyRule.BySchema;
-        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule);
+        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, keyRule, isPartial: false, ct);
         Emit(Station.RowValidator, collection, rows.Count);
         var (keys, result) = rows.Keys is { } given ? (given, []) : await NewKeysAsync(collection, keyed, rows.Count, ct);
         var writes = await router.RouteAsync(collection, Partition(collection, request.PartitionName), Batch(collection, rows, keys), ct);
@@ -86,7 +86,7 @@ internal sealed class InsertHandler(
     {
         Emit(Station.InsertHandler, collection, request.NumRows);
         var operations = new FieldOperations(collection.Schema, request);
-        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, KeyRule.Given, isPartial);
+        var rows = validator.Validate(collection, request.FieldsData, request.NumRows, KeyRule.Given, isPartial, ct);
         Emit(Station.RowValidator, collection, rows.Count);
         var oldKeys = rows.Keys ?? throw MiniMilvusException.Internal("an upsert passed validation without keys");
         RejectDuplicates(collection.Schema.PrimaryKey, oldKeys);

@@ -51,7 +51,7 @@ internal sealed class PartialUpdate(
                 finalKeys[row] = new RowPick(keysOfAttempts.Count - 1, index);
             }
 
-            var merged = merger.Merge(current.Schema, rows, stored.Columns, places, keys);
+            var merged = merger.Merge(current.Schema, rows, stored.Columns, places, keys, ct);
             var writes = await router.RouteUpsertAsync(current, partition, oldKeys, merged, ifUnchangedSince: stored.Snapshot, ct);
             return keyed?.Attach(current.Channels.Where(shards.Contains), writes, _ => result) ?? writes;
         }

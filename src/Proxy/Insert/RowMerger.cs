@@ -20,10 +20,11 @@ internal sealed class RowMerger(ValidRows given, FieldOperations operations, Pro
     /// <param name="stored">A column for each field that <see cref="Reads"/> names.</param>
     /// <param name="places">For each of <paramref name="rows"/>, its index in <paramref name="stored"/>, or -1 for a new row.</param>
     /// <param name="keys">For each of <paramref name="rows"/>, the key that it is written with.</param>
-    public RowBatch Merge(CollectionSchema schema, int[] rows, ImmutableArray<Column> stored, int[] places, Column keys)
+    public RowBatch Merge(
+        CollectionSchema schema, int[] rows, ImmutableArray<Column> stored, int[] places, Column keys, CancellationToken ct)
     {
         ImmutableArray<Column> columns = [keys, .. schema.Fields.Where(f => !f.IsPrimaryKey && f.Function is null).Select(MergeField)];
-        return new RowBatch(keys.Field, [.. columns, .. RowValidator.Outputs(schema, columns, rows.Length)]);
+        return new RowBatch(keys.Field, [.. columns, .. RowValidator.Outputs(schema, columns, rows.Length, ct)]);
 
         Column MergeField(FieldSchema field)
         {

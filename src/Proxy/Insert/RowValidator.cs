@@ -22,7 +22,8 @@ internal sealed class RowValidator(ProxyOptions options)
     private readonly ValueLimits _limits = new(options.VarCharBytesMax, options.JsonBytesMax);
 
     /// <param name="isPartial">If true, omitted fields and function outputs get no column.</param>
-    public ValidRows Validate(CollectionRecord collection, RepeatedField<FieldData> fields, uint rows, KeyRule rule, bool isPartial = false)
+    public ValidRows Validate(
+        CollectionRecord collection, RepeatedField<FieldData> fields, uint rows, KeyRule rule, bool isPartial, CancellationToken ct)
     {
         if (rows is 0 or > int.MaxValue)
         {
@@ -31,6 +32,7 @@ internal sealed class RowValidator(ProxyOptions options)
 
         var (schema, zone) = (collection.Schema, TimeZones.Of(collection));
         var given = ByField(schema, fields);
+        CheckExpandedSize(schema, given, rows);
         var columns = ImmutableArray.CreateBuilder<Column>(schema.Fields.Length);
         Column? keys = null;
         foreach (var field in schema.Fields)
@@ -53,14 +55,14 @@ internal sealed class RowValidator(ProxyOptions options)
                 continue;
             }
 
-            var column = data is null ? Missing(field, (int)rows) : Given(field, TextValues.Parse(data, zone), (int)rows);
+            var column = data is null ? Missing(field, (int)rows) : Given(field, TextValues.Parse(data, zone, ct), (int)rows);
             column.Check(field.IsDynamic ? WithNamesOfKeys(schema, given) : schema, field, _limits);
             columns.Add(column);
         }
 
         if (!isPartial)
         {
-            columns.AddRange(Outputs(schema, keys is null ? [.. columns] : [.. columns, keys], (int)rows));
+            columns.AddRange(Outputs(schema, keys is null ? [.. columns] : [.. columns, keys], (int)rows, ct));
         }
 
         return new ValidRows(columns.ToImmutable(), keys, (int)rows);
@@ -74,7 +76,7 @@ internal sealed class RowValidator(ProxyOptions options)
         schema with { Fields = schema.Fields.RemoveAll(f => f.IsNullable && given.ContainsKey(f.Id.Value)) };
 
     /// <summary>Computes the output columns of the BM25 functions from their text inputs.</summary>
-    public static IEnumerable<Column> Outputs(CoreSchema schema, ImmutableArray<Column> given, int rows)
+    public static IEnumerable<Column> Outputs(CoreSchema schema, ImmutableArray<Column> given, int rows, CancellationToken ct)
     {
         foreach (var field in schema.Fields.Where(f => f.Function is not null))
         {
@@ -85,10 +87,28 @@ internal sealed class RowValidator(ProxyOptions options)
             var vectors = new ReadOnlyMemory<byte>[rows];
             for (var row = 0; row < rows; row++)
             {
+                ct.ThrowIfCancellationRequested();
                 vectors[row] = TokenCounts.Of(analyzerOf(row), texts.Values.Span[row]);
             }
 
             yield return new SparseVectorColumn(field.Id, vectors);
+        }
+    }
+
+    /// <summary>Null vectors and omitted fields take memory that the size of the request does not show.</summary>
+    private void CheckExpandedSize(CoreSchema schema, Dictionary<long, FieldData> given, uint rows)
+    {
+        // Counts vector elements and characters, each of which takes at least a byte.
+        var rowBytes = schema.Fields.Sum(field => field.Type switch
+        {
+            Core.Schema.DataType.FloatVector => field.Dim,
+            Core.Schema.DataType.VarChar when !given.ContainsKey(field.Id.Value) => field.DefaultValueJson?.Length ?? 1,
+            _ => 1L,
+        });
+        if (rows * rowBytes > options.RequestBytesMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge,
+                $"{rows} rows exceed {options.RequestBytesMax} bytes, including nulls and default values; send them in batches");
         }
     }
 

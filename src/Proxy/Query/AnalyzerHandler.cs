@@ -7,12 +7,16 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Query;
 
 /// <summary>RunAnalyzer: returns the tokens of texts, using a field's analyzer or one that the request describes.</summary>
 internal sealed class AnalyzerHandler(Catalog catalog)
 {
+    /// <summary>A token takes about 100 bytes in the response object, and as little as one in the request.</summary>
+    private const int TokensMax = 1 << 20;
+
     public async ValueTask<RunAnalyzerResponse> RunAsync(string database, RunAnalyzerRequest request, CancellationToken ct)
     {
         var analyzers = FieldAnalyzers.Of(await FieldAsync(database, request, ct));
@@ -24,8 +28,19 @@ internal sealed class AnalyzerHandler(Catalog catalog)
         }
 
         var answer = new RunAnalyzerResponse { Status = StatusMapper.Success() };
-        answer.Results.AddRange(request.Placeholder.Select((text, i) =>
-            Run(analyzers.Named(names.ElementAtOrDefault(names.Count == 1 ? 0 : i)), text.ToStringUtf8(), request)));
+        var tokens = 0;
+        foreach (var (i, text) in request.Placeholder.Index())
+        {
+            var analyzer = analyzers.Named(names.ElementAtOrDefault(names.Count == 1 ? 0 : i));
+            answer.Results.Add(Run(analyzer, QueryText.Admit(text.ToStringUtf8(), ct), request, ct));
+            tokens += Math.Max(1, answer.Results[i].Tokens.Count);
+            if (tokens > TokensMax)
+            {
+                throw MiniMilvusException.Invalid(
+                    ErrorReason.MessageTooLarge, $"run_analyzer: the texts have more than {TokensMax} tokens; send them in batches");
+            }
+        }
+
         return answer;
     }
 
@@ -50,11 +65,12 @@ internal sealed class AnalyzerHandler(Catalog catalog)
                 $"run_analyzer: expected a VarChar field of collection '{collection.Name}', found '{request.FieldName}'");
     }
 
-    private static AnalyzerResult Run(TextAnalyzer analyzer, string text, RunAnalyzerRequest request)
+    private static AnalyzerResult Run(TextAnalyzer analyzer, string text, RunAnalyzerRequest request, CancellationToken ct)
     {
         var (result, at, bytes) = (new AnalyzerResult(), 0, 0);
         foreach (var (word, position, start, length, positionLength) in analyzer.Analyze(text))
         {
+            ct.ThrowIfCancellationRequested();
             var token = new AnalyzerToken { Token = word };
             if (request.WithDetail)
             {

@@ -32,7 +32,7 @@ internal sealed class OrderedRetriever(Retriever retriever, ProxyOptions options
                 ErrorReason.MessageTooLarge, $"order_by_fields: more than {options.UnlimitedRowsMax} rows match; narrow the expression");
         }
 
-        var rows = order.Sort(all.Columns, Enumerable.Range(0, all.Columns[0].Count))
+        var rows = order.Sort(all.Columns, Enumerable.Range(0, all.Columns[0].Count), ct)
             .AsSpan((int)Math.Min(read.Offset, all.Columns[0].Count));
         if (limit is not { } wanted)
         {

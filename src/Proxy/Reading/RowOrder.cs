@@ -23,18 +23,30 @@ internal sealed class RowOrder
     /// <summary>Null when no order is asked for.</summary>
     public static RowOrder? Of(RequestParams parameters, CollectionSchema schema) =>
         (parameters.Text("order_by_fields") ?? parameters.Text("order_by")) is { } text and not "[]"
-            ? new RowOrder([.. text.Split(',', StringSplitOptions.TrimEntries).Select(t => Parse(t, schema))])
+            ? new RowOrder([.. text.Split(',', StringSplitOptions.TrimEntries).Select(t => Parse(t, schema)).DistinctBy(t => t.Field.Id)])
             : null;
 
     /// <summary>The rows in this order; equal ones stay as they are.</summary>
-    public int[] Sort(ImmutableArray<Column> columns, IEnumerable<int> rows)
+    public int[] Sort(ImmutableArray<Column> columns, IEnumerable<int> rows, CancellationToken ct)
     {
         var sorted = rows.ToArray();
         var values = _terms.Select(
             t => columns.First(c => c.Field == t.Field.Id)).Select(c => sorted.Select(r => c.ValueAt(r)).ToArray()).ToArray();
         var places = Enumerable.Range(0, sorted.Length).ToArray();
-        Array.Sort(places, (a, b) =>
+        try
         {
+            Array.Sort(places, Compare);
+        }
+        catch (InvalidOperationException e) when (e.InnerException is OperationCanceledException)
+        {
+            throw new OperationCanceledException(ct); // Array.Sort wraps the exceptions of its comparer.
+        }
+
+        return [.. places.Select(p => sorted[p])];
+
+        int Compare(int a, int b)
+        {
+            ct.ThrowIfCancellationRequested();
             for (var i = 0; i < values.Length; i++)
             {
                 if (_terms[i].Compare(values[i][a], values[i][b]) is not 0 and var order)
@@ -44,8 +56,7 @@ internal sealed class RowOrder
             }
 
             return a.CompareTo(b);
-        });
-        return [.. places.Select(p => sorted[p])];
+        }
     }
 
     private static Term Parse(string text, CollectionSchema schema)

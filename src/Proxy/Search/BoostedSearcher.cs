@@ -22,12 +22,12 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
     {
         var fields = search.Fields.Union(boosts.Fields).ToImmutableArray();
         var all = await searcher.SearchAsync(Wide(search.Plan.TopK * Spare, search.Filter), guarantee, isExact, ct);
-        var lifted = await Task.WhenAll(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>()
-            .Select(f => searcher.SearchAsync(Wide(search.Plan.TopK, And(search.Filter, f)), all.Snapshot, isExact: true, ct).AsTask()));
+        var lifted = await SearchBudget.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
+            f => searcher.SearchAsync(Wide(search.Plan.TopK, And(search.Filter, f)), all.Snapshot, isExact: true, ct).AsTask());
         ImmutableArray<SearchResult> found = [all, .. lifted];
         var keys = found.SelectMany(r => Enumerable.Range(0, r.Keys.Count).Select(row => RowBatch.KeyOf(r.Keys, row))).ToHashSet();
-        var passing = await Task.WhenAll(boosts.Functions.Select(b => PassingAsync(search, b.Filter, keys, all.Snapshot, ct)));
-        return Rank(search, boosts, found, passing);
+        var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, all.Snapshot, ct));
+        return Rank(search, boosts, found, passing, ct);
 
         PreparedSearch Wide(int rows, FilterExpression? filter)
         {
@@ -58,11 +58,12 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
             Guarantee = at,
             IsExact = true,
         }, ct);
+        search.Budget.Charge(found.Columns[0].Bytes);
         return Enumerable.Range(0, found.Columns[0].Count).Select(row => RowBatch.KeyOf(found.Columns[0], row)).ToHashSet();
     }
 
     private static SearchResult Rank(
-        PreparedSearch search, Boosts boosts, ImmutableArray<SearchResult> found, HashSet<PrimaryKey>[] passing)
+        PreparedSearch search, Boosts boosts, ImmutableArray<SearchResult> found, List<HashSet<PrimaryKey>> passing, CancellationToken ct)
     {
         var (plan, at) = (search.Plan, new int[found.Length]);
         var (counts, picks, scores) = (ImmutableArray.CreateBuilder<int>(), new List<RowPick>(), ImmutableArray.CreateBuilder<float>());
@@ -93,6 +94,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
 
         float Score(SearchResult result, PrimaryKey key, int row)
         {
+            ct.ThrowIfCancellationRequested();
             var values = boosts.Functions.Where((_, i) => passing[i].Contains(key))
                 .Select(b => b.ValueOf(result.Columns, key, row, found[0].Snapshot.Value)).ToList();
             return boosts.Score(result.Scores[row], values);

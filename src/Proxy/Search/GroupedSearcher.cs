@@ -33,6 +33,7 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
         var found = new List<FoundGroups>();
         for (int query = 0, row = 0; query < search.Queries.Count; row += results[0].Counts[query++])
         {
+            ct.ThrowIfCancellationRequested();
             var all = new FoundGroups(grouping, groups);
             all.Take(results, 0, row, results[0].Counts[query], isAll: results[0].Counts[query] < rows);
             found.Add(all);

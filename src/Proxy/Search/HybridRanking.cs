@@ -24,7 +24,8 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
     public Grouping? Grouping => grouping;
 
     /// <param name="results">One of each search, with the same queries.</param>
-    public SearchResult Rank(ImmutableArray<SearchResult> results, ImmutableArray<MetricType> metrics, int queries, int offset, int limit)
+    public SearchResult Rank(
+        ImmutableArray<SearchResult> results, ImmutableArray<MetricType> metrics, int queries, int offset, int limit, CancellationToken ct)
     {
         var at = new int[results.Length];
         var picks = new List<RowPick>();
@@ -36,6 +37,7 @@ internal sealed class HybridRanking(Reranker reranker, Grouping? grouping, strin
             var shares = new Dictionary<PrimaryKey, (double Score, int Count, RowPick Pick)>();
             for (var search = 0; search < results.Length; search++)
             {
+                ct.ThrowIfCancellationRequested();
                 var (result, count, rank) = (results[search], results[search].Counts[query], 0);
                 foreach (var row in ByScore(result, at[search], count, metrics[search]))
                 {

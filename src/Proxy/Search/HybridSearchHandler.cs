@@ -53,6 +53,8 @@ internal sealed class HybridSearchHandler(
         var (limit, offset) = Window(parameters);
         var rounding = SearchPlan.Rounding(parameters);
         var times = new TimestampOutput(collection, [parameters, .. request.Requests.Select(sub => RequestParams.Of(sub.SearchParams))]);
+        var budget = new SearchBudget(options);
+        budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
         var reranker = Reranker.Of(functions, parameters, request.Requests.Count);
         var output = OutputFields.Of(request.OutputFields, collection.Schema, withKey: false);
@@ -62,7 +64,8 @@ internal sealed class HybridSearchHandler(
         {
             TravelTimestamp = request.TravelTimestamp,
         };
-        var searches = request.Requests.Select(sub => Prepare(collection, sub, fields, request.PartitionNames, level, parameters))
+        var searches = request.Requests
+            .Select(sub => Prepare(collection, sub, fields, request.PartitionNames, level, parameters, budget, ct))
             .ToImmutableArray();
         var ranking = new HybridRanking(reranker, GroupingOf(parameters, collection, searches), parameters.Text("rank_group_scorer"));
         ranking.Grouping?.CheckWindow(limit + offset, options);
@@ -82,7 +85,7 @@ internal sealed class HybridSearchHandler(
         var timestamp = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
         var results = await level.ReadAsync(SearchAllAsync);
-        var ranked = ranking.Rank(results, [.. searches.Select(s => s.Plan.Metric)], queries, offset, limit);
+        var ranked = ranking.Rank(results, [.. searches.Select(s => s.Plan.Metric)], queries, offset, limit, ct);
         return times.Format(Searcher.Answer(collection, output, ranked, limit, rounding, ranking.Grouping));
 
         // The first read fixes the timestamp of the others, so that no row is ranked by two of its versions.
@@ -98,7 +101,7 @@ internal sealed class HybridSearchHandler(
             }
 
             var first = await SearchAsync(searches[0], timestamp, isExact);
-            return [first, .. await Task.WhenAll(searches.Skip(1).Select(s => SearchAsync(s, first.Snapshot, isAt: true)))];
+            return [first, .. await SearchBudget.RunAllAsync(searches.Skip(1), s => SearchAsync(s, first.Snapshot, isAt: true))];
         }
 
         Task<SearchResult> SearchAsync(PreparedSearch s, Timestamp at, bool isAt) =>
@@ -109,18 +112,20 @@ internal sealed class HybridSearchHandler(
 
     private PreparedSearch Prepare(
         CollectionRecord collection, SearchRequest sub, ImmutableArray<FieldId> fields, RepeatedField<string> partitionsOfAll,
-        ConsistencyRequest level, RequestParams rankParams)
+        ConsistencyRequest level, RequestParams rankParams, SearchBudget budget, CancellationToken ct)
     {
+        ct.ThrowIfCancellationRequested();
         SearchHandler.CheckSupported(sub, isPart: true);
         var plan = SearchPlan.Of(RequestParams.Of(sub.SearchParams), collection, options, isPart: true);
         var zone = TimeZones.Of(collection, RequestParams.Of(sub.SearchParams), rankParams);
+        budget.ChargeFilters(sub.Dsl.Length + sub.ExprTemplateValues.Values.Sum(v => (long)v.CalculateSize()));
         var filter = FilterText.Parse(sub.Dsl, collection, sub.ExprTemplateValues, zone);
         TenantIsolation.Check(collection, filter);
         var partitions = Catalog.PartitionsToRead(
             collection, sub.PartitionNames.Count > 0 ? sub.PartitionNames : partitionsOfAll, level.ExactTimestamp);
         var rows = NamedQueryRows.Of(sub, plan.Field, collection, options.QueriesMax);
-        var queries = rows?.Unread ?? QueryVectorParser.Parse(sub.PlaceholderGroup, plan, collection.Schema, options.QueriesMax);
-        return new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows };
+        var queries = rows?.Unread ?? QueryVectorParser.Parse(sub.PlaceholderGroup, plan, collection.Schema, options.QueriesMax, ct);
+        return new PreparedSearch(collection, plan, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
     }
 
     /// <summary>Clients ask for groups in rank_params; the Node SDK, asked for all, puts it into each search.</summary>

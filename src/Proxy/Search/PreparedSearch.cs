@@ -18,4 +18,7 @@ internal sealed record PreparedSearch(
 {
     /// <summary>Whose vectors the queries are to be; null = they are there.</summary>
     public NamedQueryRows? Rows { get; init; }
+
+    /// <summary>Shared by all searches of a request.</summary>
+    public required SearchBudget Budget { get; init; }
 }

@@ -6,6 +6,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
+using MiniMilvus.Proxy.Reading;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -15,7 +16,7 @@ internal static class QueryVectorParser
     /// <summary>The placeholder type of a vector list is its element type plus this offset.</summary>
     public const int ListTypes = 200;
 
-    public static QueryVectors Parse(ByteString bytes, SearchPlan plan, CollectionSchema schema, int queriesMax)
+    public static QueryVectors Parse(ByteString bytes, SearchPlan plan, CollectionSchema schema, int queriesMax, CancellationToken ct)
     {
         var field = plan.Field;
         PlaceholderGroup group;
@@ -36,7 +37,7 @@ internal static class QueryVectorParser
         var placeholder = group.Placeholders[0];
         if (field.Function is { } function)
         {
-            return Texts(placeholder, field, FieldAnalyzers.Of(schema.Find(function.Input)!).Named(plan.AnalyzerName), queriesMax);
+            return Texts(placeholder, field, FieldAnalyzers.Of(schema.Find(function.Input)!).Named(plan.AnalyzerName), queriesMax, ct);
         }
 
         if (field.IsVectorList)
@@ -56,7 +57,8 @@ internal static class QueryVectorParser
             : new QueryVectors(Vectors(placeholder, field), placeholder.Values.Count);
     }
 
-    private static QueryVectors Texts(PlaceholderValue placeholder, FieldSchema field, TextAnalyzer analyzer, int queriesMax)
+    private static QueryVectors Texts(
+        PlaceholderValue placeholder, FieldSchema field, TextAnalyzer analyzer, int queriesMax, CancellationToken ct)
     {
         if (placeholder.Type != PlaceholderType.VarChar)
         {
@@ -65,7 +67,7 @@ internal static class QueryVectorParser
         }
 
         CheckCount(placeholder, queriesMax);
-        return new QueryVectors([.. placeholder.Values.Select(text => TokenCounts.Of(analyzer, text.ToStringUtf8()))]);
+        return new QueryVectors([.. placeholder.Values.Select(text => TokenCounts.Of(analyzer, QueryText.Admit(text.ToStringUtf8(), ct)))]);
     }
 
     /// <summary>Parses one vector list per query. A single vector is treated as a list of one.</summary>
@@ -87,6 +89,12 @@ internal static class QueryVectorParser
                 throw MiniMilvusException.Invalid($"search on field '{field.Name}', query {query}: "
                     + $"expected {(isOne ? "one vector" : "vectors")} of dim {field.Dim} ({size} bytes{(isOne ? "" : " each")}) "
                     + $"for {metric.Name()}, found {value.Length} bytes");
+            }
+
+            if (value.Length / size > queriesMax)
+            {
+                throw MiniMilvusException.Invalid(
+                    $"search on field '{field.Name}', query {query}: expected at most {queriesMax} vectors, found {value.Length / size}");
             }
 
             var floats = new float[value.Length / size * field.Dim];
@@ -115,8 +123,9 @@ internal static class QueryVectorParser
 
     private static float[] Vectors(PlaceholderValue placeholder, FieldSchema field)
     {
-        var vectors = new float[placeholder.Values.Count * field.Dim];
+        // Sized by the bytes that were sent: the lengths have not been checked yet.
         var size = VectorValues.BytesOf(field.WireType);
+        var vectors = new float[placeholder.Values.Sum(value => value.Length) / size];
         for (var query = 0; query < placeholder.Values.Count; query++)
         {
             var value = placeholder.Values[query].Span;

@@ -70,12 +70,12 @@ internal static class ResultReducer
     private static int ElementOf(SearchResult result, int row) => result.Elements.IsEmpty ? 0 : result.Elements[row];
 
     /// <summary>Sorts the hits of each query by field values instead of by score.</summary>
-    public static SearchResult InOrder(SearchResult result, RowOrder order)
+    public static SearchResult InOrder(SearchResult result, RowOrder order, CancellationToken ct)
     {
         var (picks, first) = (new List<RowPick>(result.Scores.Length), 0);
         foreach (var count in result.Counts)
         {
-            picks.AddRange(order.Sort(result.Columns, Enumerable.Range(first, count)).Select(row => new RowPick(0, row)));
+            picks.AddRange(order.Sort(result.Columns, Enumerable.Range(first, count), ct).Select(row => new RowPick(0, row)));
             first += count;
         }
 

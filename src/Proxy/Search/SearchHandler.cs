@@ -34,6 +34,8 @@ internal sealed class SearchHandler(
         Catalog.RequireSame(collection, parameters);
         var plan = SearchPlan.Of(parameters, collection, options);
         var times = new TimestampOutput(collection, parameters);
+        var budget = new SearchBudget(options);
+        budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
         if (functions.Merge is { } merge)
         {
@@ -55,7 +57,7 @@ internal sealed class SearchHandler(
         }
 
         var rows = NamedQueryRows.Of(request, plan.Field, collection, options.QueriesMax);
-        var queries = rows?.Unread ?? QueryVectorParser.Parse(request.PlaceholderGroup, plan, collection.Schema, options.QueriesMax);
+        var queries = rows?.Unread ?? QueryVectorParser.Parse(request.PlaceholderGroup, plan, collection.Schema, options.QueriesMax, ct);
         if (request.Nq != 0 && request.Nq != queries.Count)
         {
             throw MiniMilvusException.Invalid($"nq: expected {queries.Count}, the number of query vectors, found {request.Nq}");
@@ -77,7 +79,7 @@ internal sealed class SearchHandler(
         searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
         var fields = output.Ids.Union(plan.Order?.Fields ?? []).Union(decay is null ? [] : [decay.Field]).Union(highlighter?.Fields ?? []);
         var reach = decay is null ? plan : plan with { Limit = plan.Limit + plan.Offset, Offset = 0 };
-        var search = new PreparedSearch(collection, reach, queries, filter, [.. fields], partitions);
+        var search = new PreparedSearch(collection, reach, queries, filter, [.. fields], partitions) { Budget = budget };
         if (rows is not null)
         {
             (search, timestamp) = await level.ReadAsync(isExact => rows.ReadAsync(search, retriever, timestamp, isExact, ct));
@@ -101,12 +103,12 @@ internal sealed class SearchHandler(
             result = await ReadAsync(search with { Partitions = more }, functions.Boosts, iterator, result.Snapshot, isExact: true, ct);
         }
 
-        result = plan.Order is { } order ? ResultReducer.InOrder(result, order)
+        result = plan.Order is { } order ? ResultReducer.InOrder(result, order, ct)
             : decay is not null ? decay.Rank(result, plan.Metric, plan.Offset)
             : result;
         var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
         answer.Results.SearchIteratorV2Results = iterator?.Next(result);
-        highlighter?.AddTo(answer.Results, result);
+        highlighter?.AddTo(answer.Results, result, search.Budget, ct);
         return times.Format(answer);
     }
 

@@ -17,6 +17,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
 {
     public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Timestamp guarantee, bool isExact, CancellationToken ct)
     {
+        ct.ThrowIfCancellationRequested();
         var (collection, plan, queries, filter, fields, partitions) = search;
         var request = new SearchRequest
         {
@@ -49,6 +50,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             collection, new ReadPoint(guarantee, isExact), (target, at, token) => target.Node.SearchAsync(
                 request with { Channels = target.Channels, Guarantee = at.Guarantee, IsExact = at.IsExact }, token), ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
+        search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
         Report(Station.ResultReduced, collection, reduced.Snapshot, reduced.Keys.Count);
         return reduced;

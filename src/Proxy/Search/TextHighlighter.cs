@@ -80,7 +80,7 @@ internal sealed class TextHighlighter
     }
 
     /// <param name="result">Has the columns of <see cref="Fields"/>.</param>
-    public void AddTo(SearchResultData data, SearchResult result)
+    public void AddTo(SearchResultData data, SearchResult result, SearchBudget budget, CancellationToken ct)
     {
         foreach (var source in _sources)
         {
@@ -89,11 +89,13 @@ internal sealed class TextHighlighter
             var highlights = new HighlightResult { FieldName = source.Field.Name };
             for (int query = 0, row = 0; query < result.Counts.Length; query++)
             {
-                var terms = source.TermsOf(query);
+                var terms = source.TermsOf(query, ct);
                 for (var end = row + result.Counts[query]; row < end; row++)
                 {
+                    ct.ThrowIfCancellationRequested();
                     var fragments = new HighlightData();
-                    fragments.Fragments.AddRange(texts.IsNull(row) ? [] : Fragments(texts.Values.Span[row], analyzerOf(row), terms));
+                    fragments.Fragments.AddRange(
+                        texts.IsNull(row) ? [] : Fragments(texts.Values.Span[row], analyzerOf(row), terms, budget));
                     highlights.Datas.Add(fragments);
                 }
             }
@@ -102,7 +104,7 @@ internal sealed class TextHighlighter
         }
     }
 
-    private List<string> Fragments(string text, TextAnalyzer analyzer, HashSet<string> terms)
+    private List<string> Fragments(string text, TextAnalyzer analyzer, HashSet<string> terms, SearchBudget budget)
     {
         var words = Merge(analyzer.Analyze(text).Where(t => terms.Contains(t.Text)));
         var fragments = new List<string>();
@@ -113,6 +115,8 @@ internal sealed class TextHighlighter
             var (fragment, at) = (new StringBuilder(), start);
             for (; next < words.Count && words[next].End <= end; next++)
             {
+                // Tags are repeated for every word, and held both in the builder and in its result.
+                budget.Charge(2L * sizeof(char) * (_before[next % _before.Length].Length + _after[next % _after.Length].Length));
                 fragment.Append(text, at, words[next].Start - at).Append(_before[next % _before.Length])
                     .Append(text, words[next].Start, words[next].End - words[next].Start).Append(_after[next % _after.Length]);
                 at = words[next].End;
@@ -213,7 +217,7 @@ internal sealed class TextHighlighter
     {
         public FieldAnalyzers Analyzers { get; } = FieldAnalyzers.Of(Field);
 
-        public HashSet<string> TermsOf(int query) =>
-            [.. Texts.SelectMany(texts => Analyzers.Named(AnalyzerName).Tokens(texts[texts.Length == 1 ? 0 : query]))];
+        public HashSet<string> TermsOf(int query, CancellationToken ct) =>
+            [.. Texts.SelectMany(texts => Analyzers.Named(AnalyzerName).Tokens(QueryText.Admit(texts[texts.Length == 1 ? 0 : query], ct)))];
     }
 }

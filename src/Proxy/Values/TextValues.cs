@@ -8,7 +8,7 @@ namespace MiniMilvus.Proxy.Values;
 internal static class TextValues
 {
     /// <summary>Returns columns of other types unchanged. Throws Invalid, naming the field and the row.</summary>
-    public static FieldData Parse(FieldData data, DateTimeZone zone)
+    public static FieldData Parse(FieldData data, DateTimeZone zone, CancellationToken ct = default)
     {
         var scalars = (data.Type, data.Scalars) switch
         {
@@ -31,6 +31,7 @@ internal static class TextValues
             {
                 foreach (var value in values)
                 {
+                    ct.ThrowIfCancellationRequested();
                     stored.Add(convert(value));
                 }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.QueryNode.Segments;
@@ -15,6 +16,9 @@ internal sealed class AnswerSize(ImmutableArray<FieldId> fields, CollectionSchem
 {
     /// <summary>A key and a score.</summary>
     private const int HitBytes = 12;
+
+    /// <summary>A <see cref="Hit"/> takes about twice the memory that <see cref="MessageRoom"/> assumes for its bytes.</summary>
+    private const int CollectingFactor = 2;
 
     private readonly int _vectorBytes = fields.Sum(f => schema.Find(f) is { Type: DataType.FloatVector } v ? sizeof(float) * v.Dim : 0);
 
@@ -34,6 +38,10 @@ internal sealed class AnswerSize(ImmutableArray<FieldId> fields, CollectionSchem
             throw TooLarge(options.ResultBytesMax, rows, OfVectors(rows));
         }
     }
+
+    /// <summary>The bytes to reserve before that many hits are collected. Texts have no known size yet, so they count as large.</summary>
+    public long OfHits(long hits) => hits * HitBytes <= MessageRoom.SmallBytes ? 0
+        : CollectingFactor * Math.Min(_texts.Length > 0 ? long.MaxValue : OfVectors(hits), options.ResultBytesMax);
 
     public long Of(IEnumerable<(SegmentRows Segment, int Row)> found)
     {

@@ -72,6 +72,9 @@ internal sealed class ByteVectorSearch
         _queries = [.. request.ByteQueries.Select(_ => new QueryHits(new BestHits(request.TopK, _order), _parts.Count))];
     }
 
+    /// <summary>Checked for each row, because the cost of a part grows with the length of the query.</summary>
+    public CancellationToken Stop { get; init; }
+
     /// <summary>The number of parts in the first pass, which collects BM25 statistics.</summary>
     public int TextParts => _textParts.Count;
 
@@ -326,6 +329,7 @@ internal sealed class ByteVectorSearch
 
         private void ScoreRow(int row, ReadOnlySpan<byte> vector)
         {
+            search.Stop.ThrowIfCancellationRequested();
             Distances++;
             _floats += search.FloatsOf(vector);
             if (!search._request.IsByElement)

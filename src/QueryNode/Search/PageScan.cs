@@ -123,6 +123,7 @@ internal sealed class PageScan
     /// <summary>Whether another visible row of the key comes first: an insert may bring a key that is there.</summary>
     private bool IsRepeated(Hit hit)
     {
+        _ct.ThrowIfCancellationRequested();
         var rows = new List<int>();
         for (var segment = 0; segment < _visibleRows.Length; segment++)
         {

@@ -24,6 +24,8 @@ internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema,
 
     public async Task<SearchResult> RunAsync(CancellationToken ct)
     {
+        // Reserved before the search: while they are collected, hits take more memory than in the response.
+        await room.EnterAsync(_size.OfHits(request.QueryCount * Math.Min(request.TopK, view.Segments.Sum(s => (long)s.Rows))), ct);
         var found = await FindAsync(ct);
         return found.Whole ?? await AssembleAsync(found.Hits, found.Cost, found.Bytes, ct);
     }
@@ -107,7 +109,7 @@ internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema,
         var visible = view.FindVisibleRows(request.VectorField, ct);
         var texts = request.Metric != MetricType.BM25 || Statistics is not null ? []
             : view.Filter is null ? visible : view.FindLiveRows(request.VectorField, ct);
-        var search = new ByteVectorSearch(request, visible, texts, weights, view.At, options, ListDim, Statistics);
+        var search = new ByteVectorSearch(request, visible, texts, weights, view.At, options, ListDim, Statistics) { Stop = ct };
         var (counts, parts) = (new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)),
             new TimeSlicedWork(search.Parts, options.SliceFloats, part =>
             {

@@ -108,6 +108,7 @@ internal sealed class SegmentRetriever(
         {
             foreach (var key in keys)
             {
+                ct.ThrowIfCancellationRequested();
                 rows.Clear();
                 segment.FindKey(key, view.At.Plus(1), view.At, rows);
                 found.AddRange(rows.Where(row => segment.TickOf(row) > view.Expired).Select(row => new FoundRow(segment, row, key)));

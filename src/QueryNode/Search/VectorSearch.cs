@@ -187,6 +187,7 @@ internal sealed class VectorSearch
 
             for (var i = 0; i < count; i++)
             {
+                _ct.ThrowIfCancellationRequested();
                 var search = new IndexSearch(bounded, Math.Max(_ef, bounded))
                 {
                     Allowed = task.Allowed, RowLimit = task.Rows, RefineK = _refineK, Probes = _request.Probes, Path = _path,
