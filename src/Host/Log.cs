@@ -71,6 +71,9 @@ internal static partial class Log
     [LoggerMessage(1061, LogLevel.Warning, "no disk cache, because {Folder} cannot be used (Cache:Folder): {Reason}")]
     public static partial void CacheFolderUnusable(ILogger logger, string folder, string reason);
 
+    [LoggerMessage(1062, LogLevel.Warning, "recovery did not finish within {Limit}; some collections may still be unavailable")]
+    public static partial void SlowRecovery(ILogger logger, TimeSpan limit);
+
     [LoggerMessage(1012, LogLevel.Warning, "TLS: rejected a plaintext connection from {Client}")]
     public static partial void PlainTextRefused(ILogger logger, string client);
 }

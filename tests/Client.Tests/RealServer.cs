@@ -19,7 +19,7 @@ public sealed class RealServer : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        var options = new HostOptions { DataFolder = _folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(_folder.Path);
         _server = await MiniMilvusServer.StartAsync(options with { StreamingNode = StreamingNode }, default);
         Client = new MilvusClient(Endpoint);
     }

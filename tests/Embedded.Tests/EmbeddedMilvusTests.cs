@@ -11,6 +11,8 @@ namespace MiniMilvus.Embedded.Tests;
 
 public sealed class EmbeddedMilvusTests : IDisposable
 {
+    private static readonly EmbeddedMilvusOptions s_options = new() { Settings = AnyDisk.Settings };
+
     private readonly TemporaryFolder _folder = new();
 
     public void Dispose() => _folder.Delete();
@@ -18,12 +20,12 @@ public sealed class EmbeddedMilvusTests : IDisposable
     [Fact]
     public async Task Embedded_database_and_server_open_each_others_folder()
     {
-        await using (var db = await EmbeddedMilvus.OpenAsync(_folder.Path))
+        await using (var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options))
         {
             await InsertAsync(await CreateAsync(db.Client), 1, 2);
         }
 
-        var options = new HostOptions { DataFolder = _folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(_folder.Path);
         await using (var server = await MiniMilvusServer.StartAsync(options, default))
         {
             using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"));
@@ -31,14 +33,14 @@ public sealed class EmbeddedMilvusTests : IDisposable
             await InsertAsync(client.GetCollection("points"), 3);
         }
 
-        await using var again = await EmbeddedMilvus.OpenAsync(_folder.Path);
+        await using var again = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
         Assert.Equal([1, 2, 3], await SearchAsync(again.Client));
     }
 
     [Fact]
     public async Task Second_open_of_a_folder_is_rejected_and_the_first_continues()
     {
-        await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path);
+        await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
         var points = await CreateAsync(db.Client);
 
         var error = await Assert.ThrowsAsync<MiniMilvusException>(() => EmbeddedMilvus.OpenAsync(_folder.Path));
@@ -52,8 +54,8 @@ public sealed class EmbeddedMilvusTests : IDisposable
     [Fact]
     public async Task Temporary_databases_are_independent_and_deleted_on_disposal()
     {
-        await using var other = await EmbeddedMilvus.OpenTemporaryAsync();
-        var db = await EmbeddedMilvus.OpenTemporaryAsync();
+        await using var other = await EmbeddedMilvus.OpenTemporaryAsync(s_options);
+        var db = await EmbeddedMilvus.OpenTemporaryAsync(s_options);
         await CreateAsync(db.Client);
         Assert.False(await other.Client.HasCollectionAsync("points"));
 
@@ -67,7 +69,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     [Fact]
     public async Task Every_write_acknowledged_during_disposal_survives()
     {
-        var db = await EmbeddedMilvus.OpenAsync(_folder.Path);
+        var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
         var points = await CreateAsync(db.Client);
         var writes = Enumerable.Range(0, 50).Select(id => InsertAsync(points, id)).ToList();
         await writes[0];
@@ -75,7 +77,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
         await db.DisposeAsync();
 
         await Task.WhenAll(writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await using var again = await EmbeddedMilvus.OpenAsync(_folder.Path);
+        await using var again = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
         var acknowledged = writes.Index().Where(w => w.Item.IsCompletedSuccessfully).Select(w => (long)w.Index).ToHashSet();
         Assert.Subset((await SearchAsync(again.Client)).ToHashSet(), acknowledged);
     }
@@ -83,7 +85,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     [Fact]
     public async Task Cancelled_call_fails_as_it_does_over_a_connection()
     {
-        await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path);
+        await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
 
         var error = await Assert.ThrowsAsync<RpcException>(() => db.Client.GetVersionAsync(new CancellationToken(canceled: true)));
 
@@ -95,7 +97,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     {
         var (previous, frozen) = (SynchronizationContext.Current, new FrozenContext());
         SynchronizationContext.SetSynchronizationContext(frozen);
-        var opening = EmbeddedMilvus.OpenAsync(_folder.Path);
+        var opening = EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
         SynchronizationContext.SetSynchronizationContext(previous);
 
         Assert.Same(opening, await Task.WhenAny(opening, frozen.Used.Task));
@@ -115,7 +117,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
         }
 
         Assert.Contains(logs.Categories, c => c.StartsWith("MiniMilvus.Proxy", StringComparison.Ordinal));
-        await using var again = await EmbeddedMilvus.OpenAsync(_folder.Path);
+        await using var again = await EmbeddedMilvus.OpenAsync(_folder.Path, s_options);
         Assert.Equal([1], await SearchAsync(again.Client));
     }
 

@@ -4,12 +4,14 @@ namespace MiniMilvus.Embedded.Tests;
 
 public sealed class SubscriptionTests
 {
+    private static readonly EmbeddedMilvusOptions s_options = new() { Settings = AnyDisk.Settings };
+
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(2);
 
     [Fact]
     public async Task Named_subscription_delivers_changes_and_reports_errors()
     {
-        await using var db = await EmbeddedMilvus.OpenTemporaryAsync();
+        await using var db = await EmbeddedMilvus.OpenTemporaryAsync(s_options);
         using var deadline = new CancellationTokenSource(s_patience);
         var points = await CreateAsync(db.Client);
         await points.SubscribeAsync(subscription: "reader").FirstAsync(deadline.Token);
@@ -28,7 +30,7 @@ public sealed class SubscriptionTests
     [Fact]
     public async Task Disposal_ends_a_subscription_whose_consumer_is_not_reading()
     {
-        var db = await EmbeddedMilvus.OpenTemporaryAsync();
+        var db = await EmbeddedMilvus.OpenTemporaryAsync(s_options);
         await using var changes = (await CreateAsync(db.Client)).SubscribeAsync().GetAsyncEnumerator();
         Assert.True(await changes.MoveNextAsync());
 

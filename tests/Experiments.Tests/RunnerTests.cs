@@ -60,7 +60,7 @@ public sealed class RunnerTests : IDisposable
     [InlineData("changed", "0 are missing, 0 duplicated and 1 changed")]
     public async Task Damaged_row_is_exit_code_1_and_comes_first_in_the_report(string damage, string expected)
     {
-        var options = new HostOptions { DataFolder = Path.Combine(_folder, "data"), GrpcPort = 0, HttpPort = 0, LogLevel = LogLevel.None };
+        var options = TestHost.In(Path.Combine(_folder, "data"));
         await using var server = await MiniMilvusServer.StartAsync(options, default);
         var experiment = new Scripted(async (trial, ct) =>
         {
@@ -97,7 +97,7 @@ public sealed class RunnerTests : IDisposable
     [Fact]
     public async Task Example_of_the_manual_measures_and_plots()
     {
-        var options = new HostOptions { DataFolder = Path.Combine(_folder, "data"), GrpcPort = 0, HttpPort = 0, LogLevel = LogLevel.None };
+        var options = TestHost.In(Path.Combine(_folder, "data"));
         await using var server = await MiniMilvusServer.StartAsync(options, default);
         var (run, log) = (new RunSettings { IsQuick = true, Address = server.GrpcAddress }, new RunLog());
         await using var servers = new ServerPool(run, Backends.External, run.Set, _folder, log);

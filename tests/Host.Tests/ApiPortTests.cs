@@ -31,7 +31,7 @@ public sealed class ApiPortTests(RestServer server) : IClassFixture<RestServer>
     {
         var folder = new TemporaryFolder();
         var stopping = await MiniMilvusServer.StartAsync(
-            new HostOptions { DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false }, default);
+            TestHost.In(folder.Path), default);
         using var silent = await ConnectAsync(stopping);
         using var answered = await ConnectAsync(stopping);
         await answered.SendAsync(Encoding.ASCII.GetBytes(Request));

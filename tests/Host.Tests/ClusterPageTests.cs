@@ -169,9 +169,8 @@ public sealed class ClusterPageTests : IDisposable
     private static string At(ControlPage page, string path) => $"{OriginOf(page)}/webui/{path}";
 
     private Task<MiniMilvusServer> StartServerAsync(bool authorization) => MiniMilvusServer.StartAsync(
-        new HostOptions
+        TestHost.In(_folder.Path) with
         {
-            DataFolder = _folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false,
             Security = new() { AuthorizationEnabled = authorization },
         },
         default);

@@ -20,7 +20,7 @@ public sealed class ImportRestartTests
     public async Task Import_that_a_stop_interrupts_is_completed_by_the_next_start_with_each_row_once(int files)
     {
         var folder = new TemporaryFolder();
-        var options = new HostOptions { DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(folder.Path);
         options = options with { Proxy = options.Proxy with { ImportKeepInterval = TimeSpan.Zero } };
         var done = files > 1 ? (Rows / files) + 1 : 0; // more than the first file has
         long job;

@@ -15,7 +15,7 @@ public sealed class LogStoreNodeTests
     public async Task Store_is_listed_as_up_once_its_server_has_started()
     {
         var folder = new TemporaryFolder();
-        var options = new HostOptions { DataFolder = folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(folder.Path);
         await using (var coordinator = await MiniMilvusServer.StartAsync(options with { Roles = Roles.Coordinator }, default))
         {
             using var connections = Connections.ToRoles("");

@@ -112,12 +112,8 @@ public sealed class RestRefusalTests(RestServer server) : IClassFixture<RestServ
         }
 
         var folder = new TemporaryFolder();
-        await using (var open = await MiniMilvusServer.StartAsync(new HostOptions
+        await using (var open = await MiniMilvusServer.StartAsync(TestHost.In(folder.Path) with
         {
-            DataFolder = folder.Path,
-            GrpcPort = 0,
-            HttpPort = 0,
-            LogToConsole = false,
             RestOrigins = "https://a.example, http://example.org",
         }, default))
         {

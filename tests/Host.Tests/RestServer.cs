@@ -26,7 +26,7 @@ public sealed class RestServer : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        var options = new HostOptions { DataFolder = _folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(_folder.Path);
         Server = await MiniMilvusServer.StartAsync(options, default);
         Http.BaseAddress = new Uri($"http://{Server.GrpcAddress}");
         _channel = GrpcChannel.ForAddress($"http://{Server.GrpcAddress}");

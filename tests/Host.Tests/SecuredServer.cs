@@ -18,12 +18,8 @@ internal sealed class SecuredServer : IAsyncDisposable
     public static async Task<SecuredServer> StartAsync()
     {
         var started = new SecuredServer();
-        started._server = await MiniMilvusServer.StartAsync(new HostOptions
+        started._server = await MiniMilvusServer.StartAsync(TestHost.In(started._folder.Path) with
         {
-            DataFolder = started._folder.Path,
-            GrpcPort = 0,
-            HttpPort = 0,
-            LogToConsole = false,
             Security = new() { AuthorizationEnabled = true },
             Proxy = new() { ImportFolderPerDatabase = true },
         }, default);

@@ -27,7 +27,7 @@ public sealed class SettingsPageTests
     [Fact]
     public void Defaults_are_those_of_the_code()
     {
-        var defaults = Settings.Load(new Dictionary<string, string?>(), null).Options;
+        var defaults = Settings.Of([], "test").Options;
         var wrong = from row in Rows
                     where row.Default is not null && !OfTheMachine.Contains(row.Key)
                     let value = Shown(Settings.Keys.Single(k => k.Key.Equals(row.Key, StringComparison.OrdinalIgnoreCase)), defaults)

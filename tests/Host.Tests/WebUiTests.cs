@@ -12,7 +12,7 @@ public sealed class WebUiTests : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        var options = new HostOptions { DataFolder = _folder.Path, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(_folder.Path);
         _server = await MiniMilvusServer.StartAsync(options, default);
         _http.BaseAddress = new Uri($"http://{_server.HttpAddress}");
     }

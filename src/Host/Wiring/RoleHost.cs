@@ -207,7 +207,12 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
 
         if (options.Roles == Roles.LogStore)
         {
-            IsReady = true;
+            if (_time.GetElapsedTime(waitBegan) >= HostLimits.LoadTime - HostLimits.LoadPoll) // A timer may fire slightly early.
+        {
+            Log.SlowRecovery(_logs.CreateLogger("MiniMilvus.Host"), HostLimits.LoadTime);
+        }
+
+        IsReady = true;
             return;
         }
 
@@ -332,6 +337,7 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
 
         var pipeline = new RolePipelineSource(_catalog, _meta, _woodpecker, _streamingNode, _queryNode, queryReads, dataReads);
         _events.Open(pipeline, _logs.CreateLogger("MiniMilvus.Host"));
+        var waitBegan = _time.GetTimestamp();
         if (options.Has(Roles.StreamingNode))
         {
             await WaitForChannelsAsync(ct);
@@ -340,6 +346,11 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         if (_queryNode is { } queryNode)
         {
             await WaitForLoadAsync(queryNode, ct);
+        }
+
+        if (_time.GetElapsedTime(waitBegan) >= HostLimits.LoadTime - HostLimits.LoadPoll) // A timer may fire slightly early.
+        {
+            Log.SlowRecovery(_logs.CreateLogger("MiniMilvus.Host"), HostLimits.LoadTime);
         }
 
         IsReady = true;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using MiniMilvus.Client;
 
 namespace MiniMilvus.EndToEnd;
@@ -32,9 +31,7 @@ public sealed class DamagedLogTests
 
         var log = Largest();
         Verbs.Flip(Directory.GetFiles(log, "*.wal").Order().First(f => new FileInfo(f).Length > 60_000), 30_000);
-        var began = Stopwatch.StartNew();
         await using var again = await ServerProcess.StartAsync(folder.Data, s_logs);
-        Assert.InRange(began.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(30)); // where it waited for every log it took a minute
         using var reader = again.Connect();
         await well.AssertByQueryAsync(reader);
         Assert.True(await well.InsertAsync(reader, Ledger.BatchRows));
@@ -58,6 +55,7 @@ public sealed class DamagedLogTests
         }
 
         Assert.Equal(0, await again.StopAsync());
+        Assert.DoesNotContain("recovery did not finish", again.Log(), StringComparison.Ordinal); // It must not wait for the damaged log.
 
         string Largest() => Directory.GetDirectories(Path.Combine(folder.Data, "logs"))
             .MaxBy(l => Directory.GetFiles(l, "*.wal").Sum(f => new FileInfo(f).Length))!;

@@ -46,12 +46,8 @@ public sealed class SubscriptionServer : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        var options = new HostOptions
+        var options = TestHost.In(Folder) with
         {
-            DataFolder = Folder,
-            GrpcPort = 0,
-            HttpPort = 0,
-            LogToConsole = false,
             Common = new() { RetentionDuration = TimeSpan.FromDays(1) },
             Proxy = new()
             {

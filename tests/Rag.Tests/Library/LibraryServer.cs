@@ -22,7 +22,7 @@ public sealed class LibraryServer : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var folder = Path.Combine(_folder.Path, "server");
-        var options = new HostOptions { DataFolder = folder, GrpcPort = 0, HttpPort = 0, LogToConsole = false };
+        var options = TestHost.In(folder);
         _server = await MiniMilvusServer.StartAsync(options, default);
         Client = Connect();
     }

@@ -18,7 +18,7 @@ public sealed class Database : IAsyncLifetime, ICollectionFixture<Database>
     public MilvusVectorStore Store => new(Client);
 
     public async Task InitializeAsync() => _embedded = await EmbeddedMilvus.OpenTemporaryAsync(
-        new() { Settings = [new("Proxy:RequestBytesMax", $"{RequestBytesMax}")] });
+        new() { Settings = [.. AnyDisk.Settings, new("Proxy:RequestBytesMax", $"{RequestBytesMax}")] });
 
     public async Task DisposeAsync() => await _embedded.DisposeAsync();
 
