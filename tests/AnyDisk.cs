@@ -8,12 +8,9 @@ internal static class AnyDisk
     public static KeyValuePair<string, string?>[] Settings =>
         [new("Woodpecker:DiskFreeBytesMin", "0"), new("Woodpecker:DiskUsedFractionMax", "1"), new("Woodpecker:DiskSlowBytes", "0")];
 
+    public static List<(string Name, string? Value)> Variables =>
+        [.. Settings.Select(s => ($"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s.Value))];
+
     [ModuleInitializer]
-    public static void ApplyToChildProcesses()
-    {
-        foreach (var (key, value) in Settings)
-        {
-            Environment.SetEnvironmentVariable($"MINIMILVUS__{key.Replace(":", "__", StringComparison.Ordinal)}", value);
-        }
-    }
+    public static void ApplyToChildProcesses() => Variables.ForEach(v => Environment.SetEnvironmentVariable(v.Name, v.Value));
 }

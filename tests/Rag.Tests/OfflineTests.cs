@@ -18,7 +18,8 @@ public sealed partial class OfflineTests : IDisposable
     // The empty /run hides local resolvers, whose Unix sockets would carry a lookup out of the namespace.
     private static readonly string[] s_isolatedStrace =
     [
-        "--map-root-user", "--net", "--mount", "sh", "-c", "mount -t tmpfs none /run && ip link set lo up && exec strace \"$@\"", "sh",
+        .. Environment.IsPrivilegedProcess ? [] : new[] { "--map-root-user" },
+        "--net", "--mount", "sh", "-c", "mount -t tmpfs none /run && ip link set lo up && exec strace \"$@\"", "sh",
         "-f", "--seccomp-bpf", "-qq", "-e", "trace=execve,connect,sendto,sendmsg,sendmmsg",
     ];
 
@@ -96,6 +97,7 @@ public sealed partial class OfflineTests : IDisposable
         // ORT_DISABLE_TELEMETRY, CI, GITHUB_ACTIONS and others turn telemetry off, and a proxy on loopback would hide its destination.
         start.Environment.Clear();
         start.Environment["PATH"] = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin";
+        AnyDisk.Variables.ForEach(variable => start.Environment[variable.Name] = variable.Value);
         return start;
     }
 
