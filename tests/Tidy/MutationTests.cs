@@ -15,9 +15,9 @@ public sealed partial class MutationTests
     [
         "acks-out-of-order", "checkpoint-passes-a-buffer", "cold-index-ignores-the-buffer", "copy-ignores-a-compaction",
         "data-flush-left-out", "delete-files-not-applied", "directory-flush-left-out", "epoch-file-not-raised", "epoch-not-checked",
-        "guarantee-not-waited-for", "handoff-forgets-buffered-deletes", "handoff-shows-both-forms", "object-fence-not-put",
-        "payload-crc-not-checked", "place-not-compared", "read-from-an-older-term-accepted", "receipts-truncated-unsaved",
-        "subscriber-ignores-slower-log", "token-of-a-lost-timeline-accepted",
+        "fork-inherits-a-later-ttl", "guarantee-not-waited-for", "handoff-forgets-buffered-deletes", "handoff-shows-both-forms",
+        "object-fence-not-put", "payload-crc-not-checked", "place-not-compared", "read-from-an-older-term-accepted",
+        "receipts-truncated-unsaved", "subscriber-ignores-slower-log", "token-of-a-lost-timeline-accepted",
     ];
 
     [Fact]
