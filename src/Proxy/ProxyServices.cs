@@ -56,7 +56,7 @@ internal static class ProxyServices
             new ResourceGroupHandler(catalog, schemas),
             new InsertHandler(
                 catalog, keys, new RowValidator(options), rowRouter, writer, locks,
-                new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, options),
+                new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, catalog, options),
                 metrics, given.Stations),
             new DeleteHandler(catalog, coordinator, timestamps, retriever, rowRouter, writer, optimisticWriter, locks, metrics, options),
             new SearchHandler(catalog, timestamps, searcher, grouped, retriever, options),

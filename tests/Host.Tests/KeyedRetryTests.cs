@@ -53,6 +53,56 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
             answer => Assert.DoesNotContain("""{"code":0""", answer, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("inserted")]
+    [InlineData("imported")]
+    [InlineData("released")]
+    public async Task Partial_upsert_does_not_hide_a_row_of_another_partition(string state)
+    {
+        const string collectionName = "c";
+        await server.GetAsync("databases/create", $$"""{"dbName": "{{_database = state}}"}""");
+        await CreateAsync(collectionName, autoID: false);
+        await DoAsync("partitions/create", new { collectionName, partitionName = "other" });
+        var data = JsonElement.Parse("""[{"id": 1, "vector": [1, 0], "year": 1999}]""");
+        if (state == "imported")
+        {
+            await File.WriteAllTextAsync(Path.Combine(server.Folder, "import", "row.json"), data.GetRawText());
+            var job = await DoAsync(
+                "jobs/import/create", new { collectionName, partitionName = "p", files = new List<string> { "row.json" } });
+            await Subscriptions.SubscriptionServer.UntilAsync(
+                async () => (await DoAsync("jobs/import/describe", job)).GetProperty("state").GetString() == "Completed");
+        }
+        else
+        {
+            await DoAsync("entities/insert", new { collectionName, partitionName = "p", data });
+        }
+
+        var home = new { collectionName, partitionNames = new List<string> { "p" } };
+        if (state == "released")
+        {
+            await DoAsync("collections/flush", home);
+            await DoAsync("partitions/release", home);
+        }
+
+        Assert.Contains("row 1 is in partition 'p'", await UpdateAsync("", 1), StringComparison.Ordinal);
+        Assert.Contains("row 1 is in partition 'p'", await UpdateAsync("other", 1), StringComparison.Ordinal);
+        Assert.Null(await UpdateAsync("p", 1));
+        Assert.Null(await UpdateAsync("", 2));
+        await DoAsync("partitions/load", home);
+        var rows = await DoAsync("entities/query", new { collectionName, filter = "year == 1999 and seen == true" });
+        Assert.Equal(1, Assert.Single(rows.EnumerateArray()).GetProperty("id").GetInt32());
+
+        // The key is now in two partitions, so a request must choose.
+        await DoAsync("entities/insert", new { collectionName, data });
+        Assert.NotNull(await UpdateAsync("", 1));
+        Assert.Null(await UpdateAsync("_default", 1));
+
+        async Task<string?> UpdateAsync(string partition, int id) => (await server.AskAsync("entities/upsert", $$"""
+            {"collectionName": "c", "partitionName": "{{partition}}", "partialUpdate": true,
+             "data": [{"id": {{id}}, "vector": [0, 1], "seen": true}]}
+            """, ("DB-Name", _database))).TryGetProperty("message", out var message) ? message.GetString() : null;
+    }
+
     [Fact]
     public async Task Partial_upsert_that_changes_the_partition_key_keeps_one_row()
     {

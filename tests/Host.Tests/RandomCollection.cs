@@ -127,18 +127,24 @@ internal sealed class RandomCollection(Func<string, string, Task<JsonElement>> p
     private List<object> OldKeys() =>
         [.. Enumerable.Range(0, 2).Select(_ => _keys.Count > 0 ? Pick(_keys) : NewKey()).DistinctBy(key => key.ToString())];
 
-    private async Task WriteAsync(string verb, object?[] keys, bool partialUpdate = false)
+    private async Task WriteAsync(string verb, object?[] keys, bool partialUpdate = false, string? partition = null)
     {
         var fields = _fields.Where(field => !field.IsOptional || !OneIn(3)).ToList();
         var data = keys.Select(key => Row(key, fields)).ToList();
-        var answer = await PostAsync($"entities/{verb}", new { data, partitionName = Pick(_partitions), partialUpdate });
+        var answer = await PostAsync($"entities/{verb}", new { data, partitionName = partition ?? Pick(_partitions), partialUpdate });
         _keys.AddRange(answer.GetProperty($"{verb}Ids").EnumerateArray().Cast<object>());
     }
 
     private async Task PartialUpsertAsync()
     {
         await LoadAsync("collections/load");
-        await WriteAsync("upsert", [.. OldKeys()], partialUpdate: true);
+
+        // A key that only another partition has would be rejected.
+        var partitionNames = OnePartition();
+        var rows = await PostAsync("entities/query", new { partitionNames, limit = 2, consistencyLevel = "Strong" });
+        object unused = _hasTextKey ? $"new{History.Count}" : -History.Count;
+        await WriteAsync(
+            "upsert", [.. rows.EnumerateArray().Select(row => row.GetProperty("id")), unused], partialUpdate: true, partitionNames[0]);
     }
 
     private Dictionary<string, object?> Row(object? key, List<RandomField> fields)

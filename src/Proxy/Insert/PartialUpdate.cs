@@ -2,9 +2,11 @@ using System.Collections;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Idempotency;
@@ -19,7 +21,7 @@ namespace MiniMilvus.Proxy.Insert;
 /// </summary>
 internal sealed class PartialUpdate(
     ReadTimestampResolver timestamps, Retriever retriever, KeyGenerator generator, RowRouter router, RowLocks locks,
-    OptimisticWriter writer, ProxyOptions options)
+    OptimisticWriter writer, Catalog catalog, ProxyOptions options)
 {
     /// <param name="given">The columns of the request. Each key occurs once.</param>
     /// <returns>The key of each row, and the latest tick.</returns>
@@ -42,8 +44,15 @@ internal sealed class PartialUpdate(
                 .Where(row => shards.Contains(current.Channels[RowRouter.ShardOf(RowBatch.KeyOf(givenKeys, row), current.Channels.Length)]))
                 .ToArray();
             var oldKeys = givenKeys.Take(rows);
-            var stored = await ReadAsync(current, partition, oldKeys, merger, ct);
+            var parts = Catalog.WithParts(current, partition);
+            var stored = await ReadAsync(current, parts, oldKeys, merger.Reads, ct);
             var places = Places(oldKeys, stored.Columns.First(c => c.Field == oldKeys.Field));
+
+            // Partitions may share a key. A request can choose one of those rows, but only by naming its partition.
+            var unclaimed = oldKeys.Take([.. Enumerable.Range(0, rows.Length).Where(i => places[i] < 0 || partitionName.Length == 0)]);
+            var latest = places.Contains(-1) ? Catalog.Require(await catalog.FreshAsync(ct), current.Database, current.Id) : current;
+            var unread = latest.Partitions.RemoveAll(p => p.State != DdlState.Created || parts.Contains(p.Id));
+            await RequireAbsentAsync(latest, unread, unclaimed, partition, ct);
             var (keys, result) = await KeysAsync(current, oldKeys, rows, places);
             keysOfAttempts.Add(keys);
             foreach (var (index, row) in rows.Index())
@@ -72,17 +81,42 @@ internal sealed class PartialUpdate(
         }
     }
 
+    /// <summary>
+    /// Rejects a write that would hide a row of another partition behind a newer one with the same key. A read does not report the
+    /// partition of a row, so it is found by bisection.
+    /// </summary>
+    private async ValueTask RequireAbsentAsync(
+        CollectionRecord collection, ImmutableArray<PartitionRecord> others, Column keys, PartitionId target, CancellationToken ct)
+    {
+        if (others.IsEmpty || keys.Count == 0
+            || await ReadAsync(collection, [.. others.Select(p => p.Id)], keys, _ => false, ct) is not { Columns: [{ Count: > 0 } found] })
+        {
+            return;
+        }
+
+        if (others is [var home])
+        {
+            var row = $"partial_update: row {RowBatch.KeyOf(found, 0)}";
+            throw home.Id.Whole == target
+                ? MiniMilvusException.Unavailable($"{row} was imported during the request; try again")
+                : MiniMilvusException.Invalid($"{row} is in partition '{home.Name}'; name that partition to update it");
+        }
+
+        await RequireAbsentAsync(collection, others[..(others.Length / 2)], found, target, ct);
+        await RequireAbsentAsync(collection, others[(others.Length / 2)..], found, target, ct);
+    }
+
     private async ValueTask<RetrieveResult> ReadAsync(
-        CollectionRecord collection, PartitionId partition, Column keys, RowMerger merger, CancellationToken ct)
+        CollectionRecord collection, ImmutableArray<PartitionId> parts, Column keys, Func<FieldSchema, bool> reads, CancellationToken ct)
     {
         var values = Enumerable.Range(0, keys.Count).Select(keys.ValueAt).ToImmutableArray();
         return await retriever.RetrieveAsync(collection, new RetrieveRequest
         {
             Collection = collection.Id,
             Channels = collection.Channels,
-            Partitions = Catalog.WithParts(collection, partition),
+            Partitions = parts,
             Filter = new InFilter(new FieldOperand(collection.Schema.PrimaryKey), values).ToText(),
-            OutputFields = [.. collection.Schema.Fields.Where(f => f.IsPrimaryKey || merger.Reads(f)).Select(f => f.Id)],
+            OutputFields = [.. collection.Schema.Fields.Where(f => f.IsPrimaryKey || reads(f)).Select(f => f.Id)],
             Guarantee = await timestamps.ResolveAsync(ConsistencyRequest.Strong, collection, ct),
         }, ct);
     }
