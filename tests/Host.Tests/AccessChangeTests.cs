@@ -67,6 +67,16 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
         Assert.Single(await roots.UntilAsync(await _server.NowAsync()));
     }
 
+    [Fact]
+    public async Task Dump_ends_before_the_rows_of_a_database_whose_reading_is_denied()
+    {
+        using var dump = await DumpAsync(SubscriptionServer.Root);
+        var properties = new Dictionary<string, string> { ["database.force.deny.reading"] = "true" };
+        await _server.PostAsync("databases/alter", new { dbName = "default", properties });
+        await _server.WriteAsync("insert", "c", 1, [1]);
+        Assert.Equal(9, await EndOfAsync(dump));
+    }
+
     [Theory]
     [InlineData("entities/insert", 2, 8)]
     [InlineData("snapshots/create", 2, 250)]

@@ -44,10 +44,10 @@ internal sealed class ImportDdl(DdlContext context)
     /// <summary>From here on an import keeps its files in one part, so that others can begin, and an interrupted one can go on.</summary>
     private const int PartsKeptMax = PartsMax / 2;
 
-    /// <summary>The record of an import with an idempotency key is kept at least this long (S14).</summary>
+    /// <summary>The record of an import with an idempotency key or an owner is kept at least this long (S14).</summary>
     private static readonly TimeSpan s_keyWindow = TimeSpan.FromDays(1);
 
-    /// <summary>Per collection: imports with a key within the window.</summary>
+    /// <summary>Per collection: imports with a key or an owner within the window.</summary>
     private const int KeyedMax = 4096;
 
     public async ValueTask<long> CreateAsync(CreateImport command, CancellationToken ct)
@@ -78,17 +78,21 @@ internal sealed class ImportDdl(DdlContext context)
         {
             Options = command.Options,
             Key = command.Key,
+            Owner = command.Requester?.User,
         };
-        var keyed = earlier.Where(e => e.Record.Key is not null && e.Record.RequestedAt >= import.RequestedAt.Minus(s_keyWindow))
-            .Select(e => e.Key).ToHashSet();
-        if (command.Key is not null && keyed.Count >= KeyedMax)
+        var kept = earlier.Where(e => e.Record is not { Key: null, Owner: null })
+            .Where(e => e.Record.RequestedAt >= import.RequestedAt.Minus(s_keyWindow)).ToDictionary(e => e.Key, e => e.Record.Owner);
+        command.Requester?.RequireShare(kept.Values, KeyedMax, $"imports into '{record.Name}' within a day", ErrorReason.RateLimited);
+        command.Requester?.RequireShare(earlier.Where(e => !e.Record.HasEnded).Select(e => e.Record.Owner), OpenMax,
+            $"unfinished imports into '{record.Name}'", ErrorReason.RateLimited);
+        if (command.Key is not null && kept.Count >= KeyedMax)
         {
             throw MiniMilvusException.Unavailable(ErrorReason.RateLimited,
                 $"collection '{record.Name}': expected at most {KeyedMax} imports with an idempotency key per day; try again later");
         }
 
         var old = earlier.Where(e => e.Record.HasEnded).OrderByDescending(e => e.Record.Id).Skip(EndedKept - 1)
-            .Where(e => !keyed.Contains(e.Key)).Take(EndedKept);
+            .Where(e => !kept.ContainsKey(e.Key)).Take(EndedKept);
         return await TransactAsync(
             record, [MetaCompare.IsAbsent(key), new MetaCompare.CreateRevision(entry.Key, entry.CreateRevision)],
             [new MetaOperation.Put(key, CatalogCodec.Encode(import)), .. old.Select(e => new MetaOperation.Delete(e.Key))], ct);

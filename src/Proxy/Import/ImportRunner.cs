@@ -25,6 +25,7 @@ internal sealed class ImportRunner(
 
     private readonly Dictionary<long, Task> _running = [];
     private readonly Dictionary<long, (long Renewals, long Since)> _seen = [];
+    private string? _lastOwner;
 
     /// <summary>Until it is cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -44,12 +45,10 @@ internal sealed class ImportRunner(
                 _seen.Remove(gone);
             }
 
-            foreach (var import in open.Where(i => i.State == ImportState.Pending || IsAbandoned(i) || (isFirst && place.IsAlone)))
+            var ready = open.FindAll(i => i.State == ImportState.Pending || IsAbandoned(i) || (isFirst && place.IsAlone));
+            while (_running.Count < options.ImportsAtOnce && TakeNext(ready, _lastOwner) is { } import)
             {
-                if (_running.Count < options.ImportsAtOnce)
-                {
-                    _running[import.Id] = RunAsync(import, ct);
-                }
+                (_lastOwner, _running[import.Id]) = (import.Owner, RunAsync(import, ct));
             }
 
             // Somebody else's sign of life is looked for now and then; else only changes matter.
@@ -63,6 +62,15 @@ internal sealed class ImportRunner(
             await Task.WhenAny(awaited);
             waiting.Cancel();
         }
+    }
+
+    /// <summary>Round robin over the users, so that the queue of one does not hold up the others.</summary>
+    internal static ImportRecord? TakeNext(List<ImportRecord> ready, string? lastOwner)
+    {
+        var next = ready.OrderBy(i => string.CompareOrdinal(i.Owner, lastOwner) <= 0).ThenBy(i => i.Owner, StringComparer.Ordinal)
+            .FirstOrDefault();
+        ready.RemoveAll(i => i.Id == next?.Id);
+        return next;
     }
 
     private bool IsAbandoned(ImportRecord import)

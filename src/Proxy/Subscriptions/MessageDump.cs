@@ -7,6 +7,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Subscriptions.Reading;
 using MiniMilvus.Proxy.Values;
@@ -15,7 +16,8 @@ namespace MiniMilvus.Proxy.Subscriptions;
 
 /// <summary>Milvus's DumpMessages: the committed messages of one pchannel, in the log's own encoding.</summary>
 internal sealed class MessageDump(
-    Catalog catalog, ILogReader log, SharedTails tails, SubscriberRegistry registry, ProxyOptions options, TimeProvider time)
+    Catalog catalog, ILogReader log, SharedTails tails, SubscriberRegistry registry, DatabaseRestrictions restrictions,
+    ProxyOptions options, TimeProvider time)
 {
     public async Task RunAsync(
         DumpMessagesRequest request, Caller caller, Func<DumpMessagesResponse, CancellationToken, Task> write, CancellationToken ct)
@@ -56,6 +58,11 @@ internal sealed class MessageDump(
             {
                 if (message.Channel is not null && commit.Tick > after)
                 {
+                    if (catalog.Current.FindCollection(message.Channel.Value) is { } collection)
+                    {
+                        restrictions.Check("DumpMessages", collection.Database);
+                    }
+
                     await write(new DumpMessagesResponse { Message = ToWire(message, i) }, ct);
                 }
             }

@@ -34,7 +34,7 @@ public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionSe
         var reader = new QueryFanOut(given.QueryNodes, given.Streaming, options, time, given.Loggers.CreateLogger<QueryFanOut>());
         _guard = new RpcGuard(time, metrics, given.Loggers.CreateLogger<MilvusGrpcService>());
         _registry = new SubscriberRegistry(sources.Meta, given.Catalog, coordinator, options, time);
-        _dump = new MessageDump(catalog, sources.Log, tails, _registry, options, time);
+        _dump = new MessageDump(catalog, sources.Log, tails, _registry, new DatabaseRestrictions(given.Catalog), options, time);
         _handler = new SubscriptionHandler(
             catalog, sources, tails, new StartingPoint(catalog, coordinator, sources, time),
             new NamedSubscriptions(sources.Meta, given.Catalog, options), _registry, new Retriever(reader),

@@ -25,6 +25,10 @@ public sealed record ImportRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImportKey? Key { get; init; }
 
+    /// <summary>The user whose <see cref="FairShare"/> it counts toward, if any.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Owner { get; init; }
+
     public ImportState State { get; init; }
 
     /// <summary>Where the newest attempt writes its rows: whoever names another one has lost the import.</summary>
