@@ -74,7 +74,7 @@ public sealed record HostOptions : IValidatableObject
     public TimeSpan ClusterVersionDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Memory that the process may keep; 0 = four fifths of what the machine or the container has. Parts whose own limits are left at their
+    /// Memory that the process may keep; 0 = 80% of a machine's memory, or 60% of a container's. Parts whose own limits are left at their
     /// defaults get shares of it. Writes are slowed when it is three quarters full, and refused when it is full.
     /// </summary>
     public long MemoryBytesMax { get; init; }

@@ -25,7 +25,9 @@ internal static class MemoryShares
     private static readonly HostOptions s_usual = new();
 
     /// <summary>What the process may keep.</summary>
-    /// <param name="availableBytes">What the machine, the container or the runtime allows.</param>
+    /// <param name="availableBytes">
+    /// The heap limit, which .NET sets to 75% of a container's memory. Allocations fail there, so backpressure must begin below it.
+    /// </param>
     public static long BytesMax(HostOptions options, long availableBytes) =>
         options.MemoryBytesMax > 0 ? options.MemoryBytesMax : (long)(OfAvailable * availableBytes);
 
