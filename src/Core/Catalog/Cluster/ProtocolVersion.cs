@@ -15,7 +15,7 @@ public static class ProtocolVersion
     /// </summary>
     public const int Second = 2;
 
-    /// <summary>Adds analyzer version 3, and the history of dropped partitions and times to live.</summary>
+    /// <summary>Adds analyzer version 3, fingerprints by value, and the history of dropped partitions and times to live.</summary>
     public const int Third = 3;
 
     /// <summary>The version of this release.</summary>
