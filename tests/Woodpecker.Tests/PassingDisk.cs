@@ -29,7 +29,7 @@ internal class PassingDisk(IDisk disk) : IDisk
 }
 
 /// <summary>Its file.</summary>
-internal class PassingFile(IDiskFile file) : IDiskFile
+internal abstract class PassingFile(IDiskFile file) : IDiskFile
 {
     public long Length => file.Length;
 

@@ -207,12 +207,7 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
 
         if (options.Roles == Roles.LogStore)
         {
-            if (_time.GetElapsedTime(waitBegan) >= HostLimits.LoadTime - HostLimits.LoadPoll) // A timer may fire slightly early.
-        {
-            Log.SlowRecovery(_logs.CreateLogger("MiniMilvus.Host"), HostLimits.LoadTime);
-        }
-
-        IsReady = true;
+            IsReady = true;
             return;
         }
 

@@ -254,6 +254,8 @@ public sealed class ResidencyTests
     private sealed class CopyingDisk(IDisk disk) : PassingDisk(disk)
     {
         public override async ValueTask<IDiskFile> OpenAsync(string path, DiskOpenMode mode, CancellationToken ct) =>
-            new PassingFile(await base.OpenAsync(path, mode, ct));
+            new UnmappedFile(await base.OpenAsync(path, mode, ct));
+
+        private sealed class UnmappedFile(IDiskFile file) : PassingFile(file);
     }
 }
