@@ -3,6 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Proxy.Subscriptions;
+using MiniMilvus.Proxy.Subscriptions.Events;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
@@ -10,6 +11,12 @@ namespace MiniMilvus.Proxy.Tests;
 
 public sealed class SubscriptionMetadataTests : IDisposable
 {
+    private static readonly CollectionRecord s_collection = new()
+    {
+        Id = new(7), Database = "default", Name = "c", State = DdlState.Created, Channels = [], Partitions = [],
+        Schema = new() { Name = "c", Fields = [] }, CreatedAt = default, UpdatedAt = default,
+    };
+
     private readonly MemoryMetaStore _meta = new(TimeProvider.System);
 
     public void Dispose() => _meta.Dispose();
@@ -20,19 +27,34 @@ public sealed class SubscriptionMetadataTests : IDisposable
         var view = new CatalogView(_meta, TimeProvider.System);
         await using var watching = new BackgroundTask(ct => Assert.ThrowsAnyAsync<OperationCanceledException>(() => view.RunAsync(ct)));
         watching.Start();
-        var collection = new CollectionRecord
-        {
-            Id = new(7), Database = "default", Name = "c", State = DdlState.Created, Channels = [], Partitions = [],
-            Schema = new() { Name = "c", Fields = [] }, CreatedAt = default, UpdatedAt = default,
-        };
         var overtaken = new LateMetaStore(_meta) { BeforeTransaction = () => CreateAsync(_meta, "first") };
 
         var error = await Assert.ThrowsAsync<MiniMilvusException>(() => CreateAsync(overtaken, "second"));
         Assert.Equal(ErrorReason.CapacityExceeded, error.Reason);
-        Assert.Equal("first", Assert.Single(view.Current.SubscriptionsOf(collection.Id)).Name);
+        Assert.Equal("first", Assert.Single(view.Current.SubscriptionsOf(s_collection.Id)).Name);
 
         async Task CreateAsync(IMetaStore meta, string name) => await new NamedSubscriptions(meta, view, new() { SubscriptionsMax = 1 })
-            .CreateAsync(collection, name, "", isAdministrator: true, new ResumeToken(collection.Id, default, default, []), default);
+            .CreateAsync(s_collection, name, "", isAdministrator: true, new ResumeToken(s_collection.Id, default, default, []), default);
+    }
+
+    [Theory]
+    [InlineData(100, 10, 0, true)]
+    [InlineData(100, 60, 25, true)]
+    [InlineData(100, 60, 23, false)]
+    [InlineData(100, 100, 25, false)]
+    [InlineData(99, 10, 25, false)]
+    public async Task Import_may_be_forgotten_only_if_both_its_record_and_its_parts_may_be_gone(
+        int imports, ulong start, int hours, bool expected)
+    {
+        foreach (var id in Enumerable.Range(1, imports))
+        {
+            var record = CatalogCodec.Encode(new ImportRecord(id, s_collection.Id, "_default", [], RequestedAt: new((ulong)id)));
+            await _meta.TransactAsync([], [new MetaOperation.Put(CatalogKeys.Import(s_collection.Id, id), record)], default);
+        }
+
+        var truncated = s_collection with { DroppedPartitions = [new(new(1), "_default", default, DroppedAt: new(50), IsTruncated: true)] };
+        var known = new KnownImports(CatalogSnapshot.Of(await _meta.RangeAsync("", default)), truncated);
+        Assert.Equal(expected, known.MayLackOneAfter(new(start), TimeSpan.FromHours(hours)));
     }
 
     [Fact]

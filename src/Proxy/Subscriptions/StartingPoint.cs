@@ -31,8 +31,13 @@ internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, Su
         }
 
         var pending = ImmutableArray.CreateBuilder<PendingImport>();
-        var imports = new KnownImports(snapshot, snapshot.FindCollection(collection.Id) ?? collection).All;
-        foreach (var import in imports.Where(import => import.RequestedAt <= start.Tick && import.VisibleAt > start.CatalogTick))
+        var imports = new KnownImports(snapshot, snapshot.FindCollection(collection.Id) ?? collection);
+        if (imports.MayLackOneAfter(start.Tick, SubscriberLag.Age(start.Tick, time.GetUtcNow())))
+        {
+            throw ResumeToken.TooOld("the catalog no longer knows which imports were running then");
+        }
+
+        foreach (var import in imports.All.Where(import => import.RequestedAt <= start.Tick && import.VisibleAt > start.CatalogTick))
         {
             pending.Add(new(import.Parts[0], await FindPositionsAsync(import.RequestedAt, collection, ct)));
         }
@@ -131,7 +136,7 @@ internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, Su
 
         return hasCommit;
 
-        // A truncated entry proves nothing. The stream fails by itself if it needs one.
+        // A truncated entry proves nothing. The stream fails later if it needs one.
         static async ValueTask<bool> OrTruncatedAsync(Func<ValueTask<bool>> check)
         {
             try

@@ -22,6 +22,7 @@ internal sealed class KnownImports
     private readonly Dictionary<PartitionId, KnownImport> _byPart;
     private readonly CollectionRecord _collection;
     private readonly bool _hasEveryRecord;
+    private readonly Timestamp _lastRequest;
 
     public KnownImports(CatalogSnapshot catalog, CollectionRecord collection)
     {
@@ -34,11 +35,16 @@ internal sealed class KnownImports
         _byPart = recorded.Concat(published).SelectMany(import => import.Parts, (import, part) => (part, import))
             .DistinctBy(pair => pair.part).ToDictionary();
         (_collection, _hasEveryRecord) = (collection, records.Count < ImportRecord.EndedKept);
+        _lastRequest = records.Select(import => import.RequestedAt).Aggregate(Timestamp.Zero, Timestamp.Later);
     }
 
     public IEnumerable<KnownImport> All => _byPart.Values.Distinct();
 
     public KnownImport? Find(PartitionId part) => _byPart.GetValueOrDefault(part);
+
+    /// <summary>Whether an import that ended after the tick may have left no trace. Only a new import displaces old records.</summary>
+    public bool MayLackOneAfter(Timestamp tick, TimeSpan age) => !_hasEveryRecord && _lastRequest > tick
+        && (age >= s_partsKept || (_collection.DroppedPartitions ?? []).Any(p => p.DroppedAt > tick));
 
     /// <summary>Whether an unknown part is certainly from an unsuccessful attempt, and not from an import that was forgotten.</summary>
     /// <param name="age">The part was still hidden this long ago.</param>
