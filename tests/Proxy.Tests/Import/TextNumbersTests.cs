@@ -52,6 +52,7 @@ public sealed class TextNumbersTests
     [InlineData("x\n12.000\n1.500", "x=12", "x=1.5")]
     [InlineData("x\n1.125\n980", "x=1.125", "x=980")]
     [InlineData("x\ty\n1.250\t0.500", "x=1.25 y=0.5")]
+    [InlineData("n;xs\n1;[0.5,0.25, 2]", "n=1 xs=[0.5,0.25,2]")]
     [InlineData("x;xs;v\n0,5;[1.125, 2];[1.000, 2]", "x=0.5 xs=[1.125,2] v=[1,2]")]
     [InlineData("n;other\n12\u2009000;12.000", "n=12000 $meta={\"other\":\"12.000\"}")]
     public async Task Number_is_read_if_the_file_shows_its_meaning(string text, params string[] rows) =>

@@ -106,7 +106,7 @@ internal sealed partial class TextNumbers(char? decimalMark)
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Unambiguous();
 
-    [GeneratedRegex("[0-9],[0-9]")]
+    [GeneratedRegex("(?<![.0-9eE+-])[+-]?[0-9]+,[0-9]")]
     private static partial Regex CommaInNumber();
 
     private sealed record Cell(long? Line, string Text)
