@@ -21,7 +21,7 @@ public sealed class SpellingTests
         "cœur coeur CŒUR", "l'été l’été L\u02BCÉTÉ l´été", "e-mail e\u2011mail", "İstanbul istanbul ISTANBUL I\u0307stanbul", "ışık IŞIK",
         "οδός ΟΔΟΣ οδος", "самолёты САМОЛЕТЫ самоле\u0308ты", "вода вода\u0301", "informa\u021Bii informa\u0163ii INFORMA\u021AII",
         "Việt Vie\u0302\u0323t", "كتاب کتاب كِتَاب كتـاب \uFEDB\uFE98\uFE8E\uFE8F", "أحمد احمد", "علي علی على", "مدرسة مدرسه",
-        "می\u200Cروم میروم", "2024 ２０２４ ٢٠٢٤ ۲۰۲۴", "שלום שָׁלוֹם", "データ ﾃﾞｰﾀ テ\u3099ータ", "文化 \u2F42化", "葛城 葛\U000E0100城",
+        "2024 ２０２４ ٢٠٢٤ ۲۰۲۴", "שלום שָׁלוֹם", "データ ﾃﾞｰﾀ テ\u3099ータ", "文化 \u2F42化", "葛城 葛\U000E0100城",
         "한 \u1112\u1161\u11AB", "ทำงาน ท\u0E4D\u0E32งาน", "\u095Bरा ज\u093Cरा", "T恤 t恤 Ｔ恤", "H₂O h2o", "\u10D0\u10D1 \u1C90\u1C91",
     }.Select(spellings => spellings.Split(' '))];
 
@@ -125,6 +125,24 @@ public sealed class SpellingTests
     [InlineData("{'tokenizer':'whitespace','filter':['removepunct']}", "don’t 3.5 20％ % b, ...", "don't|3.5|20%")]
     public void Analyzers_and_word_lists_produce_these_tokens(string parameters, string text, string tokens) =>
         Assert.Equal(tokens, Analyzer(parameters).Join(text));
+
+    [Theory]
+    [InlineData("the report² says", "report")]
+    [InlineData("①2020 rose", "2020")]
+    [InlineData("50㎏", "50 kg")]
+    [InlineData("1990–2000", "2000")]
+    [InlineData("COVID\u201119", "covid")]
+    [InlineData("کتاب\u200Cها", "کتاب")]
+    [InlineData("می\u200Cروم", "می روم")]
+    public void Normalization_does_not_join_a_word_to_its_neighbor(string text, string phrase) => Assert.All(["standard", "icu", "jieba"],
+        tokenizer => Assert.True(HasPhrase(Analyzer($"{{'tokenizer':'{tokenizer}','filter':['lowercase']}}"), text, phrase)));
+
+    [Theory]
+    [InlineData("parti partiler partide partiye")]
+    [InlineData("cami camiye")]
+    [InlineData("vali valiye")]
+    public void Forms_of_a_Turkish_loanword_share_a_stem(string forms) =>
+        Assert.Single(Analyzer("{'filter':[{'type':'stemmer','language':'turkish'}]}").Tokens(forms).Distinct());
 
     [Fact]
     public void Every_character_has_the_tokens_of_its_decomposition()

@@ -95,11 +95,15 @@ internal static class Stemmers
         return Stem(new PortugueseStemmer(), word);
     }
 
+    /// <summary>The i of a loanword such as "parti" is taken for a suffix, so the stem of "partiler" must lose it too.</summary>
+    private static string FoldedTurkish(string word) =>
+        StemByHarmony(word) is var stem && stem.EndsWith('i') ? StemByHarmony(stem) : stem;
+
     /// <summary>
     /// Case folding merges ı with i, but the stemmer checks vowel harmony. An i is read as ı if the next other vowel, or else the last one,
     /// is a back vowel. The suffix -ki never changes.
     /// </summary>
-    private static string FoldedTurkish(string word)
+    private static string StemByHarmony(string word)
     {
         const string Back = "aou", Vowels = Back + "eöü";
         var letters = word.ToCharArray();

@@ -15,7 +15,8 @@ internal static partial class Spellings
 
     private static string Normalize(string cluster)
     {
-        var decomposed = (Symbol().IsMatch(cluster) ? Normalizer2.NFDInstance : Normalizer2.NFKDInstance).Normalize(cluster);
+        var decomposed = Symbol().IsMatch(cluster) ? Normalizer2.NFDInstance.Normalize(cluster)
+            : HalfSpace().Replace(Normalizer2.NFKDInstance.Normalize(OwnWord().Replace(cluster, " $0 ")), " ");
         return Normalizer2.NFCInstance.Normalize(string.Concat(Optional().Replace(decomposed, "").Select(Unify)))
             // NFKC splits the vowel AM, but the Thai and Lao dictionaries do not.
             .Replace("\u0E4D\u0E32", "\u0E33", StringComparison.Ordinal).Replace("\u0ECD\u0EB2", "\u0EB3", StringComparison.Ordinal);
@@ -47,6 +48,14 @@ internal static partial class Spellings
     /// <summary>NFKC would join these to the word before them: "Java™", "1½". CJK symbols and width variants are not exempt.</summary>
     [GeneratedRegex(@"^[\p{S}\u00BC-\u00BE\u2150-\u215F\uFDFA\uFDFB-[\u2E80-\u33FF\uFF00-\uFFEF]]")]
     private static partial Regex Symbol();
+
+    /// <summary>Footnote marks, list numbers and units, as in "report²", "①GDP" and "50㎏". Subscripts belong to their word.</summary>
+    [GeneratedRegex(@"[\p{No}\u3371-\u33FF-[\u2080-\u2089]]")]
+    private static partial Regex OwnWord();
+
+    /// <summary>Persian separates affixes with a zero-width non-joiner, for which many writers type a space.</summary>
+    [GeneratedRegex(@"(?<=\p{IsArabic})\u200C")]
+    private static partial Regex HalfSpace();
 
     [GeneratedRegex("""
           [\p{Cf}\u00AD\u034F\uFE00-\uFE0F-[\u200B]] | \uDB40[\uDC00-\uDDEF]  # soft hyphen, joiners, direction marks, variation selectors

@@ -106,7 +106,7 @@ internal sealed partial class JiebaTokenizer
         singles.Length == 0 ? []
         : !_usesHmm ? [singles]
         : _dictionary.Value.Contains(singles) ? singles.EnumerateRunes().Select(rune => rune.ToString())
-        : Split(singles, Runs(), han => JiebaHmm.Model.Segment(han));
+        : Split(singles, _keepsLettersTogether ? RunsSplitAtDashes() : Runs(), han => JiebaHmm.Model.Segment(han));
 
     /// <summary>Splits a text into the matches of a pattern, and segments those that match its group.</summary>
     private IEnumerable<string> Split(string text, Regex pattern, Func<string, IEnumerable<string>> segment) => pattern
@@ -130,4 +130,8 @@ internal sealed partial class JiebaTokenizer
     /// <summary>Chinese characters, an ASCII word or number such as <c>v2.5</c> or <c>30%</c>, or what lies between them.</summary>
     [GeneratedRegex(@"(?<han>[\u4E00-\u9FD5]+)|[a-zA-Z0-9]+(?:[^\u4E00-\u9FD5][0-9]+)?%?|[^\u4E00-\u9FD5a-zA-Z0-9]+")]
     private static partial Regex Runs();
+
+    /// <summary>Only a point joins a number, so <c>COVID-19</c> and <c>1990-2000</c> are found by each part.</summary>
+    [GeneratedRegex(@"(?<han>[\u4E00-\u9FD5]+)|[a-zA-Z0-9]+(?:\.[0-9]+)?%?|[^\u4E00-\u9FD5a-zA-Z0-9]+")]
+    private static partial Regex RunsSplitAtDashes();
 }
