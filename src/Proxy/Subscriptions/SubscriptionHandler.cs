@@ -36,6 +36,12 @@ internal sealed class SubscriptionHandler(
         var changes = new CatalogChanges(catalog, collection, time);
         var isAlias = collection.Name != request.CollectionName;
         var checkedAt = Check(request, database, collection, caller, hasStarted: false);
+        if (ResumeToken.TryDecode(request.Token) is { } given && catalog.Current.FindCollection(given.Collection) is { } origin
+            && (origin.FormerNames ?? []).Any(former => (former.Database, former.Name) == (database, request.CollectionName)))
+        {
+            RequireSameCollection(database, request.CollectionName, isAlias, origin); // The name may have moved between two calls.
+        }
+
         using var subscriber = registry.Admit(caller, request.Subscription, caller.IsAdministrator);
         await using var lease = tails.Open(ResumeToken.ChannelsOf(collection));
         var (start, isResumed) = await BoundedAsync(collection, token => StartAsync(request, collection, caller, lease.Tails, token), ct);

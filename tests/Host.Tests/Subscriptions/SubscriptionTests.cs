@@ -176,6 +176,8 @@ public sealed class SubscriptionTests(SubscriptionServer server) : IClassFixture
             _ => server.PostAsync("collections/rename", new { collectionName = next, newCollectionName = name }),
         });
         Assert.True((await reader.FailureAsync(before: await server.NowAsync())).TooOld);
+        var resumed = await server.FailureAsync(new() { CollectionName = name == "swapped" ? name : aliasName, Token = reader.Token });
+        Assert.Equal(name != "dropped", resumed.TooOld);
     }
 
     [Fact]
