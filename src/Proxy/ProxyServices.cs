@@ -39,7 +39,8 @@ internal static class ProxyServices
             new RpcGuard(time, metrics, given.Loggers.CreateLogger<MilvusGrpcService>()),
             new DatabaseRestrictions(given.Catalog),
             idempotency,
-            (database, request, key, convert) => new WriteCall(database, request, key, convert, given.Access.FormerOwners, streaming),
+            (database, request, key, convert, mayRepeatIn) =>
+                new WriteCall(database, request, key, convert, mayRepeatIn, given.Access.FormerOwners, streaming),
             new SystemHandler(coordinator, catalog, idempotency, options, given.MeasureProcess),
             new CollectionHandler(catalog, schemas, analyzers, options),
             new FieldHandler(catalog, schemas, analyzers),

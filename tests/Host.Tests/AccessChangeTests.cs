@@ -115,6 +115,10 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
 
         var rows = await _server.PostAsync("entities/query", new { collectionName = "c", filter = "id > 0", consistencyLevel = "Strong" });
         Assert.Equal(0, rows.GetArrayLength());
+
+        // Nor does it reveal the result of another user's write to the new collection.
+        Assert.Equal(0, await SendAsync(SubscriptionServer.Root, "entities/insert", "third"));
+        Assert.Equal(65535, await SendAsync(Ann, "entities/insert", "third"));
     }
 
     private async Task AddUserAsync(string userName, string roleName)

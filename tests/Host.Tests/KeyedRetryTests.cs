@@ -35,7 +35,7 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
     [InlineData("alias_dropped")]
     [InlineData("partition_dropped")]
     [InlineData("writing_denied")]
-    public async Task Retry_returns_the_first_result_and_a_different_request_is_rejected(string change)
+    public async Task Retry_returns_the_first_result_and_a_key_serves_one_request_per_collection(string change)
     {
         await server.GetAsync("databases/create", $$"""{"dbName": "{{_database = change}}"}""");
         await CreateAsync("c");
@@ -49,8 +49,9 @@ public sealed class KeyedRetryTests(RestServer server) : IClassFixture<RestServe
         Assert.Equal(first, await WriteAllAsync(name, members => members));
         Assert.Equal(first, await WriteAllAsync(
             name, members => members.Replace(Row, Reordered, StringComparison.Ordinal).Replace(" == ", "==", StringComparison.Ordinal)));
+        var hasNewOwner = change is "name_reused" or "alias_moved"; // The keys are unused there.
         Assert.All(await WriteAllAsync(name, members => members.Replace("12", "13", StringComparison.Ordinal)),
-            answer => Assert.DoesNotContain("""{"code":0""", answer, StringComparison.Ordinal));
+            answer => Assert.Equal(hasNewOwner, answer.StartsWith("""{"code":0""", StringComparison.Ordinal)));
     }
 
     [Theory]

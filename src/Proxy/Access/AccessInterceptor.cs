@@ -89,6 +89,15 @@ public sealed class AccessInterceptor(AccessControl access) : Interceptor
         }
     }
 
+    /// <summary>
+    /// Selects the collections in which a write may look for its first result. A grant on an alias also covers the alias's former owners.
+    /// </summary>
+    internal static Func<CollectionRecord, bool> MayRepeatIn(ServerCallContext context, string rpc, string database, IMessage request) =>
+        collection => PermissionsOf(context) is not { } permissions
+            || permissions.Permits(RpcTable.Needs[rpc], new(collection.Database, collection.Name))
+            || (AccessTarget.NameIn(request) is var name && permissions.Snapshot.FindCollection(database, name)?.Name != name
+                && permissions.PermitsAnyOwner(RpcTable.Needs[rpc], new(database, name)));
+
     private static string UserOf(ServerCallContext context) => context.UserState.TryGetValue(UserKey, out var user)
         ? (string)user
         : throw new RpcException(new Status(StatusCode.Unauthenticated, "not logged in"));

@@ -24,7 +24,8 @@ public sealed partial class MilvusGrpcService
         {
             var database = RpcGuard.Database(context, request.DbName);
             var key = await _handlers.Keys.OfAsync(context, request.IdempotencyKey, ct);
-            if (key is not null && await _handlers.Importing.FindFirstAsync(database, request, groups, key, ct) is { } first)
+            var mayRepeatIn = Access.AccessInterceptor.MayRepeatIn(context, nameof(Import), database, request);
+            if (key is not null && await _handlers.Importing.FindFirstAsync(database, request, groups, key, mayRepeatIn, ct) is { } first)
             {
                 return first;
             }

@@ -22,7 +22,7 @@ internal sealed record ProxyHandlers(
     RpcGuard Guard,
     DatabaseRestrictions Restrictions,
     IdempotencyKeys Keys,
-    Func<string, IMessage, IdempotencyKey?, RequestConverter?, WriteCall> NewWrite,
+    Func<string, IMessage, IdempotencyKey?, RequestConverter?, Func<Core.Catalog.CollectionRecord, bool>, WriteCall> NewWrite,
     SystemHandler System,
     CollectionHandler Collections,
     FieldHandler Fields,
@@ -138,7 +138,9 @@ public sealed partial class MilvusGrpcService : MilvusService.MilvusServiceBase
         where TRequest : IMessage => Run(context, async ct =>
         {
             var key = await _handlers.Keys.OfAsync(context, "", ct);
-            var call = _handlers.NewWrite(RpcGuard.Database(context, inMessage), request, key, (context as Rest.RpcContext)?.Converter);
+            var database = RpcGuard.Database(context, inMessage);
+            var call = _handlers.NewWrite(database, request, key, (context as Rest.RpcContext)?.Converter,
+                AccessInterceptor.MayRepeatIn(context, rpc, database, request));
             return await call.RunAsync(() =>
             {
                 AdmitWrite(context, call.Database, rpc);

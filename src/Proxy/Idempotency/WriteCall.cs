@@ -22,7 +22,8 @@ internal delegate IMessage? RequestConverter(WireSchema schema);
 /// </summary>
 /// <param name="convert">Null for a gRPC call.</param>
 internal sealed class WriteCall(
-    string database, IMessage request, IdempotencyKey? key, RequestConverter? convert, FormerOwners owners, IStreamingClient streaming)
+    string database, IMessage request, IdempotencyKey? key, RequestConverter? convert, Func<CollectionRecord, bool> mayRepeatIn,
+    FormerOwners owners, IStreamingClient streaming)
 {
     private ulong? _fingerprint;
     private KeyedRequest? _attempt;
@@ -41,9 +42,9 @@ internal sealed class WriteCall(
         catch (Exception e) when (e is MiniMilvusException or RpcException && key is { MayBeRepeat: true }
             && _attempt?.IsUnanswered != true)
         {
-            foreach (var collection in owners.WithCurrent(database, Name))
+            foreach (var collection in owners.WithCurrent(database, Name).Where(mayRepeatIn))
             {
-                if (await TryLookUpAsync(collection, ct) is { } first)
+                if (await LookUpAsync(collection, ct) is (_, { } first))
                 {
                     return first;
                 }
@@ -63,7 +64,7 @@ internal sealed class WriteCall(
         }
 
         var attempt = NewAttempt(collection, ct);
-        foreach (var former in owners.Of(database, Name).Where(c => key.MayBeRepeat && c.Id != collection.Id))
+        foreach (var former in owners.Of(database, Name).Where(c => key.MayBeRepeat && c.Id != collection.Id && mayRepeatIn(c)))
         {
             if (await LookUpAsync(former, ct) is (true, var first))
             {
@@ -76,25 +77,20 @@ internal sealed class WriteCall(
         return attempt.IsRepeat ? Collect(collection, request, attempt).First ?? result : result;
     }
 
-    private async ValueTask<MutationResult?> TryLookUpAsync(CollectionRecord collection, CancellationToken ct)
+    private async ValueTask<(bool HasRows, MutationResult? First)> LookUpAsync(CollectionRecord collection, CancellationToken ct)
     {
         try
         {
-            return (await LookUpAsync(collection, ct)).First;
+            var attempt = _attempt = NewAttempt(collection, ct);
+            var found = await Task.WhenAll(collection.Channels.Select(shard => attempt.LookUpAsync(streaming, shard, ct)));
+            return found.Contains(true) && Versions(collection, ct).FirstOrDefault().Request is { } sent
+                ? Collect(collection, sent, attempt)
+                : default;
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
         {
-            return null; // It is not the request that used the key, so its own error applies.
+            return default; // Another request used the key in that collection.
         }
-    }
-
-    private async ValueTask<(bool HasRows, MutationResult? First)> LookUpAsync(CollectionRecord collection, CancellationToken ct)
-    {
-        var attempt = _attempt = NewAttempt(collection, ct);
-        var found = await Task.WhenAll(collection.Channels.Select(shard => attempt.LookUpAsync(streaming, shard, ct)));
-        return found.Contains(true) && Versions(collection, ct).FirstOrDefault().Request is { } sent
-            ? Collect(collection, sent, attempt)
-            : default;
     }
 
     /// <returns>Whether some rows were applied, and the reply if the whole request was.</returns>

@@ -38,14 +38,13 @@ internal sealed class ImportHandler(Catalog catalog, FormerOwners owners, IIdAll
 
     /// <summary>The reply to an earlier attempt, even if the request would now be rejected (S14). Null if there was none.</summary>
     public async ValueTask<ImportResponse?> FindFirstAsync(
-        string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey key, CancellationToken ct)
+        string database, ImportRequest request, IEnumerable<ImmutableArray<string>>? groups, IdempotencyKey key,
+        Func<CollectionRecord, bool> mayRepeatIn, CancellationToken ct)
     {
         await catalog.FreshAsync(ct);
-        var earlier = owners.WithCurrent(database, request.CollectionName).Select(c => FindKeyed(c, key)).OfType<ImportRecord>().ToList();
-        return earlier.Count == 0 ? null
-            : earlier.Find(i => i.Key!.Fingerprint == Fingerprint.Of(CommandOf(database, request, groups))) is { } first ? Created(first.Id)
-            : throw MiniMilvusException.Invalid(
-                $"idempotency key: expected the request that created import {earlier[0].Id}, found a different one");
+        return owners.WithCurrent(database, request.CollectionName).Where(mayRepeatIn).Select(c => FindKeyed(c, key)).OfType<ImportRecord>()
+            .Where(i => i.Key!.Fingerprint == Fingerprint.Of(CommandOf(database, request, groups)))
+            .Select(i => Created(i.Id)).FirstOrDefault();
     }
 
     private static ImportResponse Created(long id) => new() { Status = StatusMapper.Success(), Tasks = { id } };
