@@ -105,7 +105,7 @@ internal static partial class TimestampText
 
     [GeneratedRegex("""
         ^(?<year>[0-9]{4}|-0001|10000)-(?<month>[0-9]{2})-(?<day>[0-9]{2})
-        ([Tt ](?<hour>[0-9]{2}):(?<minute>[0-9]{2})(:(?<second>[0-9]{2})([.,](?<fraction>[0-9]{1,6})[0-9]*)?)?
+        ([Tt ](?<hour>[0-9]{2}):(?<minute>[0-9]{2})(:(?<second>[0-9]{2})([.,](?<fraction>[0-9]{1,6})[0-9]{0,6})?)?
             ([ ]?(?<offset>[Zz]|UTC|[+-](?<offsetHours>[0-9]{2})(:?(?<offsetMinutes>[0-5][0-9])(:(?<offsetSeconds>[0-5][0-9]))?)?))?
         )?\z
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
