@@ -76,6 +76,7 @@ public sealed class IndexTests
     [InlineData(600, "damaged", 0)]
     [InlineData(600, "", 600, true)]
     [InlineData(600, "built otherwise", 0, true)]
+    [Trait("Speed", "Slow")]
     public async Task Index_build_continues_the_growing_graph(int begun, string flaw, int expected, bool isSaved = false)
     {
         var options = new HnswOptions { M = 8, EfConstruction = 70 };
@@ -345,6 +346,7 @@ public sealed class IndexTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task IVF_index_is_built_from_the_rows_not_from_a_growing_graph()
     {
         await using var world = new World { Graphs = new Given(new GrowingGraph(1, 0, default)) };

@@ -18,6 +18,7 @@ public sealed class AccessSequenceTests
         + "collections/create collections/drop roles/grant_privilege_v2 roles/grant_privilege_v2").Split(' ');
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task No_sequence_of_operations_makes_more_rows_readable()
     {
         await using var server = await SecuredServer.StartAsync();

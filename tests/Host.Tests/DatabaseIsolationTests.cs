@@ -49,6 +49,7 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
     public async Task DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task User_with_every_privilege_on_one_database_cannot_read_change_or_discover_another()
     {
         var hidden = await FillHiddenAsync();

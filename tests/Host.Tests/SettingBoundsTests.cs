@@ -60,7 +60,7 @@ public sealed class SettingBoundsTests
 
     [Fact]
     public void The_defaults_are_within_the_bounds_and_contradict_nothing() =>
-        Assert.All(Load().Effective, s => Assert.Equal("default", s.Source));
+        Assert.All(Settings.Of([], "test").Effective, s => Assert.Equal("default", s.Source));
 
     [Theory]
     [InlineData("Woodpecker:PreallocateBytesFirst", "2000000", "Woodpecker:PreallocateBytesMax", "1000000",

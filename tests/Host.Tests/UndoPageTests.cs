@@ -20,6 +20,7 @@ public sealed class UndoPageTests : IAsyncLifetime
     [InlineData("collections/alter_properties", """ "properties": {"collection.ttl.seconds": 1} """)]
     [InlineData("partitions/drop", """ "partitionName": "old" """)]
     [InlineData("collections/truncate", """ "dbName": "default" """)]
+    [Trait("Speed", "Slow")]
     public async Task Page_leads_from_a_mistake_to_the_repaired_collection(string route, string members)
     {
         const string Original = """[{"id":1},{"id":2}]""";

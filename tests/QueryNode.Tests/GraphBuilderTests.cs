@@ -125,6 +125,7 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Rows_that_codes_cannot_tell_apart_are_linked_to_a_graph_of_whole_vectors()
     {
         const int dim = 32, step = 1024, rows = 4 * step;

@@ -97,6 +97,7 @@ public sealed class InterimIndexTests
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Growing_graphs_are_dropped_and_rows_scanned_if_sealed_memory_is_full()
     {
         await using var probe = await FilledAsync(s_options);

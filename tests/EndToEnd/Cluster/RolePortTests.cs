@@ -64,7 +64,7 @@ public sealed partial class RolePortTests
 
     private static async Task<RangeResponse> RangeAsync(GrpcChannel channel, string? secret)
     {
-        var headers = new Metadata { { "minimilvus-protocol", "2" } };
+        var headers = new Metadata { { "minimilvus-protocol", $"{Core.Catalog.ProtocolVersion.Current}" } };
         if (secret is not null)
         {
             headers.Add("minimilvus-role-secret", secret);

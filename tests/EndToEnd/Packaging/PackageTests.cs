@@ -118,8 +118,9 @@ public sealed class PackageTests(PackageFolder made) : IClassFixture<PackageFold
     /// <summary>Without this package of .NET's the build leaves everything to the just-in-time compiler.</summary>
     private static bool HasCompiler => Directory.GetDirectories(Cached(), "microsoft.netcore.app.crossgen2.*").Length > 0;
 
-    /// <summary>The text analysis libraries are large and not loaded at startup.</summary>
-    private static bool IsToBeCompiled(string file) => HasCompiler && file.Split('.')[0] is not ("Lucene" or "ICU4N" or "J2N");
+    /// <summary>These libraries are large and not loaded at startup.</summary>
+    private static bool IsToBeCompiled(string file) => HasCompiler && file.Split('.')[0]
+        is not ("Lucene" or "ICU4N" or "J2N" or "NetTopologySuite" or "NodaTime" or "Apache" or "ParquetSharp" or "CsvHelper");
 
     private static bool IsCompiled(Stream assembly)
     {

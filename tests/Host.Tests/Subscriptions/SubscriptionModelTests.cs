@@ -32,6 +32,7 @@ public sealed class SubscriptionModelTests(ITestOutputHelper output) : IAsyncLif
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Speed", "Slow")]
     public async Task Lagging_subscriber_receives_the_history_of_the_model(int seed)
     {
         _random = new Random(seed);

@@ -23,6 +23,7 @@ public sealed class ColdIndexSearchTests
     [Theory]
     [InlineData(MetricType.L2)]
     [InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public async Task Search_reads_a_small_share_and_returns_exact_scores_of_visible_rows(MetricType metric)
     {
         await using var world = await FilledAsync(metric);
@@ -58,6 +59,7 @@ public sealed class ColdIndexSearchTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Speed", "Slow")]
     public async Task Damaged_cold_index_changes_no_result_and_is_rebuilt(bool isLost)
     {
         await using var world = await FilledAsync(MetricType.L2);
