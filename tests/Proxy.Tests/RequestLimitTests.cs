@@ -10,7 +10,7 @@ using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;
 
-public sealed class RequestLimitTests
+public sealed class RequestLimitTests // (Q11)
 {
     private static readonly CancellationToken s_cancelled = new(canceled: true);
 

@@ -13,7 +13,7 @@ using static System.FormattableString;
 
 namespace MiniMilvus.Index.Tests.Filters;
 
-public sealed class FilterLimitTests
+public sealed class FilterLimitTests // (Q11)
 {
     private static readonly FieldId s_field = new(102);
     private static readonly CancellationToken s_cancelled = new(canceled: true);
