@@ -58,6 +58,18 @@ public sealed partial class FigureTests
         Repository.None(shown.Where(q => !known.Contains(q)), $"The README's section Figures has these, and {Page} has not:");
     }
 
+    /// <summary>Other benchmarks measure ingest as their baseline, so a newer run of any of them outdates the headline figure.</summary>
+    [Fact]
+    public void Readme_has_the_newest_ingest_rate()
+    {
+        var rates = Quoted().SelectMany(f => Lines(f).Select(l => (Date: Date(f), Line: l)))
+            .Where(r => Text(r.Line, "unit") == "rows/s" && Text(r.Line, "name")!.StartsWith("ingest", StringComparison.Ordinal)).ToList();
+        var headline = rates.Where(r => Benchmark(r.Line) == "ingest").MaxBy(r => r.Date, StringComparer.Ordinal);
+        Assert.Equal(rates.Select(r => r.Date).Max(StringComparer.Ordinal), headline.Date);
+        var rounded = Math.Round(headline.Line.GetProperty("value").GetDouble() / 1000) * 1000;
+        Assert.Contains(FormattableString.Invariant($"| {rounded:N0} rows/s"), Repository.Read("README.md"), StringComparison.Ordinal);
+    }
+
     /// <summary>The ratio to the reference where there is one, as the page rounds it.</summary>
     private static string Figure(JsonElement line) =>
         (line.TryGetProperty("ratio", out var ratio) && ratio.ValueKind == JsonValueKind.Number ? ratio : line.GetProperty("value"))
