@@ -111,7 +111,7 @@ public sealed class EmbeddedMilvusTests : IDisposable
     {
         var logs = new CategoryRecorder();
         var services = new ServiceCollection().AddLogging(l => l.SetMinimumLevel(LogLevel.Debug).AddProvider(logs));
-        using (var provider = services.AddEmbeddedMilvus(_folder.Path).BuildServiceProvider())
+        using (var provider = services.AddEmbeddedMilvus(_folder.Path, s_options).BuildServiceProvider())
         {
             await InsertAsync(await CreateAsync(provider.GetRequiredService<MilvusClient>()), 1);
         }

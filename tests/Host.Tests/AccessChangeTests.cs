@@ -44,6 +44,7 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
     [InlineData("users/update_password", StatusCode.Unauthenticated)]
     [InlineData("users/drop", StatusCode.Unauthenticated)]
     [InlineData("users/revoke_role", StatusCode.PermissionDenied)]
+    [Trait("Speed", "Slow")]
     public async Task Every_stream_ends_when_a_new_request_would_be_rejected(string route, StatusCode expected) // (C6)
     {
         await AddUserAsync("ann", "admin");
@@ -81,6 +82,7 @@ public sealed class AccessChangeTests : IAsyncLifetime, IDisposable
     [InlineData("entities/insert", 2, 8)]
     [InlineData("snapshots/create", 2, 250)]
     [InlineData("snapshots/pin", 64, 250)]
+    [Trait("Speed", "Slow")]
     public async Task One_user_gets_half_of_a_shared_limit(string route, int half, int code)
     {
         await AddUserAsync("ann", "writer");

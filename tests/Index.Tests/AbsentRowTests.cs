@@ -32,6 +32,7 @@ public sealed class AbsentRowTests
     [InlineData(MetricType.L2, "growing"), InlineData(MetricType.Cosine, "growing")]
     [InlineData(MetricType.L2, "sealed"), InlineData(MetricType.IP, "sealed"), InlineData(MetricType.Cosine, "sealed")]
     [InlineData(MetricType.L2, "merged"), InlineData(MetricType.Cosine, "merged")]
+    [Trait("Speed", "Slow")]
     public async Task Search_among_them_finds_every_row_that_has_a_vector_and_no_other(MetricType metric, string kind)
     {
         float[] values = Data.Clustered(1, Rows, Dimension), queries = Data.Clustered(2, 50, Dimension);

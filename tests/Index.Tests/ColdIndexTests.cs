@@ -18,6 +18,7 @@ public sealed class ColdIndexTests
     [InlineData(MetricType.L2, 1000)]
     [InlineData(MetricType.IP, 0)]
     [InlineData(MetricType.Cosine, 0)]
+    [Trait("Speed", "Slow")]
     public async Task Few_ranges_and_candidates_contain_the_nearest_rows_despite_an_outlier(MetricType metric, float offset)
     {
         float[] values = Embeddings(1, 4000, offset);
@@ -103,6 +104,7 @@ public sealed class ColdIndexTests
     [InlineData(MetricType.L2)]
     [InlineData(MetricType.IP)]
     [InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public async Task Extreme_and_identical_vectors_still_yield_k_candidates(MetricType metric)
     {
         foreach (float scale in new[] { 0, float.Epsilon, 1, 1e25f, float.MaxValue, float.NaN })

@@ -17,6 +17,7 @@ public sealed class FarthestTests
     [InlineData(MetricType.Cosine, 1)]
     [InlineData(MetricType.L2, 2)]
     [InlineData(MetricType.Cosine, 10)]
+    [Trait("Speed", "Slow")]
     public void The_same_rows_are_found_up_to_there_and_few_beyond_are_measured(MetricType metric, int rowsPerAllowed)
     {
         ContiguousVectors source = Data.Flat(metric, Dimension, Data.Uniform(1, Rows, Dimension));

@@ -23,6 +23,7 @@ public sealed class GrowingQuantizedTests
     [Theory]
     [InlineData(MetricType.L2, "clustered"), InlineData(MetricType.IP, "clustered"), InlineData(MetricType.Cosine, "clustered")]
     [InlineData(MetricType.L2, "drifting"), InlineData(MetricType.Cosine, "drifting"), InlineData(MetricType.IP, "growing longer")]
+    [Trait("Speed", "Slow")]
     public void Graph_finds_the_nearest_at_every_stage_of_its_growth(MetricType metric, string kind)
     {
         float[] values = Made(kind, 1, Rows), queries = Made(kind, 2, Rows);

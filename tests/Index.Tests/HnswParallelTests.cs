@@ -17,6 +17,7 @@ public sealed class HnswParallelTests
 
     [Theory]
     [InlineData(MetricType.L2, false, false), InlineData(MetricType.IP, true, true), InlineData(MetricType.Cosine, true, false)]
+    [Trait("Speed", "Slow")]
     public async Task The_number_of_workers_changes_no_byte(MetricType metric, bool clustered, bool batches)
     {
         float[] values = WithTwins(Values(1, clustered));
@@ -35,6 +36,7 @@ public sealed class HnswParallelTests
     [Theory]
     [InlineData(MetricType.L2, false), InlineData(MetricType.L2, true), InlineData(MetricType.IP, false),
         InlineData(MetricType.Cosine, true)]
+    [Trait("Speed", "Slow")]
     public async Task It_answers_as_well_as_one_built_row_by_row(MetricType metric, bool clustered) =>
         await RequireAsGoodAsync(Data.Flat(metric, Dimension, Values(1, clustered)), Values(2, clustered)[..(Queries * Dimension)]);
 

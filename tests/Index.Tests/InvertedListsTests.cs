@@ -37,6 +37,7 @@ public sealed class InvertedListsTests
     }
 
     [Theory, InlineData(MetricType.L2, 24), InlineData(MetricType.IP, 7), InlineData(MetricType.Cosine, 130)]
+    [Trait("Speed", "Slow")]
     public async Task Each_row_is_in_the_list_whose_centre_is_nearest(MetricType metric, int dimension)
     {
         ContiguousVectors source = Data.Flat(metric, dimension, Data.Uniform(1, 2000, dimension));
@@ -72,6 +73,7 @@ public sealed class InvertedListsTests
     [Theory]
     [InlineData(0.01, false), InlineData(0.1, false), InlineData(0.5, false), InlineData(0.01, true), InlineData(0.1, true),
         InlineData(0.5, true)]
+    [Trait("Speed", "Slow")]
     public async Task A_filter_makes_no_answer_worse(double passRate, bool correlated)
     {
         float[] values = Data.Clustered(1, Rows, Dimension);
@@ -92,6 +94,7 @@ public sealed class InvertedListsTests
 
     [Theory, InlineData(MetricType.L2, false), InlineData(MetricType.IP, false), InlineData(MetricType.Cosine, false),
         InlineData(MetricType.L2, true)]
+    [Trait("Speed", "Slow")]
     public async Task A_range_search_goes_on_until_lists_have_nothing_in_the_range(MetricType metric, bool filtered)
     {
         ContiguousVectors source = Data.Flat(metric, Dimension, Data.Uniform(1, Rows, Dimension));
@@ -168,6 +171,7 @@ public sealed class InvertedListsTests
     }
 
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.IP), InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public async Task The_number_of_workers_changes_no_byte_and_equal_or_wild_rows_do_no_harm(MetricType metric)
     {
         float[] values = Data.Uniform(1, Rows, Dimension);

@@ -14,6 +14,7 @@ public sealed class MergedLinksTests
     private static readonly HnswOptions s_options = new() { EfConstruction = 200, Seed = 11 };
 
     [Theory, InlineData(MetricType.L2, 16), InlineData(MetricType.IP, 16), InlineData(MetricType.Cosine, 32)]
+    [Trait("Speed", "Slow")]
     public async Task A_graph_of_four_that_were_merged_in_pairs_finds_as_much_as_a_new_one(MetricType metric, int m)
     {
         float[] values = Data.Uniform(1, 4000, Dimension);
@@ -35,6 +36,7 @@ public sealed class MergedLinksTests
     [Theory]
     [InlineData("the first is the largest", 900), InlineData("the last is the largest", 900), InlineData("they alternate", 900)]
     [InlineData("few are deleted", 891), InlineData("a fifth is deleted", 0), InlineData("some are in both", 900)]
+    [Trait("Speed", "Slow")]
     public async Task The_largest_input_keeps_its_lists_and_the_first_row_reaches_all(string kind, int takenOver)
     {
         float[] values = Data.Uniform(1, 1200, Dimension);
@@ -69,6 +71,7 @@ public sealed class MergedLinksTests
 
     /// <summary>As when the same documents are written into each: a row's old neighbors may all lie far from its new ones.</summary>
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Inputs_that_go_through_the_same_subjects_one_by_one_are_joined_in_each()
     {
         const int Subjects = 150, RowsEach = 20, Rows = 3 * Subjects * RowsEach;

@@ -14,6 +14,7 @@ public sealed class QuantizedBuildTests
     private static readonly HnswOptions s_options = new() { EfConstruction = 80, Seed = 11 };
 
     [Theory, InlineData(MetricType.L2, 0), InlineData(MetricType.IP, 700), InlineData(MetricType.Cosine, 0)]
+    [Trait("Speed", "Slow")]
     public async Task The_number_of_workers_changes_no_byte(MetricType metric, int begun)
     {
         ContiguousVectors source = Data.Flat(metric, Dimension, WithTwins(Data.Clustered(1, Rows, Dimension)));

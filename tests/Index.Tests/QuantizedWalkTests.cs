@@ -52,6 +52,7 @@ public sealed unsafe class QuantizedWalkTests
     }
 
     [Theory, InlineData(16, 16), InlineData(16, 32), InlineData(65, 32)]
+    [Trait("Speed", "Slow")]
     public void All_rows_are_found_where_as_many_are_asked_for(int dimension, int m)
     {
         foreach (int rows in (int[])[1, 2, 7, 8, 9, 64, 65, 300])

@@ -13,6 +13,7 @@ public sealed class WalkReachTests
     private const int Rows = 4_000, Dimension = 64, K = 10;
 
     [Theory, InlineData(6), InlineData(12), InlineData(24)]
+    [Trait("Speed", "Slow")]
     public async Task Distances_grow_as_the_dimension_in_which_rows_lie_tells(int intrinsic)
     {
         using QuantizedGraph graph = await BuildAsync(Flat(intrinsic));
@@ -20,6 +21,7 @@ public sealed class WalkReachTests
     }
 
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.Cosine)]
+    [Trait("Speed", "Slow")]
     public async Task Rows_without_a_vector_do_not_count(MetricType metric)
     {
         float[] values = Flat(12);

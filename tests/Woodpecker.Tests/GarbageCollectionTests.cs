@@ -23,6 +23,7 @@ public sealed class GarbageCollectionTests
     };
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Garbage_collection_resumes_after_a_crash_at_any_step()
     {
         var steps = 0;

@@ -126,6 +126,7 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Stream_needs_the_Query_privilege_and_ends_when_it_is_revoked() // (C6)
     {
         const string ann = "ann:ann's password";

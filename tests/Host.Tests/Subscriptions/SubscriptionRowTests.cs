@@ -58,6 +58,7 @@ public sealed class SubscriptionRowTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Speed", "Slow")]
     public async Task Events_of_a_random_schema_and_history_add_up_to_its_snapshot()
     {
         await _server.InitializeAsync();
