@@ -18,6 +18,7 @@ public sealed class MemoryBudget
     private readonly Func<long> _usedBytes;
     private ImmutableArray<Func<double>> _parts = [];
     private ImmutableArray<AsyncSignal> _relief = [];
+    private long _reservedBytes;
 
     /// <param name="bytesMax">What the process may keep.</param>
     /// <param name="usedBytes">What it keeps now.</param>
@@ -33,11 +34,17 @@ public sealed class MemoryBudget
 
     public long UsedBytes => _usedBytes();
 
+    /// <summary>The total of all reservations: the engine's own memory, managed and native, without that of a host program.</summary>
+    public long ReservedBytes => Volatile.Read(ref _reservedBytes);
+
     /// <summary>Of the whole or of its fullest part, whichever is more: 0 = empty, 1 = full.</summary>
     public double Fullness => Math.Max((double)UsedBytes / BytesMax, _parts.IsEmpty ? 0 : _parts.Max(p => p()));
 
     /// <summary>0 up to <see cref="SlowFrom"/>, 1 when full.</summary>
     public double Pressure => Math.Clamp((Fullness - SlowFrom) / (1 - SlowFrom), 0, 1);
+
+    /// <summary>Creates a quota whose reservations count in <see cref="ReservedBytes"/>.</summary>
+    public MemoryQuota NewQuota(long bytesMax = long.MaxValue) => new(bytesMax) { Budget = this };
 
     /// <summary>Wakes those who can free memory: for whoever meets pressure.</summary>
     public void AskForRelief()
@@ -56,4 +63,6 @@ public sealed class MemoryBudget
     public void Join(AsyncSignal relief) => ImmutableInterlocked.Update(ref _relief, static (all, one) => all.Add(one), relief);
 
     public void Leave(AsyncSignal relief) => ImmutableInterlocked.Update(ref _relief, static (all, one) => all.Remove(one), relief);
+
+    internal void AddReserved(long bytes) => Interlocked.Add(ref _reservedBytes, bytes);
 }
