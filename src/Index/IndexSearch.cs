@@ -41,6 +41,12 @@ public readonly record struct IndexSearch
     /// </summary>
     public float Farthest { get; init; } = float.PositiveInfinity;
 
+    /// <summary>The caller already has k rows within this distance. Unlike a range, it only saves work and never adds any.</summary>
+    public float PruneBeyond { get; init; } = float.PositiveInfinity;
+
+    /// <summary>Rows beyond this distance may be left out.</summary>
+    internal float Cutoff => Math.Min(Farthest, PruneBeyond);
+
     /// <summary>Whether to let the index choose between itself and a scan.</summary>
     public SearchPath Path { get; init; }
 }

@@ -24,6 +24,12 @@ public abstract class VectorIndex
     /// <summary>Floats that are scanned in about the time that a search takes for each row of its <see cref="IndexSearch.Ef"/>.</summary>
     public virtual int FloatsPerEf => 32 * Source.Space.Dimension;
 
+    /// <summary>The number of floats that a scan reads in about the time of this search, ignoring its filter and row limit.</summary>
+    public virtual long CostOf(in IndexSearch search) => (long)search.Ef * FloatsPerEf;
+
+    /// <summary>Whether the search would read as many rows as a scan, which the caller can split among threads.</summary>
+    public virtual bool ReadsEveryRow(in IndexSearch search) => false;
+
     /// <summary>
     /// Writes the nearest allowed rows, best first (by distance, then row), and returns how many: min(k, allowed rows), always; fewer only
     /// where <see cref="IndexSearch.Farthest"/> leaves some out. <paramref name="results"/> needs room for min(k, rows).

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
+using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Disk;
 
 // These types were released in this assembly. They now live in Core and Testing.
+[assembly: TypeForwardedTo(typeof(Crc32C))]
 [assembly: TypeForwardedTo(typeof(IDisk))]
 [assembly: TypeForwardedTo(typeof(IDiskFile))]
 [assembly: TypeForwardedTo(typeof(DiskOpenMode))]

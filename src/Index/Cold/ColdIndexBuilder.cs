@@ -4,6 +4,7 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Cold;
 
@@ -85,7 +86,7 @@ public static class ColdIndexBuilder
                 at += layout.RecordBytes;
             }
 
-            directory[list] = new(lists[list].Length, ColdLayout.Checksum(file.AsSpan(start..at)), norm);
+            directory[list] = new(lists[list].Length, Crc32C.Of(file.AsSpan(start..at)), norm);
         }
 
         layout.Seal(file, directory);

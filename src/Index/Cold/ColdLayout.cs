@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using System.Numerics;
 using System.Runtime.InteropServices;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Sealed;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Cold;
 
@@ -50,8 +50,8 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
         Magic.CopyTo(file);
         MemoryMarshal.AsBytes(header).CopyTo(file[Magic.Length..]);
         MemoryMarshal.AsBytes(directory).CopyTo(file[HeaderBytes..]);
-        BinaryPrimitives.WriteUInt32LittleEndian(file[ChecksumAt..], Checksum(file[(ChecksumAt + sizeof(uint))..HeadBytes]));
-        BinaryPrimitives.WriteUInt32LittleEndian(file[^sizeof(uint)..], Checksum(file[..^sizeof(uint)]));
+        BinaryPrimitives.WriteUInt32LittleEndian(file[ChecksumAt..], Crc32C.Of(file[(ChecksumAt + sizeof(uint))..HeadBytes]));
+        BinaryPrimitives.WriteUInt32LittleEndian(file[^sizeof(uint)..], Crc32C.Of(file[..^sizeof(uint)]));
     }
 
     /// <summary>Parses and verifies the head at the start of the bytes.</summary>
@@ -73,17 +73,8 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
 
     public static void Verify(string what, ReadOnlySpan<byte> bytes, uint expected)
     {
-        uint found = Checksum(bytes);
+        uint found = Crc32C.Of(bytes);
         if (found != expected) throw Layouts.Malformed($"checksum of {what}", $"{expected:x8}", $"{found:x8}");
-    }
-
-    /// <summary>CRC-32C. This project does not reference Storage, which has the general implementation.</summary>
-    public static uint Checksum(ReadOnlySpan<byte> bytes)
-    {
-        uint state = uint.MaxValue;
-        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes)) state = BitOperations.Crc32C(state, word);
-        foreach (byte tail in bytes[(bytes.Length & ~7)..]) state = BitOperations.Crc32C(state, tail);
-        return ~state;
     }
 
     /// <summary>A list's directory entry. Norm is the mean norm of its vectors.</summary>

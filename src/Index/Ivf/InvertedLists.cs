@@ -97,6 +97,10 @@ public sealed class InvertedLists : VectorIndex
     /// <param name="probes">As in <see cref="IndexSearch.Probes"/>.</param>
     public int RowsOf(int probes) => (int)((long)Count * ProbesOf(probes) / Lists);
 
+    public override long CostOf(in IndexSearch search) => (long)RowsOf(search.Probes) * _layout.Dimension;
+
+    public override bool ReadsEveryRow(in IndexSearch search) => RowsOf(search.Probes) >= Math.Min(Count, search.RowLimit);
+
     private int ProbesOf(int asked) => Math.Min(Lists, asked > 0 ? asked : Math.Max(ProbesDefault, Lists / ListsPerProbe));
 
     private void Probe<TMetric, TCentres>(

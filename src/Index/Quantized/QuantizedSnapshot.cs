@@ -60,7 +60,7 @@ internal sealed unsafe class QuantizedSnapshot
     public float Growth { get; init; }
 
     /// <summary>
-    /// Writes the k nearest allowed rows, best first, or fewer that end beyond <see cref="IndexSearch.Farthest"/>. 0 where they are so few,
+    /// Writes the k nearest allowed rows, best first, or fewer that end beyond <see cref="IndexSearch.Cutoff"/>. 0 where they are so few,
     /// or so many are asked for, that a scan of whole vectors costs less, and where codes do not tell the nearest rows from others.
     /// </summary>
     public int Search(
@@ -95,7 +95,7 @@ internal sealed unsafe class QuantizedSnapshot
                     query, search, new RowsInBelow(search.Allowed, limit), allowed, ef, scratch, ref heap, ref stats));
             if (!isWalked && !(codesPay && ScanCodes<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats))) return 0;
             int found = heap.DrainSorted(results);
-            return found == k || (found > 0 && results[found - 1].Distance > search.Farthest) ? found : 0;
+            return found == k || (found > 0 && results[found - 1].Distance > search.Cutoff) ? found : 0;
         }
         finally
         {
@@ -134,7 +134,7 @@ internal sealed unsafe class QuantizedSnapshot
         }
 
         ReadOnlySpan<ulong> beam = new(memory.Beam, reach.Width);
-        if (isDone) Rank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Farthest, filter, _twins, ref heap, ref stats);
+        if (isDone) Rank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, filter, _twins, ref heap, ref stats);
         return isDone;
     }
 
@@ -154,7 +154,7 @@ internal sealed unsafe class QuantizedSnapshot
         ReadOnlySpan<ulong> beam = new(memory.Beam, width);
         // Each row is here by itself, also one whose vector others have.
         float last = Rank(
-            scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Farthest, new RowsBelow(limit), null, ref heap, ref stats);
+            scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
         return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > last;
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Distances;
+using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Index.Vectors;
 
@@ -61,6 +62,25 @@ public abstract class VectorSource
 
     /// <summary>The longest stretch of rows that lies in one piece and starts at the given row; at least one row.</summary>
     public abstract ReadOnlySpan<float> Run(int firstRow);
+
+    /// <summary>The CRC-32C of the first rows as floats, so that it does not depend on their stored width.</summary>
+    /// <param name="count">The number of rows.</param>
+    /// <param name="floatsPerYield">If given, the thread yields after at most this many floats.</param>
+    public uint ChecksumOf(int count, int? floatsPerYield = null)
+    {
+        int dimension = Space.Dimension, rowsMax = Math.Max(1, floatsPerYield / dimension ?? count);
+        uint state = Crc32C.Start;
+        for (int row = 0; row < count;)
+        {
+            ReadOnlySpan<float> run = Run(row);
+            int rows = Math.Min(Math.Min(run.Length / dimension, count - row), rowsMax);
+            state = Crc32C.Append(state, MemoryMarshal.AsBytes(run[..(rows * dimension)]));
+            row += rows;
+            if (floatsPerYield is not null) Thread.Yield();
+        }
+
+        return Crc32C.Finish(state);
+    }
 
     /// <summary>Per row 1/‖row‖ (0 for a zero row) where the metric is cosine, else empty.</summary>
     internal abstract ReadOnlySpan<float> InverseNorms { get; }

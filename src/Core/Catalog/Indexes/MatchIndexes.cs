@@ -6,6 +6,8 @@ namespace MiniMilvus.Core.Catalog;
 /// </summary>
 public static class MatchIndexes
 {
+    public const string IndexType = "TEXT_MATCH";
+
     /// <summary>Above every allocated id. It is not negative, because verify parses the id in a file name without a sign.</summary>
     private const long FirstId = 1_000_000_000_000_000;
 
@@ -16,5 +18,5 @@ public static class MatchIndexes
     /// <summary>The declared indexes, followed by the implicit ones.</summary>
     public static IEnumerable<IndexRecord> AllIndexes(this CollectionRecord collection) =>
         collection.Indexes.Concat(collection.Schema.Fields.Where(f => f.IsMatched)
-            .Select(f => new IndexRecord { Id = IdOf(f.Id), Name = f.Name, Field = f.Id, IndexType = "TEXT_MATCH" }));
+            .Select(f => new IndexRecord { Id = IdOf(f.Id), Name = f.Name, Field = f.Id, IndexType = IndexType }));
 }

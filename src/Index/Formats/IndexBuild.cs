@@ -1,0 +1,65 @@
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Texts;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Index.Ivf;
+using MiniMilvus.Index.Postings;
+using MiniMilvus.Index.Quantized.Building;
+using MiniMilvus.Index.Vectors;
+
+namespace MiniMilvus.Index.Formats;
+
+/// <summary>The content of an index file, and the number of rows whose links came from an existing graph.</summary>
+public readonly record struct BuiltIndex(ReadOnlyMemory<byte> Content, int ReusedRows = 0);
+
+/// <summary>Links that a graph build can continue from. At most one member is set.</summary>
+public readonly record struct ReusableLinks(HnswGraph? FullPrecision = null, LinkedRows? Quantized = null, MergedLinks? Merged = null);
+
+/// <summary>The input of an index build, and the builders that <see cref="IndexFormat"/> lists.</summary>
+public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool, int Workers)
+{
+    /// <summary>Required for a column of dense vectors.</summary>
+    public VectorSource? Vectors { get; init; }
+
+    /// <summary>Required for a column of text.</summary>
+    public TextAnalyzer? Analyzer { get; init; }
+
+    /// <summary>Called by graph builds only. The argument says whether the build can use <see cref="ReusableLinks.Merged"/>.</summary>
+    public Func<bool, ValueTask<ReusableLinks>> FindLinksAsync { get; init; } = _ => default;
+
+    internal static async Task<BuiltIndex> GraphAsync(IndexBuild build, CancellationToken ct)
+    {
+        HnswOptions options = HnswOptions.Of(build.Kind);
+        ReusableLinks links = await build.FindLinksAsync(QuantizedGraphBuilder.Serves(build.Vectors!, options));
+        ReadOnlyMemory<byte>? quantized = links switch
+        {
+            { FullPrecision: not null } => default(ReadOnlyMemory<byte>?), // Quantization already failed while the segment grew.
+            { Merged: { } merged } => await QuantizedGraphBuilder.MergeAsync(merged, build.Pool, build.Workers, ct),
+            _ => await QuantizedGraphBuilder.BuildAsync(build.Vectors!, options, links.Quantized, build.Pool, build.Workers, ct),
+        };
+        return quantized is { } content
+            ? new(content, links.Merged?.Rows ?? links.Quantized?.Rows ?? 0)
+            : await build.HnswAsync(links.FullPrecision, quantize: false, ct);
+    }
+
+    internal static async Task<BuiltIndex> Int8GraphAsync(IndexBuild build, CancellationToken ct) =>
+        await build.HnswAsync((await build.FindLinksAsync(false)).FullPrecision, quantize: true, ct);
+
+    internal static async Task<BuiltIndex> ListsAsync(IndexBuild build, CancellationToken ct) =>
+        new(await ListsBuilder.BuildAsync(build.Vectors!, IvfOptions.Of(build.Kind), build.Pool, build.Workers, ct));
+
+    internal static async Task<BuiltIndex> SparseAsync(IndexBuild build, CancellationToken ct) =>
+        new(await PostingFile.BuildAsync(((SparseVectorColumn)build.Column).Values, build.Pool, ct));
+
+    internal static async Task<BuiltIndex> TextAsync(IndexBuild build, CancellationToken ct) =>
+        new(await TextPostingsWriter.BuildAsync((StringColumn)build.Column, build.Analyzer!, build.Pool, ct));
+
+    private async Task<BuiltIndex> HnswAsync(HnswGraph? graph, bool quantize, CancellationToken ct)
+    {
+        graph ??= new HnswGraph(Vectors!, HnswOptions.Of(Kind));
+        int reusedRows = graph.Count;
+        await graph.AddUpToAsync(graph.Source.Count, Pool, Workers, ct);
+        return new(await Pool.RunAsync(() => graph.Seal(quantize), ct), reusedRows);
+    }
+}

@@ -1,0 +1,81 @@
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Index.Vectors;
+
+namespace MiniMilvus.Index.Formats;
+
+/// <summary>The search options that only some indexes use. An index ignores those that its format does not list.</summary>
+[Flags]
+public enum TuningOptions
+{
+    None = 0,
+    Ef = 1,
+    RefineK = 2,
+    Probes = 4,
+}
+
+/// <summary>
+/// The table of index formats: how a data node builds each file, how a query node opens it, and which options tune a search of it.
+/// <see cref="IndexKind"/> validates the index types that users name, and maps them to the few structures that are implemented.
+/// </summary>
+public sealed class IndexFormat
+{
+    public static readonly IndexFormat Graph = new(IndexBuild.GraphAsync, OpenedIndex.OfDense, TuningOptions.Ef)
+    {
+        GrowingGraph = HnswOptions.Of,
+    };
+
+    public static readonly IndexFormat Int8Graph =
+        new(IndexBuild.Int8GraphAsync, OpenedIndex.OfDense, TuningOptions.Ef | TuningOptions.RefineK)
+        {
+            GrowingGraph = HnswOptions.Of,
+            GrowsInFullPrecision = true,
+        };
+
+    public static readonly IndexFormat Lists = new(IndexBuild.ListsAsync, OpenedIndex.OfDense, TuningOptions.Probes)
+    {
+        GrowingGraph = _ => new HnswOptions { EfConstruction = 100 }, // The build discards this graph, so half the usual effort is enough.
+    };
+
+    public static readonly IndexFormat Sparse = new(IndexBuild.SparseAsync, OpenedIndex.OfSparse, TuningOptions.None);
+
+    public static readonly IndexFormat Text = new(IndexBuild.TextAsync, OpenedIndex.OfText, TuningOptions.None);
+
+    private IndexFormat(Builder build, Opener open, TuningOptions options) => (BuildAsync, Open, Options) = (build, open, options);
+
+    /// <summary>When the task completes, nothing reads the column any more.</summary>
+    public delegate Task<BuiltIndex> Builder(IndexBuild build, CancellationToken ct);
+
+    /// <param name="content">What the builder returned, in this release or an earlier one.</param>
+    /// <param name="rows">The segment's row count.</param>
+    /// <param name="vectors">The indexed column, if it holds dense vectors.</param>
+    /// <exception cref="InvalidDataException">The content is not a valid index of these rows.</exception>
+    public delegate OpenedIndex Opener(ReadOnlyMemory<byte> content, int rows, VectorSource? vectors);
+
+    public Builder BuildAsync { get; }
+
+    public Opener Open { get; }
+
+    public TuningOptions Options { get; }
+
+    /// <summary>The options of the graph that serves a segment until its file is built. Null if the field has no dense vectors.</summary>
+    public Func<IndexKind, HnswOptions>? GrowingGraph { get; private init; }
+
+    /// <summary>Whether the build can only continue a growing graph of full-precision vectors.</summary>
+    public bool GrowsInFullPrecision { get; private init; }
+
+    /// <summary>Null if the index has no file: its column is scanned, or indexed in a query node's memory.</summary>
+    public static IndexFormat? Of(FieldSchema field, IndexRecord index) => field.Type switch
+    {
+        DataType.FloatVector => IndexKind.Of(field, index).Structure switch
+        {
+            IndexStructure.Graph => Graph,
+            IndexStructure.CodedGraph => Int8Graph,
+            IndexStructure.Lists => Lists,
+            _ => null,
+        },
+        DataType.SparseFloatVector => Sparse,
+        _ => index.IndexType == MatchIndexes.IndexType ? Text : null,
+    };
+}

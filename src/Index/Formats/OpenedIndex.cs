@@ -1,0 +1,35 @@
+using System.Collections.Immutable;
+using MiniMilvus.Index.Hnsw;
+using MiniMilvus.Index.Ivf;
+using MiniMilvus.Index.Postings;
+using MiniMilvus.Index.Quantized;
+using MiniMilvus.Index.Sealed;
+using MiniMilvus.Index.Vectors;
+
+namespace MiniMilvus.Index.Formats;
+
+/// <summary>An index file of any format, ready to be searched. Dispose it after the last search and before its content.</summary>
+public sealed record OpenedIndex(VectorIndex? Dense = null, ImmutableArray<PackedPostings>? Sparse = null, TextPostings? Text = null)
+    : IDisposable
+{
+    /// <summary>False for the oldest graph format, which is copied to the heap. Its content can be released at once.</summary>
+    public bool IsInPlace => Dense is not HnswGraph;
+
+    public void Dispose() => (Dense as IDisposable)?.Dispose();
+
+    /// <summary>The magic number decides, because the layout also depends on the vectors and on the release that wrote it.</summary>
+    internal static OpenedIndex OfDense(ReadOnlyMemory<byte> content, int _, VectorSource? vectors)
+    {
+        ArgumentNullException.ThrowIfNull(vectors);
+        if (QuantizedGraph.IsQuantizedGraph(content.Span)) return new(QuantizedGraph.Open(content, vectors));
+        if (SealedGraph.IsSealedGraph(content.Span)) return new(SealedGraph.Open(content, vectors));
+        if (InvertedLists.IsInvertedLists(content.Span)) return new(InvertedLists.Open(content, vectors));
+        return new(HnswGraph.Read(content.Span, vectors));
+    }
+
+    internal static OpenedIndex OfSparse(ReadOnlyMemory<byte> content, int rows, VectorSource? _) =>
+        new(Sparse: PostingFile.Open(content, rows));
+
+    internal static OpenedIndex OfText(ReadOnlyMemory<byte> content, int rows, VectorSource? _) =>
+        new(Text: TextPostings.Open(content, rows));
+}
