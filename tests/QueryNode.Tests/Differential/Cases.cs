@@ -1,0 +1,144 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Time;
+
+namespace MiniMilvus.QueryNode.Tests.Differential;
+
+/// <summary>
+/// The requests of the differential test. A new option needs a row in <see cref="Searches"/> or <see cref="Queries"/> and its meaning in
+/// <see cref="PlainScan"/>. If it only trades recall for time, it needs a row in <see cref="Efforts"/> instead.
+/// </summary>
+internal static class Cases
+{
+    private const string ByAge = "age < 60", ByKey = "id in [3, 40, 84, 120, 122, 130, 132, 161, 170, 180, 208, 251, 9999]";
+
+    public static readonly ImmutableArray<VChannel> Channels =
+        [.. Enumerable.Range(0, 2).Select(shard => VChannel.Of(new PChannel("p"), World.Collection, shard))];
+
+    public static readonly Dictionary<string, Func<Row, bool>> Filters = new()
+    {
+        [""] = _ => true,
+        [ByAge] = r => r.Age < 60,
+        [ByKey] = r => r.Key is 40 or 84 or 120 or 122 or 130 or 132 or 161 or 170 or 180 or 208 or 251,
+        ["color == \"red\" or age is null"] = r => r.Color == "red" || r.Age is null,
+        ["text_match(body, \"fox\")"] = r => r.Text == "quick fox",
+        ["serial < 0"] = _ => false,
+    };
+
+    /// <summary>A search for each kind of vector and metric, with enough effort for every index to be exact.</summary>
+    public static readonly SearchRequest[] Targets =
+    [
+        Target(Dataset.Euclidean, MetricType.L2), Target(Dataset.Product, MetricType.IP), Target(Dataset.Angular, MetricType.Cosine),
+        Target(Dataset.Optional, MetricType.L2), Target(Dataset.Bits, MetricType.Hamming), Target(Dataset.Bits, MetricType.Jaccard),
+        Target(Dataset.Sparse, MetricType.IP), Target(Dataset.Terms, MetricType.BM25), Target(Dataset.Lists, MetricType.MaxSimIP),
+        Target(Dataset.Lists, MetricType.MaxSimL2), Target(Dataset.Lists, MetricType.MaxSimCosine),
+        Target(Dataset.Lists, MetricType.IP, isByElement: true),
+    ];
+
+    /// <summary>Each row raises one option above <see cref="LeastEffort"/>, and lists the states that must then do more work.</summary>
+    public static readonly Dictionary<string, (Func<SearchRequest, SearchRequest> Raise, State[] States)> Efforts = new()
+    {
+        ["ef"] = (r => r with { Ef = 512 },
+        [
+            State.GrowingGraph, State.InterimGraph, State.Graph, State.LegacyGraph, State.Int8Graph, State.QuantizedGraph, State.Resident,
+            State.ColdIndex, State.Forked,
+        ]),
+        ["probes"] = (r => r with { Probes = 2 }, [State.Lists]),
+        ["many probes"] = (r => r with { Probes = 127 }, [State.Lists, State.ColdLists]),
+        ["refine k"] = (r => r with { RefineK = 8 }, [State.Int8Graph]),
+    };
+
+    private static ImmutableArray<FieldId> AllFields => [FieldId.Timestamp, .. Dataset.Schema.Fields.Select(f => f.Id).Reverse()];
+
+    public static SearchRequest LeastEffort(SearchRequest request) => request with { Ef = 1, Probes = 1, RefineK = 1 };
+
+    public static IEnumerable<(string Name, SearchRequest Request)> Searches(SearchRequest r)
+    {
+        // Bounds are scores that occur, so that it matters whether they are inclusive.
+        var scores = new PlainScan(Dataset.Rows, [], []).Rank(r, 0).Select(h => h.Score).Distinct().ToList();
+        var (near, far) = (scores[1], scores[Math.Max(3, scores.Count / 3)]);
+        foreach (var filter in Filters.Keys)
+        {
+            yield return ($"filter '{filter}'", r with { Filter = filter });
+        }
+
+        yield return ("top 1", r with { TopK = 1 });
+        yield return ("more hits than rows", r with { TopK = 1000 });
+        yield return ("several queries", WithQueries(r, 3));
+        yield return ("radius", r with { Radius = far, TopK = 200 });
+        yield return ("range filter", r with { RangeFilter = near });
+        yield return ("range and filter", WithQueries(r, 2) with { Radius = far, RangeFilter = near, Filter = ByAge, TopK = 30 });
+        yield return ("partition", r with { Partitions = [World.Other] });
+        yield return ("shard", r with { Channels = [Channels[1]] });
+        yield return ("ignore growing", r with { IgnoreGrowing = true });
+        yield return ("no output", r with { OutputFields = [] });
+        yield return ("all output", r with { OutputFields = AllFields, SchemaVersion = 2 });
+        yield return ("old guarantee", r with { Guarantee = At(12) });
+        yield return ("exactly at an insert", r with { Guarantee = At(12), IsExact = true });
+        yield return ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true, TopK = 50 });
+        if (!r.IsByElement)
+        {
+            var page = r with { IsPage = true, TopK = 90 };
+            yield return ("pages", page);
+            yield return ("pages of a range", page with { TopK = 25, Radius = far, RangeFilter = near, Filter = ByAge });
+            yield return ("pages after a score", page with { After = new SearchPlace(near, null), Radius = far });
+        }
+    }
+
+    public static IEnumerable<(string Name, RetrieveRequest Request)> Queries()
+    {
+        var r = new RetrieveRequest
+        {
+            Collection = World.Collection, Channels = Channels, Guarantee = At(Dataset.LastSecond), OutputFields = [Dataset.Serial],
+        };
+        (string Name, RetrieveRequest Request)[] scopes =
+        [
+            ("all", r),
+            ("partition", r with { Partitions = [World.Other] }),
+            ("shard", r with { Channels = [Channels[1]] }),
+            ("ignore growing", r with { IgnoreGrowing = true }),
+            ("old guarantee", r with { Guarantee = At(12) }),
+            ("exactly at an insert", r with { Guarantee = At(12), IsExact = true }),
+            ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true }),
+        ];
+        (string Name, RetrieveRequest Request)[] shapes =
+        [
+            .. scopes,
+            .. scopes.Select(s => ($"count of {s.Name}", s.Request with { CountOnly = true, OutputFields = [] })),
+            ("limit", r with { Limit = 5 }),
+            ("offset", r with { Offset = 4 }),
+            ("offset and limit", r with { Offset = 3, Limit = 60 }),
+            ("offset beyond the end", r with { Offset = 1000, Limit = 5 }),
+            ("all output", r with { OutputFields = AllFields, SchemaVersion = 2, Limit = 70 }),
+            ("page that ends by size", r with { PageBytes = 900, Limit = 1000 }),
+            ("page that ends by limit", r with { PageBytes = 1 << 20, Limit = 50 }),
+        ];
+        return Filters.Keys.SelectMany(filter => shapes.Select(s => ($"{s.Name}, filter '{filter}'", s.Request with { Filter = filter })));
+    }
+
+    public static SearchRequest NextPage(SearchRequest request, ScoredRow last) =>
+        request with { After = new SearchPlace(last.Score, new PrimaryKey(last.Row.Key)) };
+
+    public static float[] QueryOf(SearchRequest request, int query) =>
+        Dataset.VectorOf(request.VectorField, 1000 + (4 * query) + (request.IsByElement ? 1 : 3));
+
+    private static SearchRequest WithQueries(SearchRequest r, int count)
+    {
+        var queries = Enumerable.Range(0, count).Select(query => QueryOf(r, query));
+        return Dataset.Schema.Find(r.VectorField)!.Type == DataType.FloatVector
+            ? r with { QueryCount = count, Queries = queries.SelectMany(q => q).ToArray() }
+            : r with { QueryCount = count, ByteQueries = [.. queries.Select(q => Dataset.Encode(r.VectorField, q))] };
+    }
+
+    private static Timestamp At(int second) => new(Dataset.TickOf(second));
+
+    private static SearchRequest Target(FieldId field, MetricType metric, bool isByElement = false) => WithQueries(new SearchRequest
+    {
+        Collection = World.Collection, Channels = Channels, Guarantee = At(Dataset.LastSecond), OutputFields = [Dataset.Serial],
+        VectorField = field, Metric = metric, IsByElement = isByElement, TopK = 12, Queries = default, QueryCount = 0,
+        Ef = 512, Probes = 64, RefineK = 64,
+    }, 1);
+}
