@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Query;
 using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index;
@@ -27,13 +28,14 @@ public readonly record struct IndexSearch
     /// <see cref="HnswGraph.Count"/> passes the count it read, so that no row is found twice.</summary>
     public int RowLimit { get; init; } = int.MaxValue;
 
-    /// <summary>
-    /// Of an int8 graph (HNSW_SQ): how many times k rows are re-ranked by their true distances (Milvus: refine_k); below 1 counts as 1.
-    /// </summary>
-    public float RefineK { get; init; }
+    /// <summary>The request's options. <see cref="Ef"/> and <see cref="Farthest"/> hold the effective beam width and radius.</summary>
+    public SearchOptions Options { get; init; }
+
+    /// <summary>An int8 graph (HNSW_SQ) reranks this many times k rows at full precision. Values below 1 count as 1.</summary>
+    public float RefineK { get => Options.RefineK; init => Options = Options with { RefineK = value }; }
 
     /// <summary>Of an IVF index: how many lists are scanned (Milvus: nprobe); 0 leaves it to the index.</summary>
-    public int Probes { get; init; }
+    public int Probes { get => Options.Probes; init => Options = Options with { Probes = value }; }
 
     /// <summary>
     /// Rows beyond this distance are not wanted, and may be left out. All others are: lists are scanned until none of the next few has one

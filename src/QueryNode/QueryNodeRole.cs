@@ -31,19 +31,16 @@ namespace MiniMilvus.QueryNode;
 /// </summary>
 public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 {
-    private readonly ILogReader _log;
     private readonly CatalogView _catalog;
     private readonly ICoordinator _coordinator;
-    private readonly IComputePool _pool;
     private readonly TimeProvider _time;
     private readonly QueryNodeOptions _options;
     private readonly ILogger _logger;
-    private readonly MemoryBudget _memory;
     private readonly QueryNodeMetrics _metrics = new();
     private readonly ShardParts _parts;
     private readonly ReaderPositions _positions;
     private readonly SafeTimeWaiter _safeTimeWaiter;
-    private readonly HnswScratchPool _scratch = new();
+    private readonly ReadServices _reads;
     private readonly ShardRunners _shards;
     private readonly ReplicaReporter _reporter;
     private readonly CrowdedNode _crowded;
@@ -60,11 +57,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         MemoryBudget memory, TimeProvider time,
         IStationSink stations, ILoggerFactory loggers, QueryNodeOptions options)
     {
-        _log = log;
         _catalog = catalog;
         _coordinator = coordinator;
-        _pool = pool;
-        _memory = memory;
+        _reads = new ReadServices(options, pool, memory.Messages, new HnswScratchPool());
         _time = time;
         _options = options;
         _logger = loggers.CreateLogger("MiniMilvus.QueryNode");
@@ -169,14 +164,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         using var view = await ViewAsync(
-            record, shards, request.Guarantee, request.IsExact, (at, known) => ReadView.Of(shards, request.Partitions,
-                request.IgnoreGrowing, at, record.Schema, request.Filter, TimeToLive.ExpiredAt(record, at), known), ct);
+            record, shards, request.Guarantee, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
+        using var segments = SourceOf(view, record, [request.VectorField], request.OutputFields);
         await _parts.Postings.WhenIndexedAsync(view, ct);
-        var weights = WeightsOf(record, request);
-        using var cold = BeginCold(view, [request.VectorField], request.OutputFields);
-        var result = await (cold is null
-            ? JobsOf(request, view, null).RunAsync(ct)
-            : new ColdSearch(cold, request, record, weights, JobsOf, _options, _pool).RunAsync(ct));
+        var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
         _metrics.Searches.Add(1);
         _metrics.Distances.Add(result.Cost.DistancesComputed);
         if (_parts.Stations.IsEnabled)
@@ -186,34 +177,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         return result;
-
-        SearchJobs JobsOf(SearchRequest asked, ReadView part, Bm25? statistics) =>
-            new(asked, record.Schema, weights, part, _options, _scratch, _pool, _memory.Messages) { Statistics = statistics };
     }
-
-    /// <returns>Null if everything that the read needs is in memory.</returns>
-    private ColdRead? BeginCold(ReadView view, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
-    {
-        if (_parts.Residents is not { } residents)
-        {
-            return null;
-        }
-
-        residents.Touch(view);
-        var read = ColdRead.Of(view, searched, output, residents.Files, _memory.Messages, _options);
-        if (read is not null)
-        {
-            _metrics.ColdReads.Add(1);
-        }
-
-        return read;
-    }
-
-    private static Bm25Weights WeightsOf(CollectionRecord record, SearchRequest request) => request.Metric != MetricType.BM25
-        ? default
-        : Bm25Weights.Of(record.Indexes.FirstOrDefault(i => i.Field == request.VectorField) is { } index
-            ? IndexParams.Of(index.Params)
-            : IndexParams.None);
 
     public async ValueTask<RetrieveResult> RetrieveAsync(RetrieveRequest request, CancellationToken ct)
     {
@@ -223,15 +187,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             throw MiniMilvusException.Invalid($"query: expected offset and limit ≥ 0, found {request.Offset} and {request.Limit}");
         }
 
-        using var view = await ViewAsync(record, shards, request.Guarantee, request.IsExact,
-            (at, known) => ReadView.Of(shards, request.Partitions, request.IgnoreGrowing, at, record.Schema, request.Filter,
-                TimeToLive.ExpiredAt(record, at), known), ct);
+        using var view = await ViewAsync(
+            record, shards, request.Guarantee, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
+        using var segments = SourceOf(view, record, [], request.OutputFields);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
-        using var cold = BeginCold(view, [], request.OutputFields);
-        return await (cold is null
-            ? new SegmentRetriever(view, request, _options, _pool, _memory.Messages, ct).RunAsync()
-            : new ColdQuery(cold, request, _options, _pool, _memory.Messages).RunAsync(ct));
+        return await new SegmentRetriever(request, view, segments, _reads).RunAsync(ct);
     }
 
     public async ValueTask<Timestamp> ReachAsync(
@@ -271,22 +232,31 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     public void Dispose() => _metrics.Dispose();
 
-    /// <summary>
-    /// What a read with the guarantee sees. Never below what compactions have purged: there the read waits until it can run later, or fails
-    /// (Q7, Q6).
-    /// </summary>
+    private ISegmentSource SourceOf(ReadView view, CollectionRecord record, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
+    {
+        _parts.Residents?.Touch(view);
+        if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, _parts.Residents!.Files, _reads) is not { } cold)
+        {
+            return view;
+        }
+
+        _metrics.ColdReads.Add(1);
+        return cold;
+    }
+
+    /// <summary>Waits for the guarantee and takes the snapshots. Below a compaction's purge, a read runs later or fails (Q7, Q6).</summary>
     private async ValueTask<ReadView> ViewAsync(
         CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, bool isExact,
-        Func<Timestamp, ImmutableArray<PartitionRecord>, ReadView> open, CancellationToken ct)
+        ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, CancellationToken ct)
     {
         while (true)
         {
             var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ct);
-            var view = open(isExact ? guarantee : reached, Known(_catalog.Current));
+            var view = Open(isExact ? guarantee : reached, _catalog.Current);
             if (view.IsCatalogOlder)
             {
                 view.Dispose();
-                view = open(isExact ? guarantee : reached, Known(await _catalog.RefreshAsync(ct)));
+                view = Open(view.At, await _catalog.RefreshAsync(ct));
             }
 
             if (view.At >= view.Horizon)
@@ -305,7 +275,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                     $"snapshot read at {guarantee}: rows deleted up to {view.Horizon} have been purged; retry the read");
         }
 
-        ImmutableArray<PartitionRecord> Known(CatalogSnapshot catalog) => (catalog.FindCollection(record.Id) ?? record).Partitions;
+        ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(shards, partitions, ignoreGrowing, at, record.Schema, filter,
+            TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions);
     }
 
     // A background loop never ends before it is told to: if one has, its failure is this role's.

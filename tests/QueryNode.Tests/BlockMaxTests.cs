@@ -70,24 +70,19 @@ public sealed class BlockMaxTests
                 // The next page of an iterator, or a range whose bounds are exactly the scores of rows.
                 request = request with { ByteQueries = [request.ByteQueries[0]], QueryCount = 1 };
                 Compare(random.Next(2) == 0
-                    ? request with { IsPage = true, After = new SearchPlace(first[^1].Score, first[^1].Key) }
+                    ? request with { IsPage = true, After = new SearchPlace(first[^1].Score, first[^1].Row.Key) }
                     : request with { Radius = first[^1].Score, RangeFilter = first[first.Count / 4].Score });
             }
 
-            (TopKResult Scanned, TopKResult Pruned) Compare(SearchRequest asked)
+            (ByteSearch Scanned, ByteSearch Pruned) Compare(SearchRequest asked)
             {
                 var (expected, found) = (Run(asked, SearchPath.Scan), Run(asked, SearchPath.Auto));
                 Assert.Equal(expected.Queries, found.Queries);
                 return (expected, found);
             }
 
-            TopKResult Run(SearchRequest asked, SearchPath path)
-            {
-                var search = new ByteVectorSearch(asked, visible, live, weights, at, new QueryNodeOptions { SearchPath = path });
-                Assert.All(Enumerable.Range(0, search.TextParts), part => search.Count(part));
-                Assert.All(Enumerable.Range(0, (int)search.Parts), part => search.Search(part));
-                return search.Result;
-            }
+            ByteSearch Run(SearchRequest asked, SearchPath path) =>
+                ByteSearch.Run(asked, visible, live, weights, new QueryNodeOptions { SearchPath = path });
         }
 
         Assert.InRange(hits, 2_000, int.MaxValue);

@@ -86,7 +86,7 @@ public sealed class MappedFileTests
         var pool = new TestPool { Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) };
         var view = ReadView.Of([shard], [], false, Timestamp.Zero, World.Schema, "");
         var hasRun = false;
-        var part = view.RunAsync(pool, () => hasRun = true, default);
+        var part = view.RunAsync(pool, false, () => hasRun = true, default);
         view.Dispose();
         pool.Gate.SetResult();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => part);

@@ -74,13 +74,10 @@ public sealed class PostingTests
                 After = random.Next(4) == 0 ? new SearchPlace(random.NextSingle() * 2, new PrimaryKey(random.Next(400))) : null,
             };
 
-            TopKResult Run(SearchPath path)
+            ByteSearch Run(SearchPath path)
             {
                 var options = new QueryNodeOptions { SearchPath = path, SliceFloats = random.Next(64, 100_000) };
-                var run = new ByteVectorSearch(request, visible, texts, new Bm25Weights(1.2, 0.75), at, options);
-                Assert.All(Enumerable.Range(0, run.TextParts), part => run.Count(part));
-                Assert.All(Enumerable.Range(0, (int)run.Parts), part => run.Search(part));
-                return run.Result;
+                return ByteSearch.Run(request, visible, texts, new Bm25Weights(1.2, 0.75), options);
             }
 
             var (scanned, looked) = (Run(SearchPath.Scan), Run(SearchPath.Auto));
@@ -134,12 +131,8 @@ public sealed class PostingTests
             _ => "", i => i % 1000 == 0 ? rare : Sparse((9, 0.001f))), new Timestamp(5), 0);
         segment.Postings.Find(s_weights)!.Extend(segment, default);
         var request = Request(s_weights, MetricType.IP, 5, [Sparse((7, 1))]);
-        var search = new ByteVectorSearch(
-            request, [VisibleRows.At(segment, new Timestamp(9), null)], [], default, new Timestamp(9), new QueryNodeOptions());
-        search.Search(0);
-        Assert.Equal(1, search.Parts);
-        Assert.Equal(5, search.Result.Queries[0].Count);
-        Assert.Equal(5, search.Cost.DistancesComputed);
+        var search = ByteSearch.Run(request, [VisibleRows.At(segment, new Timestamp(9), null)], [], default, new QueryNodeOptions());
+        Assert.Equal((5, 5), (search.Queries[0].Count, search.Distances));
     }
 
     [Fact]

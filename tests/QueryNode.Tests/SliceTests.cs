@@ -67,7 +67,7 @@ public sealed class SliceTests
         var pieces = new List<SearchTask>();
         for (var i = 0; i < sources.Length; i++)
         {
-            SearchTask.Add(new(sources[i], null, 0, sources[i].Count), null, i, 0, 64, pieces);
+            SearchTask.Add(new(sources[i], null, 0, sources[i].Count), null, i, new IndexSearch(10, 64), pieces);
         }
 
         var slices = SearchTask.Slice(pieces, 100, most);
@@ -89,7 +89,7 @@ public sealed class SliceTests
             tasks.Clear();
             for (var i = 0; i < 4; i++)
             {
-                tasks.Add(new SearchTask(source, graph, 0, source.Count, null, i, SearchTask.CostOf(graph, source.Count, 0, 100)));
+                tasks.Add(new SearchTask(source, graph, 0, source.Count, null, i, graph.CostOf(new IndexSearch(10, 100))));
             }
 
             Assert.Single(SearchTask.Slice(tasks, new QueryNodeOptions().SliceFloats, 8));

@@ -115,10 +115,9 @@ public sealed class StoredPostingsTests : IAsyncLifetime
             ByteQueries = [Vectors(8)[7]], QueryCount = 1, Guarantee = default,
         };
         var at = new Timestamp(long.MaxValue);
-        var search = new ByteVectorSearch(request, [VisibleRows.At(segment, at, null)], [], default, at, new QueryNodeOptions());
-        search.Search(0);
-        Assert.Equal([497, 487, 477], search.Result.Queries[0].Select(hit => hit.Row));
-        return search.Result.Distances;
+        var search = ByteSearch.Run(request, [VisibleRows.At(segment, at, null)], [], default, new QueryNodeOptions());
+        Assert.Equal([497, 487, 477], search.Queries[0].Select(hit => hit.Row.Row));
+        return search.Distances;
     }
 
     private async Task<SegmentRecord> WriteIndexAsync(string damage = "")

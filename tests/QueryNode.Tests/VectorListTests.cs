@@ -4,7 +4,6 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Index.Distances;
 using MiniMilvus.QueryNode.Search;
 
 namespace MiniMilvus.QueryNode.Tests;
@@ -79,19 +78,23 @@ public sealed class VectorListTests
     public void Parts_that_find_nothing_do_not_sort_the_hits_of_others()
     {
         const int count = 1000;
-        var order = new HitOrder(new VectorSpace(MetricType.IP, 1));
-        var (best, first) = (new BestHits(count, order), new BestHits(count, order));
+        var request = new SearchRequest
+        {
+            Collection = World.Collection, Channels = [], VectorField = default, Metric = MetricType.IP, TopK = count, Queries = default,
+            QueryCount = 1, Guarantee = default,
+        };
+        var (best, first) = (new TopHits(request), new TopHits(request));
         for (var i = 0; i < count; i++)
         {
-            first.Add(new Hit(null!, i, new PrimaryKey(i), i, i));
+            first.Offer(new Hit(new FoundRow(default, i, new PrimaryKey(i), default), i));
         }
 
-        best.Add(first);
-        Assert.Equal(0, best.Last);
+        best.Merge(first);
+        Assert.Equal(0, best.Threshold);
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var part = 0; part < count; part++)
         {
-            best.Add(new BestHits(count, order, best.Last));
+            best.Merge(new TopHits(request, best.Threshold));
         }
 
         // To sort them takes a set of their keys.

@@ -21,8 +21,6 @@ public sealed record SearchRequest
     /// On a field of sparse or binary vectors or of lists of vectors: the queries as the column has them, instead of floats.
     /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> ByteQueries { get; init; } = [];
-    /// <summary>On a field of lists: each vector is a hit of its own, and not its row.</summary>
-    public bool IsByElement { get; init; }
     /// <summary>The filter's text, checked by the proxy; "" = none.</summary>
     public string Filter { get; init; } = "";
     /// <summary>Fields to return, in this order.</summary>
@@ -35,21 +33,16 @@ public sealed record SearchRequest
     /// rows.
     /// </summary>
     public bool IsExact { get; init; }
-    /// <summary>The breadth of the graph walk; 0 = the node's default.</summary>
-    public int Ef { get; init; }
-    /// <summary>Of an index with lists: how many are scanned; 0 = the index's default.</summary>
-    public int Probes { get; init; }
-    /// <summary>Of an index with codes: how many times k rows are re-ranked by their vectors; 0 = the node's default.</summary>
-    public float RefineK { get; init; }
-    /// <summary>
-    /// Range search on the score as the user sees it: null = no bound. IP and COSINE: Radius &lt; s ≤ RangeFilter; L2: RangeFilter ≤ s &lt;
-    /// Radius.
-    /// </summary>
-    public float? Radius { get; init; }
-    public float? RangeFilter { get; init; }
-    public bool IgnoreGrowing { get; init; }
-    /// <summary>A page of a search iterator: of one query, exactly the next rows by score and key, without an index.</summary>
-    public bool IsPage { get; init; }
-    /// <summary>Of a page: behind which place it begins; null = at the first row.</summary>
-    public SearchPlace? After { get; init; }
+    public SearchOptions Options { get; init; }
+
+    // Released shorthands. A new option belongs in SearchOptions only.
+    public int Ef { get => Options.Ef; init => Options = Options with { Ef = value }; }
+    public int Probes { get => Options.Probes; init => Options = Options with { Probes = value }; }
+    public float RefineK { get => Options.RefineK; init => Options = Options with { RefineK = value }; }
+    public float? Radius { get => Options.Radius; init => Options = Options with { Radius = value }; }
+    public float? RangeFilter { get => Options.RangeFilter; init => Options = Options with { RangeFilter = value }; }
+    public bool IgnoreGrowing { get => Options.IgnoreGrowing; init => Options = Options with { IgnoreGrowing = value }; }
+    public bool IsByElement { get => Options.IsByElement; init => Options = Options with { IsByElement = value }; }
+    public bool IsPage { get => Options.IsPage; init => Options = Options with { IsPage = value }; }
+    public SearchPlace? After { get => Options.After; init => Options = Options with { After = value }; }
 }

@@ -32,7 +32,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
         PreparedSearch Wide(int rows, FilterExpression? filter)
         {
             rows = Math.Min(rows, options.ResultWindowMax);
-            var plan = search.Plan with { Limit = rows, Offset = 0, Ef = search.Plan.Ef == 0 ? 0 : Math.Max(search.Plan.Ef, rows) };
+            var plan = search.Plan with { Limit = rows, Offset = 0 };
             return search with { Plan = plan, Filter = filter, Fields = fields };
         }
     }

@@ -43,7 +43,7 @@ internal sealed class SearchHandler(
                 ErrorReason.NotSupported, $"function_score: '{merge.Name}' is for hybrid searches; expected boost or decay in a search");
         }
 
-        if (plan.IsByElement && (!functions.IsNone || parameters.Flag("iterator")))
+        if (plan.Options.IsByElement && (!functions.IsNone || parameters.Flag("iterator")))
         {
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"search among the vectors of '{plan.Field.Name}': "
                 + "iterators and function_score are not supported there; expected an index with a MAX_SIM metric for them");

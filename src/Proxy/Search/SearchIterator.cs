@@ -108,5 +108,5 @@ internal sealed class SearchIterator
     }
 
     private PreparedSearch Page(PreparedSearch search, int rows) =>
-        search with { Plan = search.Plan with { Limit = rows, IsPage = true, After = _after } };
+        search with { Plan = search.Plan with { Limit = rows, Options = search.Plan.Options with { IsPage = true, After = _after } } };
 }

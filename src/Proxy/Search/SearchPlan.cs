@@ -1,4 +1,3 @@
-using System.Globalization;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
@@ -17,21 +16,11 @@ internal sealed record SearchPlan
     public required MetricType Metric { get; init; }
     public required int Limit { get; init; }
     public int Offset { get; init; }
-    public int Ef { get; init; }
-    public int Probes { get; init; }
-    public float RefineK { get; init; }
-    public float? Radius { get; init; }
-    public float? RangeFilter { get; init; }
-    public bool IgnoreGrowing { get; init; }
+    public SearchOptions Options { get; init; }
     public int RoundDecimal { get; init; } = NoRounding;
     public Grouping? Grouping { get; init; }
     /// <summary>In which order the hits are returned; null = best first.</summary>
     public RowOrder? Order { get; init; }
-    /// <summary>A page of a search iterator, and where it begins.</summary>
-    public bool IsPage { get; init; }
-    public SearchPlace? After { get; init; }
-    /// <summary>On a field of lists of vectors: each vector is a hit of its own.</summary>
-    public bool IsByElement { get; init; }
     /// <summary>Selects the analyzer of the query text on a field with multi_analyzer_params.</summary>
     public string? AnalyzerName { get; init; }
 
@@ -61,27 +50,22 @@ internal sealed record SearchPlan
 
         var index = IndexOn(collection, field);
         var metric = MetricFor(index, parameters.Text("metric_type"));
-        var plan = new SearchPlan
+        return new SearchPlan
         {
             Field = field,
             Metric = metric,
             Limit = limit,
             Offset = offset,
-            Ef = IndexSearchParameters.Ef(parameters, limit + offset),
-            Probes = IndexSearchParameters.Probes(parameters),
-            RefineK = IndexSearchParameters.RefineK(parameters),
-            Radius = parameters.Number("radius"),
-            RangeFilter = parameters.Number("range_filter"),
-            IgnoreGrowing = parameters.Flag("ignore_growing"),
+            Options = SearchOptionsParser.Parse(parameters, metric, limit + offset) with
+            {
+                // Reranking and grouping work on rows, each of which counts once, with its best vector.
+                IsByElement = field.IsVectorList && metric.OfVectors() is null && !isPart && grouping is null,
+            },
             RoundDecimal = Rounding(parameters),
             Grouping = grouping,
             Order = order,
             AnalyzerName = parameters.Text("analyzer_name"),
-            // What is ranked or grouped are rows: each counts once, by its best vector.
-            IsByElement = field.IsVectorList && metric.OfVectors() is null && !isPart && grouping is null,
         };
-        CheckRange(plan);
-        return plan;
     }
 
     /// <summary>A number of decimals, or −1 for all.</summary>
@@ -144,27 +128,5 @@ internal sealed record SearchPlan
             ? index.Metric
             : throw MiniMilvusException.Invalid(
                 $"metric type not match: invalid parameter[expected={index.Metric.Name()}][actual={asked}]");
-    }
-
-    private static void CheckRange(SearchPlan plan)
-    {
-        if (plan.RangeFilter is not { } inner)
-        {
-            return;
-        }
-
-        if (plan.Radius is not { } radius)
-        {
-            throw MiniMilvusException.Invalid("range_filter: expected a radius with it, found none");
-        }
-
-        var isOrdered = plan.Metric.IsDistance() ? inner < radius : inner > radius;
-        if (!isOrdered)
-        {
-            var side = plan.Metric.IsDistance() ? "below" : "above";
-            throw MiniMilvusException.Invalid(string.Create(
-                CultureInfo.InvariantCulture,
-                $"range_filter: with {plan.Metric.Name()} expected it {side} the radius {radius}, found {inner}"));
-        }
     }
 }

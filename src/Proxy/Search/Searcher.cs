@@ -35,15 +35,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             SchemaVersion = collection.Schema.Version,
             Guarantee = guarantee,
             IsExact = isExact,
-            Ef = plan.Ef,
-            Probes = plan.Probes,
-            RefineK = plan.RefineK,
-            Radius = plan.Radius,
-            RangeFilter = plan.RangeFilter,
-            IgnoreGrowing = plan.IgnoreGrowing,
-            IsPage = plan.IsPage,
-            After = plan.After,
-            IsByElement = plan.IsByElement,
+            Options = plan.Options,
         };
         Report(Station.SearchSent, collection, guarantee, collection.Channels.Length);
         var results = await reader.ReadAsync(

@@ -2,17 +2,18 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
-using MiniMilvus.Segments;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode.Cold;
@@ -45,16 +46,18 @@ internal sealed class ColdIndexSearch
     public ColdIndexSearch(ColdRead read, SearchRequest request, CollectionRecord collection, QueryNodeOptions options, IComputePool pool)
     {
         (_read, _request, _pool) = (read, request, pool);
-        if (request is not { ByteQueries.IsEmpty: true, IsPage: false, Radius: null, RangeFilter: null }
-            || options.SearchPath == SearchPath.Scan
+
+        // Any other option, including a new one, makes the search scan the segments, so that it cannot be ignored.
+        var isPlain = request.Options with { Ef = 0, Probes = 0, RefineK = 0, IgnoreGrowing = false } == default;
+        if (!isPlain || !request.ByteQueries.IsEmpty || options.SearchPath == SearchPath.Scan
             || collection.Indexes.FirstOrDefault(i => i.Field == request.VectorField && i.Metric == request.Metric) is not { } index)
         {
             return;
         }
 
         var field = collection.Schema.Find(request.VectorField)!;
-        var kind = IndexKind.Of(field, index);
-        var probed = kind.Structure == IndexStructure.Lists ? (double)request.Probes / IvfOptions.Of(kind).Lists : 0;
+        var hasLists = IndexFormat.Of(field, index)?.Options.HasFlag(TuningOptions.Probes) == true;
+        var probed = hasLists ? (double)request.Probes / IvfOptions.Of(IndexKind.Of(field, index)).Lists : 0;
         _space = new VectorSpace(request.Metric, field.Dim);
         // A request for more than the default ef, or for more than an eighth of the IVF lists, gets proportionally more here too.
         _effort = Math.Max(1, Math.Max(8 * probed, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
@@ -72,12 +75,12 @@ internal sealed class ColdIndexSearch
     /// <summary>The segments that this search covers.</summary>
     public IEnumerable<ColdPart> Parts => _targets.Select(t => t.Part);
 
-    /// <returns>Null if the segments must be scanned instead: an index is damaged, or the candidates have too few distinct keys.</returns>
-    public async Task<MergedHits?> TryRunAsync(CancellationToken ct)
+    /// <returns>False if the segments must be scanned instead: an index is damaged, or there are too few distinct keys.</returns>
+    public async Task<bool> TryRunAsync(HitCollector hits, CancellationToken ct)
     {
         if (_targets.Length == 0)
         {
-            return new MergedHits(_request);
+            return true;
         }
 
         ColdCandidates[] best = [.. Enumerable.Range(0, _request.QueryCount).Select(_ => new ColdCandidates(_rerankedMin, _effort))];
@@ -85,14 +88,14 @@ internal sealed class ColdIndexSearch
             _targets.Index(), ColdRead.SegmentsAtOnce, (t, token) => ProbeAsync(t.Item, (long)t.Index << 32, best, token), ct);
         if (_targets.Any(t => t.IsDamaged))
         {
-            return null;
+            return false;
         }
 
         var queries = best.Select((found, query) =>
             found.Select().Select(key => new Candidate(_targets[key >> 32], (int)key, query)).ToList()).ToList();
         await Concurrently.ForEachAsync(queries.SelectMany(c => c).GroupBy(c => c.Target), ColdRead.SegmentsAtOnce, RerankAsync, ct);
         var cost = new SearchCost(queries.Sum(c => c.Count), _targets.Sum(t => t.Visible), 0, _targets.Length);
-        return await TryFetchAsync([.. queries.Select(Nearest)], cost, ct) ?? await TryFetchAsync(queries, cost, ct);
+        return await TryOfferAsync([.. queries.Select(Nearest)], cost, hits, ct) || await TryOfferAsync(queries, cost, hits, ct);
     }
 
     private async Task ProbeAsync(Target target, long keyBase, ColdCandidates[] best, CancellationToken ct)
@@ -102,7 +105,7 @@ internal sealed class ColdIndexSearch
         var opening = _read.OpenAsync(stored, ct);
         var filtering = FindVisibleAsync(target.Part, ct);
         await Task.WhenAll(opening, filtering, TryScanAsync());
-        (target.Reader, target.Visible) = (await opening, (await filtering)?.Count() ?? stored.Record.Rows);
+        target.Visible = (await filtering)?.Count() ?? stored.Record.Rows;
 
         async Task TryScanAsync()
         {
@@ -157,7 +160,7 @@ internal sealed class ColdIndexSearch
 
         using var view = await _read.LoadAsync(part, FilterFields.Of(_read.Resident.Filter), ct);
         var rows = view.Segments[0].Rows;
-        return await view.RunAsync(_pool, () => view.FindVisibleRows(ct), ct) is [var visible]
+        return await view.RunAsync(_pool, false, () => view.FindVisibleRows(ct), ct) is [var visible]
             ? visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false)
             : new BitSet(rows);
     }
@@ -165,8 +168,7 @@ internal sealed class ColdIndexSearch
     private async Task RerankAsync(IGrouping<Target, Candidate> candidates, CancellationToken ct)
     {
         int[] rows = [.. candidates.Select(c => c.Row).Distinct().Order()];
-        var columns = await _read.Files.ReadAsync(
-            candidates.Key.Part.Stored, () => _read.Files.ReadRowsAsync(candidates.Key.Reader!, [_request.VectorField], rows, ct));
+        var columns = await _read.ReadRowsAsync(candidates.Key.Part.Stored, [_request.VectorField], rows, ct);
         var vectors = ContiguousVectors.Of(_request.Metric, columns[0]);
         var (query, distance) = (new float[_space.Dimension], new float[1]);
         foreach (var candidate in candidates)
@@ -184,15 +186,30 @@ internal sealed class ColdIndexSearch
         return candidates.FindAll(c => c.Distance <= last);
     }
 
-    private async Task<MergedHits?> TryFetchAsync(List<List<Candidate>> queries, SearchCost cost, CancellationToken ct)
+    private async Task<bool> TryOfferAsync(List<List<Candidate>> queries, SearchCost cost, HitCollector hits, CancellationToken ct)
     {
-        var groups = queries.SelectMany(c => c).GroupBy(c => c.Target, c => c.Row).ToList();
-        var fetched = await _read.FetchAsync([.. groups.Select(g => (g.Key.Part.Stored, g.Key.Reader, g.AsEnumerable()))], ct);
-        var excerpts = groups.Select(g => g.Key).Zip(fetched).ToDictionary();
-        var hits = new MergedHits(_request);
-        hits.Add(queries.ConvertAll(candidates => candidates.ConvertAll(
-            c => new Hit(excerpts[c.Target], c.Row, excerpts[c.Target].KeyOf(c.Row), _space.Score(c.Distance), 0))), cost);
-        return hits.Take().Zip(queries).All(q => q.First.Count == _request.TopK || q.Second.Count == cost.RowsVisible) ? hits : null;
+        var runOf = await _read.FetchAsync([.. queries.SelectMany(c => c, (_, c) => c.Place)], ct);
+        var tops = queries.ConvertAll(_ => new TopHits(_request));
+        foreach (var candidate in queries.SelectMany(c => c))
+        {
+            var (columns, first, _) = runOf(candidate.Place);
+            var tick = new Timestamp((ulong)((ScalarColumn<long>)columns[1]).Values.Span[candidate.Row - first]);
+            var row = candidate.Place with { Key = RowBatch.KeyOf(columns[0], candidate.Row - first), Tick = tick };
+            tops[candidate.Query].Offer(new Hit(row, _space.Score(candidate.Distance)));
+        }
+
+        if (tops.Zip(queries).Any(q => q.First.Sorted().Count < _request.TopK && q.Second.Count < cost.RowsVisible))
+        {
+            return false;
+        }
+
+        hits.Add(cost);
+        foreach (var (query, top) in tops.Index())
+        {
+            hits.Add(query, top);
+        }
+
+        return true;
     }
 
     private sealed class Target(ColdPart part, SegmentIndexRecord file)
@@ -200,7 +217,6 @@ internal sealed class ColdIndexSearch
         public ColdPart Part => part;
         public SegmentIndexRecord File => file;
         public string Path { get; } = ObjectPaths.ColdIndexOf(file.Path);
-        public SegmentReader? Reader { get; set; }
         public long Visible { get; set; }
         public bool IsDamaged { get; set; }
     }
@@ -208,5 +224,7 @@ internal sealed class ColdIndexSearch
     private sealed record Candidate(Target Target, int Row, int Query)
     {
         public float Distance { get; set; }
+
+        public FoundRow Place => new(Target.Part.Stored.Id, Row, default, default);
     }
 }

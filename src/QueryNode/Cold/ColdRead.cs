@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
-using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Sealed;
@@ -28,50 +28,90 @@ internal sealed record ColdPart(StoredSegment Stored, ReadOnlyMemory<LoggedDelet
 /// The I/O of one read over cold segments. It loads private copies of the needed columns, a few segments at a time, and reads the output
 /// fields of the final rows by range. Any failure fails the whole read (Q6). Disposing it asks for the segments it used to become resident.
 /// </summary>
-internal sealed class ColdRead : IDisposable
+internal sealed class ColdRead : ISegmentSource
 {
     /// <summary>Hides the bucket's latency. Memory is bounded separately, by the quotas of <see cref="ColdFiles"/>.</summary>
     public const int SegmentsAtOnce = 64;
 
+    private readonly CollectionRecord _collection;
+    private readonly ImmutableArray<FieldId> _fields;
     private readonly ImmutableArray<FieldId> _output;
-    private readonly MessageRoom _room;
-    private readonly AnswerSize _size;
+    private readonly ReadServices _node;
+    private readonly Dictionary<SegmentId, StoredSegment> _lackingOutput;
+    private readonly ConcurrentDictionary<SegmentId, SegmentReader> _readers = [];
+    private readonly ConcurrentDictionary<SegmentId, (int[] Rows, ImmutableArray<Column> Columns)> _fetched = [];
     private readonly ConcurrentQueue<StoredSegment> _used = [];
     private readonly Quota _queue;
 
-    private ColdRead(
-        ReadView view, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output, ColdFiles files, MessageRoom room, AnswerSize size)
+    private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output,
+        ColdFiles files, ReadServices node)
     {
-        (Fields, _output, Files, _room, _size, _queue) = (fields, output, files, room, size, files.Columns.NewQueue());
+        (_collection, _fields, _output, Files, _node, _queue) = (collection, fields, output, files, node, files.Columns.NewQueue());
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
         Parts = [.. lacking.Where(p => p.Stored.Record.MinTick <= view.At && p.Stored.Record.MaxTick > view.Expired)];
+        _lackingOutput = view.Cold.Where(p => p.Lacks(fields) || p.Lacks(output)).ToDictionary(p => p.Stored.Id, p => p.Stored);
     }
 
     public ColdFiles Files { get; }
 
-    /// <summary>The searched field and those of the filter.</summary>
-    public ImmutableArray<FieldId> Fields { get; }
-
-    /// <summary>The segments that have <see cref="Fields"/> in memory.</summary>
+    /// <summary>The segments that have the searched field and the filter's fields in memory.</summary>
     public ReadView Resident { get; }
 
     /// <summary>The other segments.</summary>
     public ImmutableArray<ColdPart> Parts { get; }
 
     /// <returns>Null if everything that the read needs is in memory.</returns>
-    public static ColdRead? Of(ReadView view, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output, ColdFiles files,
-        MessageRoom room, QueryNodeOptions options)
+    public static ColdRead? Of(ReadView view, CollectionRecord collection, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output,
+        ColdFiles files, ReadServices node)
     {
-        if (view.Cold.IsEmpty)
-        {
-            return null;
-        }
-
         var fields = FilterFields.Of(view.Filter).AddRange(searched);
-        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output))
-            ? new ColdRead(view, fields, output, files, room, new AnswerSize(output, view.Schema, options))
-            : null;
+        return view.Cold.Any(p => p.Lacks(fields) || p.Lacks(output)) ? new ColdRead(view, collection, fields, output, files, node) : null;
+    }
+
+    public Task VisitAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
+        Task.WhenAll(StreamAsync(Parts.Where(p => p.MayHave(keys)), visit, ct), visit(Resident, ct));
+
+    public async Task<long> CountAsync(
+        ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct)
+    {
+        var byAll = Parts.Where(p => p.MayHave(keys)).ToLookup(SeesAllOf);
+        var rows = byAll[true].Sum(p => p.Stored.Record.Rows) + await count(Resident, ct);
+        await StreamAsync(byAll[false], async (view, token) => Interlocked.Add(ref rows, await count(view, token)), ct);
+        return rows;
+    }
+
+    /// <summary>Without a usable cold index, the vectors are streamed and scanned, which costs less than fetching a graph.</summary>
+    public async Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct)
+    {
+        var indexed = new ColdIndexSearch(this, hits.Request, _collection, _node.Options, _node.Pool);
+        var probing = indexed.TryRunAsync(hits, ct);
+        await Task.WhenAll(probing, StreamAsync(Parts.Except(indexed.Parts), search, ct), search(Resident, ct));
+        await StreamAsync(await probing ? [] : indexed.Parts, search, ct);
+    }
+
+    /// <summary>Reads the keys, ticks and output fields by range. Rows that an earlier call fetched cost no round trip.</summary>
+    public async Task<Func<FoundRow, RowRun>> FetchAsync(IReadOnlyList<FoundRow> rows, CancellationToken ct)
+    {
+        ImmutableArray<FieldId> fields = [.. _output.Prepend(FieldId.Timestamp).Prepend(Resident.Schema.PrimaryKey.Id).Distinct()];
+        var missing = rows.Where(r => _lackingOutput.ContainsKey(r.Segment)).GroupBy(r => r.Segment, r => r.Row)
+            .Where(g => !_fetched.TryGetValue(g.Key, out var known) || g.Except(known.Rows).Any());
+        var (allRows, allBytes) = (0L, 0L);
+        await Concurrently.ForEachAsync(missing, SegmentsAtOnce, async (group, token) =>
+        {
+            var (stored, wanted) = (_lackingOutput[group.Key], group.Distinct().Order().ToArray());
+            var manifest = (await OpenAsync(stored, token)).Manifest;
+
+            // Estimated from the average row, so that an oversized result is rejected before it fills the memory.
+            var bytes = manifest.Files.Where(f => _output.Contains(f.Field)).Sum(f => f.Bytes * wanted.Length / manifest.Rows);
+            OutputColumns.Check(Interlocked.Add(ref allRows, wanted.Length), Interlocked.Add(ref allBytes, bytes));
+            await _node.Messages.EnterAsync(bytes, token);
+            _fetched[stored.Id] = (wanted, [.. await ReadRowsAsync(stored, fields, wanted, token)]);
+        }, ct);
+        var inMemory = await Resident.FetchAsync(rows, ct);
+        return found => _fetched.TryGetValue(found.Segment, out var some)
+            ? new RowRun(some.Columns, found.Row - Array.BinarySearch(some.Rows, found.Row), some.Rows.Length)
+            : inMemory(found);
     }
 
     /// <summary>Whether the catalog alone shows that every row of the segment is visible and passes the filter.</summary>
@@ -79,10 +119,17 @@ internal sealed class ColdRead : IDisposable
         && Resident.Filter is null && part.Buffered.IsEmpty && !files.Deletes.Any()
         && record.MaxTick <= Resident.At && record.MaxTick < record.RowsUntil && record.MinTick > Resident.Expired;
 
-    public Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct)
+    public async Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct)
     {
         _used.Enqueue(stored);
-        return Files.ReadAsync(stored, () => Files.OpenAsync(stored.Record, ct));
+        return _readers.GetValueOrDefault(stored.Id)
+            ?? (_readers[stored.Id] = await Files.ReadAsync(stored, () => Files.OpenAsync(stored.Record, ct)));
+    }
+
+    public async Task<Column[]> ReadRowsAsync(StoredSegment stored, IEnumerable<FieldId> fields, int[] rows, CancellationToken ct)
+    {
+        var reader = await OpenAsync(stored, ct);
+        return await Files.ReadAsync(stored, () => Files.ReadRowsAsync(reader, fields, rows, ct));
     }
 
     /// <summary>A view of one segment with the given fields. It occupies memory until it is disposed.</summary>
@@ -96,52 +143,6 @@ internal sealed class ColdRead : IDisposable
         return view;
     }
 
-    /// <summary>Visits the resident segments together, with a null segment, and then each of the parts. Visits run concurrently.</summary>
-    public Task StreamAsync(
-        IEnumerable<ColdPart?> parts, Func<ReadView, StoredSegment?, CancellationToken, Task> visit, CancellationToken ct) =>
-        Concurrently.ForEachAsync(parts.Prepend(null), SegmentsAtOnce, async (part, token) =>
-        {
-            using var loaded = part is null ? null : await LoadAsync(part, Fields, token);
-            await visit(loaded ?? Resident, part?.Stored, token);
-        }, ct);
-
-    /// <summary>Replaces each source that lacks an output field with an excerpt that has them all.</summary>
-    public async Task AddOutputAsync(IList<(SegmentRows Segment, int Row)> rows, CancellationToken ct)
-    {
-        _size.Check(rows.Count);
-        var lacking = Enumerable.Range(0, rows.Count).GroupBy(i => rows[i].Segment)
-            .Where(g => LackingOutput(g.Key) is not null).Select(g => (Stored: LackingOutput(g.Key)!, Places: g)).ToList();
-        var excerpts = await FetchAsync([.. lacking.Select(g => (g.Stored, (SegmentReader?)null, g.Places.Select(i => rows[i].Row)))], ct);
-        foreach (var (group, excerpt) in lacking.Zip(excerpts))
-        {
-            foreach (var place in group.Places)
-            {
-                rows[place] = (excerpt, rows[place].Row);
-            }
-        }
-    }
-
-    /// <summary>Reads the keys, ticks and output fields of some rows of each segment, in one round trip if its reader is open.</summary>
-    public async Task<Excerpt[]> FetchAsync(
-        IReadOnlyList<(StoredSegment Stored, SegmentReader? Reader, IEnumerable<int> Rows)> wanted, CancellationToken ct)
-    {
-        ImmutableArray<FieldId> fields = [.. _output.Prepend(FieldId.Timestamp).Prepend(Resident.Schema.PrimaryKey.Id).Distinct()];
-        var excerpts = new Excerpt[wanted.Count];
-        var (allRows, allBytes) = (0L, 0L);
-        await Concurrently.ForEachAsync(Enumerable.Range(0, wanted.Count), SegmentsAtOnce, async (i, token) =>
-        {
-            var (stored, reader) = (wanted[i].Stored, wanted[i].Reader ?? await OpenAsync(wanted[i].Stored, token));
-            int[] rows = [.. wanted[i].Rows.Distinct().Order()];
-            // Estimated from the average row, so that an oversized result is rejected before it fills the memory.
-            var bytes = reader.Manifest.Files.Where(f => _output.Contains(f.Field)).Sum(f => f.Bytes * rows.Length / reader.Manifest.Rows);
-            AnswerSize.CheckMessage(Interlocked.Add(ref allRows, rows.Length), Interlocked.Add(ref allBytes, bytes));
-            await _room.EnterAsync(bytes, token);
-            var columns = await Files.ReadAsync(stored, () => Files.ReadRowsAsync(reader, fields, rows, token));
-            excerpts[i] = new Excerpt(stored, rows, [.. columns]) { HasOutput = true };
-        }, ct);
-        return excerpts;
-    }
-
     public void Dispose()
     {
         Resident.Dispose();
@@ -151,11 +152,10 @@ internal sealed class ColdRead : IDisposable
         }
     }
 
-    private StoredSegment? LackingOutput(SegmentRows source) => source switch
-    {
-        Excerpt { HasOutput: false } excerpt when _output.Any(f => f != FieldId.Timestamp && f != Resident.Schema.PrimaryKey.Id) =>
-            excerpt.Stored,
-        SealedSegment { Residency: { } residency } when residency.Skipped.Any(_output.Contains) => residency.Stored,
-        _ => null,
-    };
+    private Task StreamAsync(IEnumerable<ColdPart> parts, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
+        Concurrently.ForEachAsync(parts, SegmentsAtOnce, async (part, token) =>
+        {
+            using var view = await LoadAsync(part, _fields, token);
+            await visit(view, token);
+        }, ct);
 }

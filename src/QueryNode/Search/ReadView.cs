@@ -14,16 +14,17 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// What one read reads: the segments of the snapshots it took, the timestamp, the filter. It holds its segments, so that their files stay
-/// mapped (Q4), until it is disposed and the last job that it has running has ended.
+/// The segments, the timestamp and the filter of one read. The view holds its segments, so that their files stay mapped (Q4), until it is
+/// disposed and its last job has ended.
 /// </summary>
-internal sealed class ReadView : IDisposable
+internal sealed class ReadView : ISegmentSource
 {
-    /// <summary>So many rows a filter has soon looked at.</summary>
+    /// <summary>Filtering up to this many rows is a short job.</summary>
     private const int FewRows = 16_384;
 
     private readonly ReferenceCount _jobs;
     private readonly ColumnPredicate? _predicate;
+    private bool _isDisposed;
 
     private ReadView(ImmutableArray<Segment> acquired, Timestamp at, Timestamp expired, Timestamp horizon, CollectionSchema schema,
         FilterExpression? filter, ColumnPredicate? predicate)
@@ -38,24 +39,25 @@ internal sealed class ReadView : IDisposable
     /// <summary>The segments that are cold, or are in <see cref="Segments"/> without some of their fields.</summary>
     public ImmutableArray<ColdPart> Cold { get; private init; } = [];
 
+    /// <summary>An upper bound for the number of visible rows.</summary>
+    public long Rows => Segments.Sum(s => (long)s.Rows) + Cold.Sum(p => p.Stored.Record.Rows);
+
     public Timestamp At { get; }
 
     /// <summary>Rows committed at or below this have outlived the collection's time to live; zero = none has.</summary>
     public Timestamp Expired { get; }
 
-    /// <summary>
-    /// Below this the segments may lack rows that were there still (Q7): a read at an earlier <see cref="At"/> must not use the view.
-    /// </summary>
+    /// <summary>Compaction may have purged rows that were visible below this timestamp (Q7).</summary>
     public Timestamp Horizon { get; }
 
-    /// <summary>Whether partitions are left out that the given catalog has still: it may have dropped others with them.</summary>
+    /// <summary>Whether a shard has dropped a partition that the given catalog still has. Others may have been dropped with it.</summary>
     public bool IsCatalogOlder { get; private init; }
 
     public CollectionSchema Schema { get; }
 
     public FilterExpression? Filter { get; }
 
-    /// <summary>Whether the visible rows are soon found: there is no filter, or few rows to look at, by indexes or by nature.</summary>
+    /// <summary>Whether finding the visible rows is a short job: there is no filter, or it has few rows to test.</summary>
     public bool IsShort => _predicate is null
         || Segments.Sum(s => _predicate.CountFew(s.Postings.FindValues, s.Rows) ?? s.Rows) <= FewRows;
 
@@ -63,7 +65,7 @@ internal sealed class ReadView : IDisposable
         CollectionSchema schema, string filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default)
     {
         var parsed = FilterExpression.ParseWritten(filter, schema);
-        var predicate = parsed is null ? null : Compile(parsed);
+        var predicate = parsed is null ? null : ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf));
         var cold = new List<ColdPart>();
         var acquired = ImmutableArray.CreateBuilder<Segment>();
         var gone = new GonePartitions(known);
@@ -90,24 +92,28 @@ internal sealed class ReadView : IDisposable
     }
 
     /// <summary>The same read over other segments, which the caller holds. The new view takes its own references.</summary>
-    public ReadView Over(ImmutableArray<Segment> held) => Over(held, Filter, _predicate);
+    public ReadView Over(ImmutableArray<Segment> held) => held.All(s => s.TryAcquire())
+        ? new ReadView(held, At, Expired, Horizon, Schema, Filter, _predicate)
+        : throw new InvalidOperationException("expected segments that the caller holds");
 
-    /// <summary>The same read, restricted to some keys.</summary>
-    public ReadView OnlyKeys(ImmutableArray<PrimaryKey> keys)
+    public Task VisitAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
+        visit(this, ct);
+
+    public Task<long> CountAsync(
+        ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct) => count(this, ct);
+
+    public Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct) => search(this, ct);
+
+    public Task<Func<FoundRow, RowRun>> FetchAsync(IReadOnlyList<FoundRow> rows, CancellationToken ct)
     {
-        FilterExpression filter = new InFilter(
-            new FieldOperand(Schema.PrimaryKey), [.. keys.Select(k => k.Text is null ? FilterValue.Of(k.Number) : FilterValue.Of(k.Text))]);
-        filter = Filter is null ? filter : new AndFilter([.. Filter is AndFilter all ? all.Parts : [Filter], filter]);
-        return Over(Segments, filter, Compile(filter));
+        var segments = Segments.ToDictionary(s => s.Id);
+        return Task.FromResult((FoundRow found) => segments[found.Segment].RunOf(found.Row));
     }
 
-    /// <summary>
-    /// Runs a part of the read on a pool. It holds the segments itself: the caller may have given up when it comes to run.
-    /// </summary>
-    public Task<T> RunAsync<T>(IComputePool pool, Func<T> work, CancellationToken ct) => pool.RunAsync(() => Run(work), ct);
-
-    /// <summary>The same for a part that is usually all there is to do.</summary>
-    public Task<T> RunShortAsync<T>(IComputePool pool, Func<T> work, CancellationToken ct) => pool.RunShortAsync(() => Run(work), ct);
+    /// <summary>Runs a job of the read. The job holds the segments itself, because the read may be cancelled before it starts.</summary>
+    /// <param name="isShort">Whether it may run on the caller's thread.</param>
+    public Task<T> RunAsync<T>(IComputePool pool, bool isShort, Func<T> work, CancellationToken ct) =>
+        isShort ? pool.RunShortAsync(() => Run(work), ct) : pool.RunAsync(() => Run(work), ct);
 
     private T Run<T>(Func<T> work)
     {
@@ -126,32 +132,43 @@ internal sealed class ReadView : IDisposable
         }
     }
 
-    /// <summary>Evaluates the filter and the delete masks: heavy, for the compute pool.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) =>
-        FindRows(_predicate, ct);
+    /// <summary>Evaluates the filter and the delete masks. It belongs in a job.</summary>
+    public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) => FindRows(_predicate, null, null, ct);
 
-    /// <summary>The visible rows that a search in a field may find: those with a vector.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(FieldId searched, CancellationToken ct) =>
-        WithVectors(searched, FindVisibleRows(ct));
+    /// <summary>The visible rows that have a vector in the field and, if keys are given, one of these keys.</summary>
+    public ImmutableArray<VisibleRows> FindVisibleRows(FieldSchema searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
+        FindRows(_predicate, searched, keys, ct);
 
-    /// <summary>The same whatever the filter.</summary>
-    public ImmutableArray<VisibleRows> FindLiveRows(FieldId searched, CancellationToken ct) => WithVectors(searched, FindRows(null, ct));
+    /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
+    public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) => FindRows(null, searched, null, ct);
 
-    private ImmutableArray<VisibleRows> WithVectors(FieldId searched, ImmutableArray<VisibleRows> rows) =>
-        Schema.Find(searched) is { IsNullable: true } ? [.. rows.Select(v => v.With(searched))] : rows;
+    /// <summary>The rows of some keys that are inserted and not deleted at <see cref="At"/>.</summary>
+    public List<int> RowsOf(Segment segment, ImmutableArray<PrimaryKey> keys, CancellationToken ct)
+    {
+        var rows = new List<int>();
+        foreach (var key in keys)
+        {
+            ct.ThrowIfCancellationRequested();
+            segment.FindKey(key, At.Plus(1), At, rows);
+        }
 
-    private ImmutableArray<VisibleRows> FindRows(ColumnPredicate? predicate, CancellationToken ct) =>
-        [.. Segments.Select(s => VisibleRows.At(s, At, predicate, Expired, ct)).Where(c => c.Rows > 0)];
+        return rows;
+    }
 
-    public void Dispose() => _jobs.Release();
+    public void Dispose()
+    {
+        if (!Interlocked.Exchange(ref _isDisposed, true))
+        {
+            _jobs.Release();
+        }
+    }
 
-    private static ColumnPredicate Compile(FilterExpression filter) =>
-        ColumnPredicate.Compile(TextFilter.WithAnalyzers(filter, FieldAnalyzers.DefaultOf));
-
-    private ReadView Over(ImmutableArray<Segment> held, FilterExpression? filter, ColumnPredicate? predicate) =>
-        held.All(s => s.TryAcquire())
-            ? new ReadView(held, At, Expired, Horizon, Schema, filter, predicate)
-            : throw new InvalidOperationException("expected segments that the caller holds");
+    private ImmutableArray<VisibleRows> FindRows(
+        ColumnPredicate? predicate, FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
+    [
+        .. Segments.Select(s => VisibleRows.At(s, At, predicate, Expired, keys is { } some ? RowsOf(s, some, ct) : null, ct))
+            .Where(v => v.Rows > 0).Select(v => searched is { IsNullable: true } ? v.With(searched.Id) : v),
+    ];
 
     // A segment that was freed before it could be acquired is in no newer snapshot: the next try takes that one.
     private static Timestamp Acquire(

@@ -1,204 +1,99 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
-using MiniMilvus.Index.Hnsw;
 
 namespace MiniMilvus.QueryNode.Search;
 
-/// <summary>
-/// Divides a search into jobs for the compute pool. A small search runs as a single job, from filtering to reading the output fields,
-/// because each additional job has to queue behind other work.
-/// </summary>
-internal sealed class SearchJobs(SearchRequest request, CollectionSchema schema, Bm25Weights weights, ReadView view,
-    QueryNodeOptions options, HnswScratchPool scratch, IComputePool pool, MessageRoom room)
+/// <summary>One vector search: it collects the candidates of all segments, and then fetches the output fields of the best.</summary>
+internal sealed class SearchJobs(
+    SearchRequest request, CollectionRecord collection, ReadView view, ISegmentSource segments, ReadServices node)
 {
-    private readonly AnswerSize _size = new(request.OutputFields, schema, options);
-    private long _hits;
-
-    private int ListDim => schema.Find(request.VectorField) is { IsVectorList: true } lists ? lists.Dim : 0;
-
-    /// <summary>The BM25 statistics, if the view is only a part of the search.</summary>
-    public Bm25? Statistics { get; init; }
+    private readonly OutputColumns _output = new(request.OutputFields, view, segments, node);
+    private readonly FieldSchema _field = collection.Schema.Find(request.VectorField)!;
+    private Bm25? _bm25;
 
     public async Task<SearchResult> RunAsync(CancellationToken ct)
     {
-        // Reserved before the search: while they are collected, hits take more memory than in the response.
-        await room.EnterAsync(_size.OfHits(request.QueryCount * Math.Min(request.TopK, view.Segments.Sum(s => (long)s.Rows))), ct);
-        var found = await FindAsync(ct);
-        return found.Whole ?? await AssembleAsync(found.Hits, found.Cost, found.Bytes, ct);
-    }
-
-    /// <summary>Adds the view's texts to <see cref="Statistics"/>.</summary>
-    public async Task CountTextsAsync(CancellationToken ct)
-    {
-        var search = await view.RunAsync(pool, () => new ByteVectorSearch(
-            request, [], view.FindLiveRows(request.VectorField, ct), weights, view.At, options, ListDim, Statistics), ct);
-        await ShareAsync(new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)), ct);
-    }
-
-    public async Task<(IReadOnlyList<List<Hit>> Queries, SearchCost Cost)> FindHitsAsync(CancellationToken ct)
-    {
-        var found = await FindAsync(ct);
-        return (found.Hits.Queries, found.Cost);
-    }
-
-    public Task<SearchResult> AssembleAsync(HitList hits, SearchCost cost, CancellationToken ct) =>
-        AssembleAsync(hits, cost, _size.Of(hits.Rows), ct);
-
-    private async Task<SearchResult> AssembleAsync(HitList hits, SearchCost cost, long bytes, CancellationToken ct)
-    {
-        await room.EnterAsync(bytes, ct);
-        return await view.RunAsync(pool, () => Assemble(hits, cost), ct);
-    }
-
-    private Task<Found> FindAsync(CancellationToken ct) => !request.ByteQueries.IsEmpty ? BytesAsync(ct)
-        : request.IsPage ? view.RunAsync(pool, () => Page(ct), ct)
-        : SearchAsync(ct);
-
-    private async Task<Found> SearchAsync(CancellationToken ct)
-    {
-        var groups = (request.QueryCount + options.QueriesPerJob - 1) / options.QueriesPerJob;
-        // Evaluating a filter usually reads every row, so it may not be a short job.
-        var (search, found) = await (view.IsShort ? view.RunShortAsync(pool, () => Begin(groups, ct), ct)
-            : view.RunAsync(pool, () => Begin(groups, ct), ct));
-        if (found is not null)
+        var hitsMax = request.QueryCount * Math.Min(request.TopK, view.Rows);
+        await _output.ReserveHitsAsync(hitsMax, ct);
+        if (request.Metric == MetricType.BM25)
         {
-            return found;
+            // Scores depend on the statistics of all segments, which therefore take a pass of their own.
+            var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
+            _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
+            await segments.VisitAsync(null, (part, token) => TimeSlicedWork.RunAsync(part, true, () => new ByteVectorSearch(
+                request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).CountTexts(), node, token), ct);
         }
 
-        var answers = new TopKResult[groups];
-        // Run at most one job per thread, so that a large batch does not queue ahead of later requests.
-        var lanes = Math.Min(groups, options.SearchThreads);
-        await Task.WhenAll(Enumerable.Range(0, lanes).Select(async lane =>
+        var hits = await (request.Options.After is null ? CollectAsync(request, ct) : NextPageAsync(ct));
+        var (rows, result) = hitsMax <= OutputColumns.FewRows ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
+        return result with { Columns = await _output.ReadAsync(rows, 0, ct) };
+    }
+
+    private async Task<HitCollector> CollectAsync(SearchRequest asked, CancellationToken ct)
+    {
+        var hits = NewCollector(asked);
+        await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, null, token), ct);
+        return hits;
+    }
+
+    /// <summary>A key can have several rows. A second pass drops the keys whose best row was on an earlier page (Q5).</summary>
+    private async Task<HitCollector> NextPageAsync(CancellationToken ct)
+    {
+        var (result, page) = (NewCollector(request), new TopHits(request));
+        for (var round = request; ;)
         {
-            for (var group = lane; group < groups; group += lanes)
+            var next = await CollectAsync(round, ct);
+            ImmutableArray<PrimaryKey> keys = [.. next[0].Select(hit => hit.Row.Key)];
+            var best = NewCollector(round with { After = null });
+            await segments.VisitAsync(keys, (part, token) => SearchAsync(part, best, keys, token), ct);
+            best[0].ForEach(page.Offer);
+            result.Add(next.Cost);
+            if (keys.Length < round.TopK || page.Sorted().Count == request.TopK)
             {
-                answers[group] = await AnswerAsync(search, group * options.QueriesPerJob, ct);
+                result.Add(0, page);
+                return result;
             }
-        }));
-        return await (groups == 1 ? view.RunShortAsync(pool, () => Weigh(answers, search), ct)
-            : view.RunAsync(pool, () => Weigh(answers, search), ct));
-    }
 
-    private Found Page(CancellationToken ct)
-    {
-        var scan = new PageScan(request, view.FindVisibleRows(request.VectorField, ct), view.At, schema.Find(request.VectorField)!.Dim, ct);
-        TopKResult[] found = [Count(scan.Run())];
-        return Weigh(found, scan.Cost);
-    }
-
-    private async Task<Found> BytesAsync(CancellationToken ct)
-    {
-        var (search, found) = await (view.IsShort ? view.RunShortAsync(pool, () => BeginBytes(ct), ct)
-            : view.RunAsync(pool, () => BeginBytes(ct), ct));
-        if (found is not null)
-        {
-            return found;
+            round = round with { TopK = 2 * round.TopK, After = new SearchPlace(next[0][^1].Score, keys[^1]) };
         }
-
-        await ShareAsync(search.Texts, ct);
-        await ShareAsync(search.Parts, ct);
-        return await view.RunAsync(pool, () => Weigh(search.Search), ct);
     }
 
-    /// <returns>The search state, and the result if the search finished in its first time slices.</returns>
-    private ((ByteVectorSearch Search, TimeSlicedWork Texts, TimeSlicedWork Parts) Search, Found? Found) BeginBytes(CancellationToken ct)
-    {
-        var visible = view.FindVisibleRows(request.VectorField, ct);
-        var texts = request.Metric != MetricType.BM25 || Statistics is not null ? []
-            : view.Filter is null ? visible : view.FindLiveRows(request.VectorField, ct);
-        var search = new ByteVectorSearch(request, visible, texts, weights, view.At, options, ListDim, Statistics) { Stop = ct };
-        var (counts, parts) = (new TimeSlicedWork(search.TextParts, options.SliceFloats, part => search.Count((int)part)),
-            new TimeSlicedWork(search.Parts, options.SliceFloats, part =>
-            {
-                _size.Check(search.Hits);
-                return search.Search(part);
-            }));
-        var isOver = counts.Run(ct) && parts.Run(ct);
-        return ((search, counts, parts), isOver ? Weigh(search) : null);
-    }
+    private HitCollector NewCollector(SearchRequest asked) =>
+        new(asked, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK)));
 
-    /// <summary>Runs long work on several threads, each of which yields to other jobs after every time slice.</summary>
-    private async Task ShareAsync(TimeSlicedWork turns, CancellationToken ct) =>
-        await Task.WhenAll(Enumerable.Range(0, turns.IsOver ? 0 : options.SearchThreads).Select(async _ =>
+    private Task SearchAsync(ReadView part, HitCollector hits, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
+        TimeSlicedWork.RunAsync(part, keys is null && part.IsShort, () =>
         {
-            while (!await view.RunAsync(pool, () => turns.Run(ct), ct))
+            var visible = part.FindVisibleRows(_field, keys, ct);
+            var growing = visible.Count(v => v.Segment.IsGrowing);
+            hits.Add(new SearchCost(0, visible.Sum(v => (long)v.Count), growing, visible.Length - growing));
+            return request.ByteQueries.IsEmpty
+                ? new VectorSearch(hits, _field.Dim, visible, node, ct).Plan()
+                : new ByteVectorSearch(hits.Request, _field, visible, _bm25, node.Options, ct).Plan(hits);
+        }, node, ct);
+
+    /// <summary>Lays out the hits of all queries in parallel arrays. The result still lacks its output fields.</summary>
+    private (List<FoundRow> Rows, SearchResult Result) Flatten(HitCollector hits)
+    {
+        ImmutableArray<int> counts = [.. Enumerable.Range(0, request.QueryCount).Select(query => hits[query].Count)];
+        var rows = new List<FoundRow>(counts.Sum());
+        var (scores, elements) = (new List<float>(rows.Capacity), request.Options.IsByElement ? new List<int>() : null);
+        for (var query = 0; query < counts.Length; query++)
+        {
+            foreach (var hit in hits[query])
             {
-                // Other jobs run between time slices.
+                rows.Add(hit.Row);
+                scores.Add(hit.Score);
+                elements?.Add(hit.Element);
             }
-        }));
-
-    /// <returns>The search state, and the result if the search was small enough to finish immediately.</returns>
-    private (VectorSearch Search, Found? Found) Begin(int groups, CancellationToken ct)
-    {
-        var search = new VectorSearch(request, view.FindVisibleRows(request.VectorField, ct), view.At,
-            schema.Find(request.VectorField)!.Dim, options, scratch, Math.Max(1, options.SearchThreads / groups), ct);
-        return (search, groups == 1 && search.Slices == 1 && search.IsShort ? Weigh([Answer(search, 0)], search) : null);
-    }
-
-    /// <summary>
-    /// Runs one group of queries. If it is split into slices and the search is short, the calling thread may run one slice.
-    /// </summary>
-    private async Task<TopKResult> AnswerAsync(VectorSearch search, int first, CancellationToken ct)
-    {
-        if (search.Slices == 1)
-        {
-            return await view.RunAsync(pool, () => Answer(search, first), ct);
         }
 
-        var others = Enumerable.Range(1, search.Slices - 1).Select(s => view.RunAsync(pool, () => Collect(s), ct)).ToList();
-        var own = search.IsShort ? view.RunShortAsync(pool, () => Collect(0), ct) : view.RunAsync(pool, () => Collect(0), ct);
-        var slices = await Task.WhenAll([own, .. others]);
-        return await view.RunShortAsync(pool, () => Count(search.Finish(first, CountFrom(first), slices)), ct);
-
-        PartialTopK Collect(int slice) => search.Collect(slice, first, CountFrom(first));
+        return (rows, new SearchResult(counts, _output.KeysOf(rows), [.. scores], [], view.At, hits.Cost)
+        {
+            Elements = elements is null ? [] : [.. elements],
+        });
     }
-
-    private TopKResult Answer(VectorSearch search, int first)
-    {
-        CheckHits();
-        return Count(search.Finish(first, CountFrom(first), [search.Collect(0, first, CountFrom(first))]));
-    }
-
-    private TopKResult Count(TopKResult found)
-    {
-        Interlocked.Add(ref _hits, found.Queries.Sum(q => q.Count));
-        CheckHits();
-        return found;
-    }
-
-    private void CheckHits() => _size.Check(Interlocked.Read(ref _hits));
-
-    private int CountFrom(int first) => Math.Min(options.QueriesPerJob, request.QueryCount - first);
-
-    private Found Weigh(ByteVectorSearch search)
-    {
-        _size.Check(search.Hits);
-        return Weigh([search.Result], search.Cost);
-    }
-
-    private Found Weigh(TopKResult[] answers, VectorSearch search) => Weigh(answers, search.Cost(answers.Sum(a => a.Distances)));
-
-    private Found Weigh(TopKResult[] answers, SearchCost cost)
-    {
-        var hits = new HitList(answers, request.IsByElement);
-        var bytes = _size.Of(hits.Rows);
-        return new Found(hits, cost, bytes, bytes <= MessageRoom.SmallBytes ? Assemble(hits, cost) : null);
-    }
-
-    private SearchResult Assemble(HitList hits, SearchCost cost) => new(
-        hits.Counts,
-        HitColumnGather.Field(schema.PrimaryKey.Id, schema, hits.Rows),
-        hits.Scores,
-        HitColumnGather.Fields(request.OutputFields, schema, hits.Rows),
-        view.At,
-        cost)
-    {
-        Elements = hits.Elements,
-    };
-
-    /// <param name="Whole">The assembled result, if it is small.</param>
-    private sealed record Found(HitList Hits, SearchCost Cost, long Bytes, SearchResult? Whole);
 }

@@ -1,34 +1,26 @@
 using System.Collections.Immutable;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
-using MiniMilvus.Index.Ivf;
-using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
-
-/// <summary>What a slice of a search has found: a heap a query.</summary>
-internal sealed record PartialTopK(TopKHeap[] Heaps, long Distances);
 
 /// <summary>A search of an index over the rows 0 … Rows − 1 of a source, or a scan of the rows First … First + Rows − 1.</summary>
 /// <param name="Cost">The floats that are scanned in about the same time.</param>
 internal readonly record struct SearchTask(
     VectorSource Source, VectorIndex? Index, int First, int Rows, BitSet? Allowed, long KeyBase, long Cost)
 {
-    /// <summary>A part of a segment: what its index has now is searched there, the rest is scanned.</summary>
-    public static void Add(in VectorPart part, BitSet? allowed, long keyBase, int probes, int ef, List<SearchTask> to)
-    {
-        var indexed = Math.Min(part.Index?.Count ?? 0, part.Rows);
-        if (part.Index is InvertedLists lists && lists.RowsOf(probes) >= indexed)
-        {
-            indexed = 0; // All lists are asked for. A scan can be shared by threads.
-        }
+    public int End => First + Rows;
 
+    /// <summary>Adds a search of the rows that the part's index has, and a scan of the others.</summary>
+    public static void Add(in VectorPart part, BitSet? allowed, long keyBase, in IndexSearch search, List<SearchTask> to)
+    {
+        // An index that would read every row is skipped, because several threads can share a scan.
+        var indexed = part.Index?.ReadsEveryRow(search) == false ? Math.Min(part.Index.Count, part.Rows) : 0;
         if (indexed > 0)
         {
-            // Of few rows an index measures all.
-            var cost = Math.Min(CostOf(part.Index!, indexed, probes, ef), CostOf(part.Source, 0, indexed, allowed));
+            var cost = Math.Min(part.Index!.CostOf(search), CostOf(part.Source, 0, indexed, allowed)); // It scans if that is cheaper.
             to.Add(new SearchTask(part.Source, part.Index, 0, indexed, allowed, keyBase, cost));
         }
 
@@ -39,20 +31,12 @@ internal readonly record struct SearchTask(
         }
     }
 
-    /// <summary>Of a search through an index over so many rows.</summary>
-    public static long CostOf(VectorIndex index, int rows, int probes, int ef)
-    {
-        long dimension = index.Source.Space.Dimension;
-        var cost = index is InvertedLists lists ? lists.RowsOf(probes) * dimension : (long)ef * index.FloatsPerEf;
-        return Math.Min(rows * dimension, cost);
-    }
-
-    /// <summary>Of a scan: of the rows that are not allowed it sees one bit.</summary>
+    /// <summary>A scan reads only one bit for a row that is not allowed.</summary>
     private static long CostOf(VectorSource source, int first, int rows, BitSet? allowed) => allowed is null
         ? (long)rows * source.Space.Dimension
         : (rows / 64) + ((long)allowed.Count(first, rows) * source.Space.Dimension);
 
-    /// <summary>Shares the pieces out: a slice for each so many floats, and never more slices than asked for. Long scans are cut.</summary>
+    /// <summary>Distributes the tasks over slices of similar cost, and splits long scans.</summary>
     public static ImmutableArray<ImmutableArray<SearchTask>> Slice(List<SearchTask> tasks, int floatsOfSlice, int slicesMax)
     {
         var slices = (int)Math.Clamp(tasks.Sum(p => p.Cost) / floatsOfSlice, 1, slicesMax);

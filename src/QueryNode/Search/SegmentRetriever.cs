@@ -1,144 +1,92 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
-using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Sealed;
-using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
 
-internal readonly record struct FoundRow(SegmentRows Segment, int Row, PrimaryKey Key);
-
 /// <summary>
-/// A scalar query over the segments of a read: rows in key order, each key once (the newest row), then offset and limit. Filters that name
-/// their keys look rows up; a sealed segment gives its rows in key order and stops when it has enough; of growing ones no more are kept
-/// than are asked for.
+/// A scalar query. It orders the rows by key, keeps the newest row of each key, and applies the offset and limit. If the filter names its
+/// keys, they are looked up. Otherwise a sealed segment is read in key order until it has enough, and other rows are sorted in batches.
 /// </summary>
-internal sealed class SegmentRetriever(
-    ReadView view, RetrieveRequest request, QueryNodeOptions options, IComputePool pool, MessageRoom room, CancellationToken ct)
+internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
-    /// <summary>Fewer rows than this are not worth being cut.</summary>
+    /// <summary>Fewer rows than this are not worth an intermediate sort.</summary>
     private const int KeptRowsMin = 65_536;
 
-    /// <summary>To look at so many rows in key order takes as long as to sort one.</summary>
+    /// <summary>Visiting this many rows in key order takes as long as sorting one.</summary>
     private const int RowsPerSorted = 16;
 
-    /// <summary>So many keys are soon looked up.</summary>
+    /// <summary>A lookup of up to this many keys is a short job.</summary>
     private const int FewKeys = 64;
 
-    private readonly AnswerSize _size = new(request.OutputFields, view.Schema, options);
+    private readonly ImmutableArray<PrimaryKey>? _keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
 
     /// <summary>The number of keys to find. The newest row of a key may be in any segment, so the offset applies after merging.</summary>
-    public long End =>
-        request.Limit is { } limit ? Math.Min(request.Offset + limit, options.RetrieveRowsMax) : options.RetrieveRowsMax + 1L;
+    private readonly long _end =
+        request.Limit is { } limit ? Math.Min(request.Offset + limit, node.Options.RetrieveRowsMax) : node.Options.RetrieveRowsMax + 1L;
 
-    public async Task<RetrieveResult> RunAsync()
-    {
-        var keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
-        var isShort = keys is { Length: <= FewKeys } || (view.Filter is not null && view.IsShort);
-        var (rows, bytes, whole) = await (isShort ? view.RunShortAsync(pool, () => Find(keys), ct)
-            : view.RunAsync(pool, () => Find(keys), ct));
-        return whole ?? await GatherAsync(rows, bytes);
-    }
-
-    public long Count(ImmutableArray<PrimaryKey>? keys) =>
-        keys is { } named ? LookUp(named).Count : view.FindVisibleRows(ct).Sum(c => (long)c.Count);
-
-    public List<FoundRow> FindFirst(ImmutableArray<PrimaryKey>? keys) => KeepFirst(keys is { } some ? LookUp(some) : Scan(End));
-
-    public List<FoundRow> KeepFirst(List<FoundRow> found)
-    {
-        KeepFirst(found, End);
-        return found.Count <= options.RetrieveRowsMax ? found : throw MiniMilvusException.Invalid(
-            ErrorReason.CapacityExceeded, $"query: expected at most {options.RetrieveRowsMax} rows, found more; add a limit or a filter");
-    }
-
-    public List<(SegmentRows Segment, int Row)> Page(List<FoundRow> first) =>
-        [.. first.Skip((int)Math.Min(request.Offset, first.Count)).Select(f => (f.Segment, f.Row))];
-
-    /// <summary>Applies <see cref="RetrieveRequest.PageBytes"/>. The rows must have their output fields.</summary>
-    public List<(SegmentRows Segment, int Row)> Cut(List<(SegmentRows Segment, int Row)> rows)
-    {
-        var bytes = 0L;
-        for (var i = 1; request.PageBytes > 0 && i < rows.Count; i++)
-        {
-            bytes += _size.Of([rows[i - 1]]);
-            if (bytes >= request.PageBytes && KeyAt(i) != KeyAt(i - 1))
-            {
-                return rows[..i];
-            }
-        }
-
-        return rows;
-
-        PrimaryKey KeyAt(int i) => rows[i].Segment.KeyOf(rows[i].Row);
-    }
-
-    public async Task<RetrieveResult> GatherAsync(List<(SegmentRows Segment, int Row)> rows, long? bytes = null)
-    {
-        await room.EnterAsync(bytes ?? _size.Of(rows), ct);
-        return await view.RunAsync(pool, () => Gather(rows), ct);
-    }
-
-    /// <returns>The rows, the answer's size, and all of it when it is small.</returns>
-    private (List<(SegmentRows Segment, int Row)> Rows, long Bytes, RetrieveResult? Whole) Find(ImmutableArray<PrimaryKey>? keys)
+    public async Task<RetrieveResult> RunAsync(CancellationToken ct)
     {
         if (request.CountOnly)
         {
-            return ([], 0, new RetrieveResult([], Count(keys), view.At));
+            return new RetrieveResult([], await segments.CountAsync(_keys, (part, token) => RunAsync(part, () =>
+                _keys is null ? part.FindVisibleRows(token).Sum(v => (long)v.Count) : LookUp(part, token).Count, token), ct), view.At);
         }
 
-        var rows = Cut(Page(FindFirst(keys)));
-        _size.Check(rows.Count);
-        var bytes = _size.Of(rows);
-        return (rows, bytes, bytes <= MessageRoom.SmallBytes ? Gather(rows) : null);
-    }
-
-    private RetrieveResult Gather(List<(SegmentRows Segment, int Row)> rows) =>
-        new(HitColumnGather.Fields(request.OutputFields, view.Schema, rows), rows.Count, view.At);
-
-    private List<FoundRow> LookUp(ImmutableArray<PrimaryKey> keys)
-    {
-        var found = new List<FoundRow>();
-        var rows = new List<int>();
-        foreach (var segment in view.Segments)
+        var rows = new List<FoundRow>();
+        await segments.VisitAsync(_keys, (part, token) => RunAsync(part, () =>
         {
-            foreach (var key in keys)
+            var found = _keys is null ? Scan(part, token) : LookUp(part, token);
+            lock (rows)
             {
-                ct.ThrowIfCancellationRequested();
-                rows.Clear();
-                segment.FindKey(key, view.At.Plus(1), view.At, rows);
-                found.AddRange(rows.Where(row => segment.TickOf(row) > view.Expired).Select(row => new FoundRow(segment, row, key)));
+                rows.AddRange(found);
+                return rows.Count > 2 * _end ? KeepFirst(rows) : 0;
             }
+        }, token), ct);
+        _ = rows.Count <= OutputColumns.FewRows ? KeepFirst(rows) : await node.Pool.RunAsync(() => KeepFirst(rows), ct);
+        if (rows.Count > node.Options.RetrieveRowsMax)
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
+                $"query: expected at most {node.Options.RetrieveRowsMax} rows, found more; add a limit or a filter");
         }
 
-        return found;
+        rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
+        var columns = await new OutputColumns(request.OutputFields, view, segments, node).ReadAsync(rows, request.PageBytes, ct);
+        return new RetrieveResult(columns, rows.Count, view.At);
     }
 
-    /// <summary>At least the first <paramref name="end"/> keys of each segment.</summary>
-    private List<FoundRow> Scan(long end)
+    private Task<T> RunAsync<T>(ReadView part, Func<T> work, CancellationToken ct) =>
+        part.RunAsync(node.Pool, _keys is { Length: <= FewKeys } || (part.Filter is not null && part.IsShort), work, ct);
+
+    private List<FoundRow> LookUp(ReadView part, CancellationToken ct) =>
+    [
+        .. part.Segments.SelectMany(segment => part.RowsOf(segment, _keys!.Value, ct), FoundRow.Of).Where(row => row.Tick > part.Expired),
+    ];
+
+    /// <summary>Returns at least the rows of the first keys of each segment.</summary>
+    private List<FoundRow> Scan(ReadView part, CancellationToken ct)
     {
         var found = new List<FoundRow>();
-        var rowsMax = Math.Max(KeptRowsMin, 4 * end);
-        PrimaryKey? last = null; // of those kept, once there are enough: whatever lies behind is not among the first
-        foreach (var visible in view.FindVisibleRows(ct))
+        var rowsMax = Math.Max(KeptRowsMin, 4 * _end);
+        PrimaryKey? last = null; // Once enough keys are known, no larger one is needed.
+        foreach (var visible in part.FindVisibleRows(ct))
         {
             ct.ThrowIfCancellationRequested();
-            if (visible.Segment is SealedSegment segment && IsOrderShorter(visible.Count, segment.Rows, end))
+            if (visible.Segment is SealedSegment segment && IsOrderShorter(visible.Count, segment.Rows, _end))
             {
-                AddOrdered(visible, segment, end, last, found);
+                AddOrdered(visible, segment, last, found);
                 Reduce();
                 continue;
             }
 
             for (var row = visible.Next(0); row < visible.Rows; row = visible.Next(row + 1))
             {
-                if (visible.Segment.KeyOf(row) is var key && !(last is { } worst && key.CompareTo(worst) > 0))
+                if (last is not { } worst || visible.Segment.KeyOf(row).CompareTo(worst) <= 0)
                 {
-                    found.Add(new FoundRow(visible.Segment, row, key));
+                    found.Add(FoundRow.Of(visible.Segment, row));
                     Reduce();
                 }
             }
@@ -150,7 +98,7 @@ internal sealed class SegmentRetriever(
         {
             if (found.Count >= rowsMax)
             {
-                last = KeepFirst(found, end) == end ? found[^1].Key : null;
+                last = KeepFirst(found) == _end ? found[^1].Key : null;
                 rowsMax = Math.Max(rowsMax, 2L * found.Count);
             }
         }
@@ -162,15 +110,11 @@ internal sealed class SegmentRetriever(
 
     /// <summary>Sorts the rows and keeps the first keys, each with its newest row or, in a scan, with all rows.</summary>
     /// <returns>The number of keys kept.</returns>
-    private int KeepFirst(List<FoundRow> found, long end)
+    private int KeepFirst(List<FoundRow> found)
     {
-        found.Sort(static (a, b) =>
-        {
-            var byKey = a.Key.CompareTo(b.Key);
-            return byKey != 0 ? byKey : LogOrder(a).CompareTo(LogOrder(b));
-        });
+        found.Sort(static (a, b) => a.Key.CompareTo(b.Key) is not 0 and var byKey ? byKey : a.LogOrder.CompareTo(b.LogOrder));
         var (kept, keys) = (0, 0);
-        for (var i = 0; i < found.Count && keys < end; i++)
+        for (var i = 0; i < found.Count && keys < _end; i++)
         {
             var isNewest = i + 1 == found.Count || found[i].Key != found[i + 1].Key;
             keys += isNewest ? 1 : 0;
@@ -182,12 +126,9 @@ internal sealed class SegmentRetriever(
 
         found.RemoveRange(kept, found.Count - kept);
         return keys;
-
-        // Rows of one insert share a tick, and a restore puts rows of many inserts into one.
-        static (Timestamp, long, int) LogOrder(FoundRow row) => (row.Segment.TickOf(row.Row), row.Segment.Id.Value, row.Row);
     }
 
-    private static void AddOrdered(VisibleRows visible, SealedSegment segment, long end, PrimaryKey? until, List<FoundRow> found)
+    private void AddOrdered(VisibleRows visible, SealedSegment segment, PrimaryKey? until, List<FoundRow> found)
     {
         long keys = 0;
         PrimaryKey? last = null;
@@ -201,12 +142,12 @@ internal sealed class SegmentRetriever(
             var key = segment.KeyOf(row);
             keys += key == last ? 0 : 1;
             last = key;
-            if (keys > end || (until is { } behind && key.CompareTo(behind) > 0))
+            if (keys > _end || (until is { } behind && key.CompareTo(behind) > 0))
             {
                 return;
             }
 
-            found.Add(new FoundRow(segment, row, key));
+            found.Add(FoundRow.Of(segment, row));
         }
     }
 }

@@ -1,183 +1,155 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Query;
-using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
-using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
-using MiniMilvus.Index.Hnsw;
-using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
 
-/// <summary>A found row: which segment of the read, which row, and its score as users see it.</summary>
-/// <param name="Place">Among the rows of the read; the last to decide between equals.</param>
-internal readonly record struct Hit(SegmentRows Segment, int Row, PrimaryKey Key, float Score, long Place)
-{
-    /// <summary>As <see cref="Element"/>: the row itself was found.</summary>
-    public const int Whole = -1;
-
-    /// <summary>Which vector of the row's list was found.</summary>
-    public int Element { get; init; } = Whole;
-}
-
-/// <summary>The hits of some queries, and what they cost.</summary>
-internal sealed record TopKResult(IReadOnlyList<List<Hit>> Queries, long Distances);
-
 /// <summary>
-/// Top-k of some queries over the segments of a read. All segments offer their rows to one heap a query: graphs for what is linked, exact
-/// scans for the rest. Long scans are cut into slices that several threads can take; what comes out does not depend on how many. Where keys
-/// repeat, a range cuts or rows at one distance lie across the end, the heap is enlarged until k rows are left or no row is.
+/// Finds the candidates among dense vectors: with an index where there is one, and with a scan for the other rows. The segments of a slice
+/// share one heap per query. If duplicate keys, a range or ties leave the top k undecided, the slice is searched again with a larger heap.
 /// </summary>
-internal sealed class VectorSearch
+internal sealed class VectorSearch(
+    HitCollector hits, int dimension, ImmutableArray<VisibleRows> visible, ReadServices node, CancellationToken ct)
 {
-    /// <summary>Rows asked for beyond k, so that equal distances at the end are usually seen whole, and their keys decide (Q5).</summary>
+    /// <summary>Rows requested beyond k, so that all rows tied with the last are usually seen and their keys decide (Q5).</summary>
     private const int TieRows = 8;
 
-    /// <summary>Where more rows than this are equally near, the order of segments decides between them.</summary>
+    /// <summary>If more rows than this are tied, the order of the segments decides.</summary>
     private const int TiedRowsMax = 1024;
 
-    /// <summary>Where more rows than this are nearer than a range begins, to measure all costs less than to search again.</summary>
+    /// <summary>If more rows than this are nearer than the range, computing every distance costs less than searching again.</summary>
     private const int NearerRowsMax = 1024;
 
-    private readonly SearchRequest _request;
-    private readonly ImmutableArray<VisibleRows> _visibleRows;
-    private readonly ImmutableArray<ImmutableArray<SearchTask>> _slices;
-    private readonly VectorSpace _space;
-    private readonly HnswScratchPool _scratch;
-    private readonly int _ef;
-    private readonly float _refineK;
-    private readonly float _farthest;
-    private readonly long _visibleCount;
-    private readonly HitOrder _order;
-    private readonly SearchPath _path;
-    private readonly Timestamp _at;
-    private readonly CancellationToken _ct;
+    private const int BlockRows = 64;
 
-    /// <param name="slicesMax">Threads that may be at one query at once.</param>
-    public VectorSearch(SearchRequest request, ImmutableArray<VisibleRows> visibleRows, Timestamp at, int dimension,
-        QueryNodeOptions options, HnswScratchPool scratch, int slicesMax, CancellationToken ct)
+    private readonly SearchRequest _request = hits.Request;
+    private readonly VectorSpace _space = new(hits.Request.Metric, dimension);
+
+    /// <summary>Returns one part for each slice of the rows and each group of queries.</summary>
+    public TimeSlicedWork Plan()
     {
-        _request = request;
-        (_visibleRows, _at) = (visibleRows, at);
-        _space = new VectorSpace(request.Metric, dimension);
-        _order = new HitOrder(_space);
-        _ct = ct;
-        _path = options.SearchPath;
-        _scratch = scratch;
-        _ef = request.Ef > 0 ? request.Ef : options.EfDefault;
-        _refineK = request.RefineK > 0 ? request.RefineK : options.RefineKDefault;
-        _farthest = request.Radius is { } radius ? _space.DistanceOfScore(radius) : float.PositiveInfinity;
-        var tasks = new List<SearchTask>();
-        var parts = new List<VectorPart>();
-        for (var i = 0; i < visibleRows.Length; i++)
+        var (tasks, parts, options) = (new List<SearchTask>(), new List<VectorPart>(), node.Options);
+        for (var i = 0; i < visible.Length; i++)
         {
-            var visible = visibleRows[i];
-            _visibleCount += visible.Count;
             parts.Clear();
-            visible.Segment.AddVectors(request.VectorField, request.Metric, visible.Rows, parts);
+            visible[i].Segment.AddVectors(_request.VectorField, _request.Metric, visible[i].Rows, parts);
             foreach (var part in parts)
             {
-                SearchTask.Add(
-                    part, Bits(visible, part), ((long)i << 32) + part.FirstRow, request.Probes, Math.Max(_ef, request.TopK), tasks);
+                // An iterator uses no index, because a row that the index misses would be on no page.
+                SearchTask.Add(_request.Options.IsPage ? part with { Index = null } : part, visible[i].Slice(part.FirstRow, part.Rows),
+                    ((long)i << 32) + part.FirstRow, SearchFor(_request.TopK), tasks);
             }
         }
 
-        _slices = SearchTask.Slice(tasks, options.SliceFloats, slicesMax);
-        IsShort = request.QueryCount * _slices.Max(s => s.Sum(p => p.Cost)) <= 2L * options.SliceFloats;
+        var groups = (_request.QueryCount + options.QueriesPerJob - 1) / options.QueriesPerJob;
+        var slices = SearchTask.Slice(tasks, options.SliceFloats, Math.Max(1, options.SearchThreads / groups));
+        return new TimeSlicedWork((long)groups * slices.Length, part =>
+        {
+            var first = (int)(part / slices.Length) * options.QueriesPerJob;
+            Search(slices[(int)(part % slices.Length)], first, Math.Min(options.QueriesPerJob, _request.QueryCount - first));
+            return options.SliceFloats;
+        })
+        {
+            IsShort = _request.QueryCount * slices.Max(s => s.Sum(task => task.Cost)) <= 2L * options.SliceFloats,
+            IsParallel = groups * slices.Length > 1,
+        };
     }
 
-    /// <summary>Whether each slice is soon done for all queries.</summary>
-    public bool IsShort { get; }
+    private IndexSearch SearchFor(int k) => new(k, Math.Max(k, _request.Options.Ef > 0 ? _request.Options.Ef : node.Options.EfDefault))
+    {
+        Options = _request.Options.RefineK > 0 ? _request.Options : _request.Options with { RefineK = node.Options.RefineKDefault },
+        Farthest = _request.Options.Radius is { } radius ? _space.DistanceOfScore(radius) : float.PositiveInfinity,
+        Path = node.Options.SearchPath,
+    };
 
-    /// <summary>How many threads can share a query.</summary>
-    public int Slices => _slices.Length;
-
-    public SearchCost Cost(long distances) =>
-        new(distances, _visibleCount, _visibleRows.Count(c => c.Segment.IsGrowing), _visibleRows.Count(c => !c.Segment.IsGrowing));
-
-    /// <summary>What a slice has for the queries first … first + count − 1.</summary>
-    public PartialTopK Collect(int slice, int first, int count)
+    private void Search(ImmutableArray<SearchTask> slice, int first, int count)
     {
         var stats = default(SearchStats);
-        var heaps = Collect([_slices[slice]], first, count, _request.TopK + TieRows, ref stats);
-        return new PartialTopK(heaps, stats.DistanceComputations);
-    }
-
-    /// <summary>Answers the queries first … first + count − 1 from what all slices have.</summary>
-    public TopKResult Finish(int first, int count, IReadOnlyList<PartialTopK> slices)
-    {
-        var stats = default(SearchStats);
-        var k = _request.TopK;
-        var answers = new List<List<Hit>>(count);
+        var heaps = _request.Options.IsPage ? null : Nearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
         for (var i = 0; i < count; i++)
         {
-            var wanted = k + TieRows;
-            var found = Merge(slices, i);
-            while (true)
+            hits.Add(first + i, heaps is null ? OfferAll(slice, first + i, ref stats) : Offer(heaps[i], slice, first + i, ref stats));
+        }
+
+        hits.Add(new SearchCost { DistancesComputed = stats.DistanceComputations });
+    }
+
+    private TopHits Offer(TopKHeap heap, ImmutableArray<SearchTask> slice, int query, ref SearchStats stats)
+    {
+        var (top, nearest) = (new TopHits(_request), heap.DrainSorted());
+        foreach (var neighbor in nearest)
+        {
+            Offer(top, neighbor.Key, neighbor.Distance);
+        }
+
+        var found = top.Sorted().Count;
+        if (nearest.Length < heap.K || top.IsTooFar(_space.Score(nearest[^1].Distance))
+            || (found == _request.TopK && heap.K >= TiedRowsMax))
+        {
+            return top;
+        }
+
+        return _request.Options.RangeFilter is not null && nearest.Length - found >= NearerRowsMax
+            ? OfferAll(slice, query, ref stats)
+            : Offer(Nearest(slice, query, 1, 4L * heap.K, ref stats)[0], slice, query, ref stats);
+    }
+
+    private void Offer(TopHits top, long place, float distance)
+    {
+        if (top.Wants(_space.Score(distance)))
+        {
+            top.Offer(new Hit(FoundRow.Of(visible[(int)(place >> 32)].Segment, (int)place), _space.Score(distance)));
+        }
+    }
+
+    private TopHits OfferAll(ImmutableArray<SearchTask> slice, int query, ref SearchStats stats)
+    {
+        var (top, prepared, distances) = (new TopHits(_request), new float[dimension], new float[BlockRows]);
+        _space.Prepare(_request.Queries.Span.Slice(query * dimension, dimension), prepared);
+        foreach (var task in slice)
+        {
+            for (var row = task.First; row < task.End && (row = task.Allowed?.NextSet(row) ?? row) >= 0 && row < task.End;)
             {
-                var hits = Reduce(found, out var isBeyondRange);
-                var isAll = found.Length < wanted || wanted >= _visibleCount;
-                var isTied = hits.Count == k && _space.Score(found[^1].Distance) == hits[^1].Score && wanted < TiedRowsMax;
-                if ((hits.Count == k && !isTied) || isAll || isBeyondRange)
+                ct.ThrowIfCancellationRequested();
+                var block = distances.AsSpan(0, Math.Min(BlockRows, task.End - row));
+                while (task.Allowed?.Get(row + block.Length - 1) == false)
                 {
-                    answers.Add(hits);
-                    break;
+                    block = block[..^1];
                 }
 
-                if (_request.RangeFilter is not null && found.Length - hits.Count >= NearerRowsMax)
+                RowDistances.Measure(task.Source, row, prepared, block);
+                stats.DistanceComputations += block.Length;
+                for (var i = 0; i < block.Length; i++, row++)
                 {
-                    var page = MeasureAll(first + i);
-                    stats.DistanceComputations += page.Distances;
-                    answers.Add(page.Queries[0]);
-                    break;
+                    if (task.Allowed?.Get(row) != false)
+                    {
+                        Offer(top, task.KeyBase + row, block[i]);
+                    }
                 }
-
-                wanted = (int)Math.Min(wanted * 4L, _visibleCount);
-                found = Collect(_slices, first + i, 1, wanted, ref stats)[0].DrainSorted();
             }
         }
 
-        return new TopKResult(answers, stats.DistanceComputations + slices.Sum(s => s.Distances));
+        return top;
     }
 
-    private TopKResult MeasureAll(int query)
+    /// <returns>One heap per query. If a heap is not full, there are no more candidates.</returns>
+    private TopKHeap[] Nearest(ImmutableArray<SearchTask> slice, int first, int count, long k, ref SearchStats stats)
     {
-        var alone = _request with { Queries = _request.Queries.Slice(query * _space.Dimension, _space.Dimension), QueryCount = 1 };
-        return new PageScan(alone, _visibleRows, _at, _space.Dimension, _ct).Run();
-    }
-
-    private static Neighbor[] Merge(IReadOnlyList<PartialTopK> slices, int query)
-    {
-        ref var heap = ref slices[0].Heaps[query];
-        for (var slice = 1; slice < slices.Count; slice++)
-        {
-            foreach (var neighbor in slices[slice].Heaps[query].DrainSorted())
-            {
-                heap.Push(neighbor.Key, neighbor.Distance);
-            }
-        }
-
-        return heap.DrainSorted();
-    }
-
-    private TopKHeap[] Collect(ImmutableArray<ImmutableArray<SearchTask>> slices, int first, int count, int k, ref SearchStats stats)
-    {
-        var bounded = (int)Math.Max(1, Math.Min(k, _visibleCount));
-        var heaps = new TopKHeap[count];
+        var search = SearchFor((int)Math.Min(k, slice.Sum(task => (long)task.Rows) + 1));
+        var (heaps, results) = (new TopKHeap[count], new Neighbor[search.K]);
         for (var i = 0; i < count; i++)
         {
-            heaps[i] = new TopKHeap(bounded);
+            heaps[i] = new TopKHeap(search.K);
         }
 
-        var queries = _request.Queries.Span.Slice(first * _space.Dimension, count * _space.Dimension);
-        var results = new Neighbor[bounded];
-        foreach (var task in slices.Length == 1 ? slices[0] : [.. slices.SelectMany(s => s)])
+        var queries = _request.Queries.Span.Slice(first * dimension, count * dimension);
+        foreach (var task in slice)
         {
-            _ct.ThrowIfCancellationRequested();
+            ct.ThrowIfCancellationRequested();
             if (task.Index is not { } index)
             {
                 stats.DistanceComputations += (long)count * (task.Allowed?.Count(task.First, task.Rows) ?? task.Rows);
@@ -187,14 +159,9 @@ internal sealed class VectorSearch
 
             for (var i = 0; i < count; i++)
             {
-                _ct.ThrowIfCancellationRequested();
-                var search = new IndexSearch(bounded, Math.Max(_ef, bounded))
-                {
-                    Allowed = task.Allowed, RowLimit = task.Rows, RefineK = _refineK, Probes = _request.Probes, Path = _path,
-                    // What is farther than all that the heap holds won't enter it. Lists would take that for a range, and scan more.
-                    Farthest = index is InvertedLists ? _farthest : Math.Min(_farthest, heaps[i].Threshold),
-                };
-                var found = index.Search(queries.Slice(i * _space.Dimension, _space.Dimension), search, _scratch, results, ref stats);
+                ct.ThrowIfCancellationRequested();
+                search = search with { Allowed = task.Allowed, RowLimit = task.Rows, PruneBeyond = heaps[i].Threshold };
+                var found = index.Search(queries.Slice(i * dimension, dimension), search, node.Scratch, results, ref stats);
                 foreach (var neighbor in results.AsSpan(0, found))
                 {
                     heaps[i].Push(task.KeyBase + neighbor.Key, neighbor.Distance);
@@ -203,71 +170,5 @@ internal sealed class VectorSearch
         }
 
         return heaps;
-    }
-
-    // Best first; equal distances by key, then by age: the same order every time (Q5).
-    private List<Hit> Reduce(Neighbor[] found, out bool isBeyondRange)
-    {
-        isBeyondRange = false;
-        var hits = new List<Hit>(found.Length);
-        var hasTies = false;
-        foreach (var neighbor in found)
-        {
-            var segment = _visibleRows[(int)(neighbor.Key >> 32)].Segment;
-            var row = (int)(uint)neighbor.Key;
-            var score = _space.Score(neighbor.Distance);
-            if (IsTooFar(score))
-            {
-                isBeyondRange = true;
-                break;
-            }
-
-            if (!IsTooNear(score))
-            {
-                hasTies |= hits.Count > 0 && hits[^1].Score == score;
-                hits.Add(new Hit(segment, row, segment.KeyOf(row), score, neighbor.Key));
-            }
-        }
-
-        if (hasTies)
-        {
-            hits.Sort(_order); // Otherwise they are already in order.
-        }
-
-        var (seen, kept) = (new HashSet<PrimaryKey>(hits.Count), 0);
-        for (var i = 0; i < hits.Count && kept < _request.TopK; i++)
-        {
-            if (seen.Add(hits[i].Key))
-            {
-                hits[kept++] = hits[i];
-            }
-        }
-
-        hits.RemoveRange(kept, hits.Count - kept);
-        return hits;
-    }
-
-    // L2: RangeFilter ≤ s < Radius; IP, COSINE: Radius < s ≤ RangeFilter.
-    private bool IsTooFar(float score) =>
-        _request.Radius is { } radius && (_space.LargerScoreIsBetter ? !(score > radius) : !(score < radius));
-
-    private bool IsTooNear(float score) =>
-        _request.RangeFilter is { } bound && (_space.LargerScoreIsBetter ? score > bound : score < bound);
-
-    private static BitSet? Bits(VisibleRows visible, in VectorPart part)
-    {
-        if (visible.Allowed is null || (part.FirstRow & 63) == 0)
-        {
-            return visible.Slice(part.FirstRow, part.Rows);
-        }
-
-        // Parts made from single batches begin anywhere.
-        var bits = new BitSet(part.Rows);
-        for (var row = 0; row < part.Rows; row++)
-        {
-            bits.Set(row, visible.Allowed.Get(part.FirstRow + row));
-        }
-
-        return bits;
     }
 }

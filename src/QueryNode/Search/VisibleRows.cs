@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Bitmaps;
@@ -23,11 +24,17 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
 
     /// <summary>Selects the rows that were inserted at or before T, are neither expired nor deleted at T, and pass the filter.</summary>
     /// <param name="expired">Rows inserted at or before this timestamp have expired. Zero means none.</param>
-    public static VisibleRows At(
-        Segment segment, Timestamp at, ColumnPredicate? filter, Timestamp expired = default, CancellationToken ct = default)
+    /// <param name="among">If given, only these rows are considered. They must have been inserted at or before T.</param>
+    public static VisibleRows At(Segment segment, Timestamp at, ColumnPredicate? filter, Timestamp expired = default,
+        List<int>? among = null, CancellationToken ct = default)
     {
         var rows = segment.RowsAt(at);
-        var allowed = segment.InsertedAt(at);
+        var allowed = among is null ? segment.InsertedAt(at) : new BitSet(rows);
+        foreach (var row in CollectionsMarshal.AsSpan(among))
+        {
+            allowed!.Set(row, true);
+        }
+
         if (expired > Timestamp.Zero && segment.RowsAt(expired) is > 0 and var old)
         {
             var gone = segment.InsertedAt(expired);
@@ -49,7 +56,8 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
 
         if (filter is not null)
         {
-            var passing = Filter(segment, rows, filter, at.Value ^ ((ulong)segment.Id.Value << 32), ct);
+            var few = among is null ? filter.FindFew(segment.Postings.FindValues, rows) : allowed;
+            var passing = Filter(segment, rows, filter, few, at.Value ^ ((ulong)segment.Id.Value << 32), ct);
             allowed = allowed is null ? passing : passing.And(allowed);
         }
 
@@ -61,9 +69,9 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
         ? this with { Allowed = Allowed is null ? present : Allowed.Clone().And(present) }
         : this;
 
-    private static BitSet Filter(Segment segment, int rows, ColumnPredicate filter, ulong seed, CancellationToken ct)
+    private static BitSet Filter(Segment segment, int rows, ColumnPredicate filter, BitSet? few, ulong seed, CancellationToken ct)
     {
-        if (filter.FindFew(segment.Postings.FindValues, rows) is { } few)
+        if (few is not null)
         {
             var picked = new PickedRows(filter, few, seed, segment.FindWords);
             for (var row = few.NextSet(0); row >= 0;)
@@ -85,8 +93,20 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
         return bitmap.ToBitSet();
     }
 
-    /// <summary>The bitmap of <paramref name="count"/> rows starting at <paramref name="first"/>, which must be a multiple of 64.</summary>
-    public BitSet? Slice(int first, int count) => Allowed is null || (first == 0 && count == Allowed.Length)
-        ? Allowed
-        : BitSet.FromWords(Allowed.Words.Slice(first >> 6, ColumnPredicate.WordsFor(count)), count);
+    /// <summary>The bitmap of <paramref name="count"/> rows starting at <paramref name="first"/>.</summary>
+    public BitSet? Slice(int first, int count)
+    {
+        if (Allowed is null || (first == 0 && count == Allowed.Length))
+        {
+            return Allowed;
+        }
+
+        var bits = new BitSet(count);
+        for (var row = 0; row < count; row++)
+        {
+            bits.Set(row, Allowed.Get(first + row));
+        }
+
+        return bits;
+    }
 }

@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Index.Hnsw;
+using MiniMilvus.QueryNode.Segments;
+
+namespace MiniMilvus.QueryNode.Search;
+
+/// <summary>
+/// The segments of one read, wherever they are stored. <see cref="ReadView"/> serves those in memory, and <see cref="Cold.ColdRead"/> adds
+/// the others. The interface covers a set of segments, because they share a top-k threshold in memory and round trips in a bucket.
+/// </summary>
+internal interface ISegmentSource : IDisposable
+{
+    /// <summary>Presents each segment once, in views that are valid during their visit. Visits may run concurrently.</summary>
+    /// <param name="keys">If given, segments that cannot contain any of these keys may be skipped.</param>
+    Task VisitAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct);
+
+    /// <summary>Counts the visible rows, from the catalog where possible and otherwise with <paramref name="count"/>.</summary>
+    Task<long> CountAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct);
+
+    /// <summary>Offers each segment's candidates to the collector, from an index in storage or with <paramref name="search"/>.</summary>
+    Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct);
+
+    /// <summary>Fetches the output fields of the final rows, and returns a function that locates each row's columns.</summary>
+    Task<Func<FoundRow, RowRun>> FetchAsync(IReadOnlyList<FoundRow> rows, CancellationToken ct);
+}
+
+/// <summary>Identifies and orders a row without keeping its segment in memory.</summary>
+internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey Key, Timestamp Tick)
+{
+    /// <summary>Rows of one insert share a tick, and a restore puts the rows of many inserts into one.</summary>
+    public (Timestamp, long, int) LogOrder => (Tick, Segment.Value, Row);
+
+    public static FoundRow Of(Segment segment, int row) => new(segment.Id, row, segment.KeyOf(row), segment.TickOf(row));
+}
+
+/// <summary>What all reads of a node share.</summary>
+internal sealed record ReadServices(QueryNodeOptions Options, IComputePool Pool, MessageRoom Messages, HnswScratchPool Scratch);

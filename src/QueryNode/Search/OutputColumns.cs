@@ -1,0 +1,122 @@
+using System.Collections.Immutable;
+using System.Text;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.QueryNode.Segments;
+
+namespace MiniMilvus.QueryNode.Search;
+
+/// <summary>
+/// Builds the output columns for the final rows of a read. A row that is older than a field gets its default value, or null. A result that
+/// is too large to send is rejected before it is built: the size of vectors follows from the row count, and other values are measured.
+/// </summary>
+internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView view, ISegmentSource segments, ReadServices node)
+{
+    /// <summary>A result of up to this many rows is not worth a job on the compute pool.</summary>
+    public const int FewRows = 1024;
+
+    /// <summary>A key and a score.</summary>
+    private const int HitBytes = 12;
+
+    /// <summary>A <see cref="Hit"/> takes about twice the memory that <see cref="MessageRoom"/> assumes for its bytes.</summary>
+    private const int CollectingFactor = 2;
+
+    private readonly FieldSchema _key = view.Schema.PrimaryKey;
+    private readonly long _fixedBytes =
+        HitBytes + fields.Sum(f => view.Schema.Find(f) is { Type: DataType.FloatVector } v ? sizeof(float) * v.Dim : 0);
+
+    private readonly (FieldId Field, long DefaultBytes)[] _variable =
+    [
+        .. fields.Select(f => view.Schema.Find(f)).OfType<FieldSchema>()
+            .Where(f => f.Type is DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector)
+            .Select(f => (f.Id, f.DefaultValueJson is null ? 0 : ColumnTypes.Of(f).NewDefault(f, 1).EncodedBytesAt(0))),
+    ];
+
+    public static long Check(long rows, long bytes, int bytesMax = QueryNodeOptions.MessageBytesMax) => bytes <= bytesMax
+        ? bytes
+        : throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge, $"expected a result of at most {bytesMax} bytes, "
+            + $"found {rows} rows of {bytes / rows} or more; ask for fewer queries, rows or fields");
+
+    public void CheckRows(long rows) => Check(rows, rows * _fixedBytes, node.Options.ResultBytesMax);
+
+    /// <summary>Reserves memory before hits are collected. Values of variable length count as large.</summary>
+    public ValueTask ReserveHitsAsync(long hits, CancellationToken ct) => hits * HitBytes <= MessageRoom.SmallBytes
+        ? default
+        : node.Messages.EnterAsync(
+            CollectingFactor * Math.Min(_variable.Length > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
+
+    public Column KeysOf(List<FoundRow> rows) => _key.Type == DataType.Int64
+        ? new ScalarColumn<long>(_key.Id, DataType.Int64, rows.Select(r => r.Key.Number).ToArray())
+        : new StringColumn(_key.Id, rows.Select(r => r.Key.Text!).ToArray());
+
+    /// <param name="pageBytes">If positive, the rows after the key that reaches this size are removed from the list.</param>
+    public async ValueTask<ImmutableArray<Column>> ReadAsync(List<FoundRow> rows, long pageBytes, CancellationToken ct)
+    {
+        if (pageBytes > 0)
+        {
+            Cut(rows, pageBytes, _ => _fixedBytes);
+        }
+
+        CheckRows(rows.Count);
+        var runOf = fields.All(f => f == _key.Id || f == FieldId.Timestamp) ? _ => default : await segments.FetchAsync(rows, ct);
+        var bytes = rows.Count <= FewRows ? Measure() : await view.RunAsync(node.Pool, false, Measure, ct);
+        await node.Messages.EnterAsync(Check(rows.Count, bytes), ct);
+        return rows.Count <= FewRows && bytes <= MessageRoom.SmallBytes ? Gather() : await view.RunAsync(node.Pool, false, Gather, ct);
+
+        long Measure() => Cut(rows, pageBytes > 0 ? pageBytes : long.MaxValue, row => BytesOf(row, runOf));
+        ImmutableArray<Column> Gather() => [.. fields.Select(field => ColumnOf(field, rows, runOf))];
+    }
+
+    /// <returns>The size of the rows that remain.</returns>
+    private static long Cut(List<FoundRow> rows, long bytesMax, Func<FoundRow, long> bytesOf)
+    {
+        var (bytes, kept) = (0L, 0);
+        while (kept < rows.Count && (bytes < bytesMax || rows[kept].Key == rows[kept - 1].Key))
+        {
+            bytes += bytesOf(rows[kept++]);
+        }
+
+        rows.RemoveRange(kept, rows.Count - kept);
+        return bytes;
+    }
+
+    private long BytesOf(FoundRow row, Func<FoundRow, RowRun> runOf)
+    {
+        var (bytes, run) = (_fixedBytes, _variable.Length > 0 ? runOf(row) : default);
+        foreach (var (field, defaultBytes) in _variable)
+        {
+            bytes += field == _key.Id ? sizeof(int) + Encoding.UTF8.GetByteCount(row.Key.Text!)
+                : HitColumnGather.Find(run.Columns, field) is not { } column || (defaultBytes > 0 && column.IsNull(row.Row - run.FirstRow)) ? defaultBytes
+                : column.EncodedBytesAt(row.Row - run.FirstRow);
+        }
+
+        return bytes;
+    }
+
+    private Column ColumnOf(FieldId id, List<FoundRow> rows, Func<FoundRow, RowRun> runOf)
+    {
+        if (id == _key.Id || id == FieldId.Timestamp)
+        {
+            return id == _key.Id
+                ? KeysOf(rows)
+                : new ScalarColumn<long>(id, DataType.Int64, rows.Select(r => (long)r.Tick.Value).ToArray());
+        }
+
+        var field = view.Schema.Find(id) ?? throw MiniMilvusException.Invalid(
+            ErrorReason.FieldNotFound, $"collection {view.Schema.Name}: expected one of its fields, found field {id}");
+        var type = ColumnTypes.Of(field);
+        var builder = type.NewBuilder(field, rows.Count);
+        for (var i = 0; i < rows.Count; i++)
+        {
+            var run = runOf(rows[i]);
+            builder.Set(i, HitColumnGather.Find(run.Columns, id), rows[i].Row - run.FirstRow);
+        }
+
+        // A row without dynamic keys has an empty document, not a null one.
+        var column = builder.Build();
+        return field.IsDynamic || field.DefaultValueJson is not null ? column.FillNulls(type.NewDefault(field, 1)) : column;
+    }
+}

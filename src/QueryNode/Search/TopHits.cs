@@ -1,0 +1,107 @@
+using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+
+namespace MiniMilvus.QueryNode.Search;
+
+/// <param name="Score">The score as users see it.</param>
+/// <param name="Element">In a search by element, the position of the vector in the row's list.</param>
+internal readonly record struct Hit(FoundRow Row, float Score, int Element = 0);
+
+/// <summary>
+/// The best k hits of one query. Every kind of search ends here, so this is the only place that applies the range and the start of a page,
+/// breaks ties and removes duplicate keys (Q5). The result does not depend on the order of the offers. It is not thread-safe.
+/// </summary>
+/// <param name="threshold">The k-th best score, if k hits are already known elsewhere.</param>
+internal sealed class TopHits(SearchRequest request, float? threshold = null) : IComparer<Hit>
+{
+    private const int SpareHits = 64;
+
+    /// <summary>The hits are sorted again when they have grown by this fraction. More often would cost more than it saves.</summary>
+    private const int RefreshDivisor = 16;
+
+    private readonly SearchOptions _options = request.Options;
+    private readonly bool _isDistance = request.Metric.IsDistance();
+    private readonly int _k = request.TopK;
+    private readonly List<Hit> _hits = [];
+    private bool _isSorted = true;
+
+    /// <summary>No worse score can enter. It is null until k hits are known.</summary>
+    public float? Threshold { get; private set; } = threshold;
+
+    /// <summary>The number of hits at the last sort, which is a lower bound for the result.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>Whether this score, and therefore every worse one, is outside the radius or the top k.</summary>
+    public bool IsTooFar(float score) =>
+        (Threshold is { } worst && Compare(score, worst) > 0) || (_options.Radius is { } radius && Compare(score, radius) >= 0);
+
+    /// <summary>A cheap test that spares the caller the lookup of a row's key.</summary>
+    public bool Wants(float score) => !IsTooFar(score)
+        && (_options.RangeFilter is not { } inner || Compare(inner, score) <= 0)
+        && (_options.After is not { } after || Compare(after.Score, score) <= 0);
+
+    public void Offer(Hit hit)
+    {
+        var isOnEarlierPage = _options.After is { } after && Compare(after.Score, hit.Score) == 0
+            && (after.Key is not { } key || key.CompareTo(hit.Row.Key) >= 0);
+        if (isOnEarlierPage || !Wants(hit.Score))
+        {
+            return;
+        }
+
+        _isSorted = _isSorted && (_hits.Count == 0 || Compare(_hits[^1], hit) <= 0);
+        _hits.Add(hit);
+        if (_hits.Count >= (2L * _k) + SpareHits)
+        {
+            Sorted();
+        }
+    }
+
+    /// <summary>Offers the hits of another part of the search.</summary>
+    public void Merge(TopHits other)
+    {
+        other._hits.ForEach(Offer);
+        Refresh();
+    }
+
+    /// <summary>Sorts the hits if enough were added since the last sort, and returns the <see cref="Threshold"/>.</summary>
+    public float? Refresh()
+    {
+        if (_hits.Count < _k ? _hits.Count > (2 * Count) + SpareHits : Threshold is null || _hits.Count - _k > _k / RefreshDivisor)
+        {
+            Sorted();
+        }
+
+        return Threshold;
+    }
+
+    /// <summary>The hits so far, best first, with the best row of each key or element.</summary>
+    public List<Hit> Sorted()
+    {
+        if (!_isSorted)
+        {
+            _hits.Sort(this);
+        }
+
+        if (_hits.Count > Count)
+        {
+            var seen = new HashSet<(PrimaryKey, int)>(Math.Min(_hits.Count, _k));
+            _hits.RemoveAll(hit => seen.Count == _k || !seen.Add((hit.Row.Key, hit.Element)));
+            (Count, Threshold, _isSorted) = (_hits.Count, _hits.Count == _k ? _hits[^1].Score : Threshold, true);
+        }
+
+        return _hits;
+    }
+
+    /// <summary>Orders by score, then by key, then newest row first, then by element.</summary>
+    public int Compare(Hit a, Hit b)
+    {
+        var order = Compare(a.Score, b.Score);
+        order = order != 0 ? order : a.Row.Key.CompareTo(b.Row.Key);
+        order = order != 0 ? order : b.Row.LogOrder.CompareTo(a.Row.LogOrder);
+        return order != 0 ? order : a.Element.CompareTo(b.Element);
+    }
+
+    private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : b.CompareTo(a);
+}
