@@ -29,7 +29,7 @@ public sealed class DataNodeRole : IDisposable
     private readonly DataNodeOptions _options;
     private readonly Retry _retry;
     private readonly ILogger _log;
-    private readonly BufferBudget _budget;
+    private readonly MemoryQuota _budget;
     private readonly Metrics _metrics;
     private readonly NodeContext _context;
     private readonly IndexBuildJob _indexBuild;
@@ -54,10 +54,11 @@ public sealed class DataNodeRole : IDisposable
         {
             Failed = (what, pause, e) => Log.WillRetry(_log, what, pause, e.Message),
         };
-        _budget = new BufferBudget(options.BufferBytesMax);
+        _budget = memory.NewQuota(options.BufferBytesMax);
+        _budget.FullChanged += memory.AskForRelief; // Wakes every channel, to free its buffers or to resume reading.
         _metrics = new Metrics(_budget);
         var files = _files = new RetryingObjectStore(objects, _retry);
-        var slots = new WorkSlots(options.FlushConcurrency);
+        var slots = new MemoryQuota(options.FlushConcurrency); // Counts flushes, not bytes.
         var replay = new SegmentReplay(logReader, _retry);
         var flusher = new SegmentFlusher(catalog, files, flushing, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
         var deletes = new DeleteFlusher(files, flushing, replay, _live, time, _metrics, _log);
@@ -66,7 +67,7 @@ public sealed class DataNodeRole : IDisposable
         _indexBuild = new IndexBuildJob(catalog, files, graphs, compute, _live, memory, _retry, time, stations, _metrics, _log, options);
         _compute = compute;
         _gate = new LoadGate(_budget, options, time);
-        _compaction = new CompactionJob(files, compute, _live, _gate, time, stations, _metrics, _log);
+        _compaction = new CompactionJob(files, compute, _live, _gate, memory, time, stations, _metrics, _log);
     }
 
     /// <summary>

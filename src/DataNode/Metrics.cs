@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using MiniMilvus.Core;
-using MiniMilvus.DataNode.Flush;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.DataNode;
 
@@ -24,7 +24,7 @@ internal sealed class Metrics : IDisposable
     private readonly Counter<long> _purgedRows;
     private long _bufferedRows;
 
-    public Metrics(BufferBudget budget)
+    public Metrics(MemoryQuota budget)
     {
         _consumedRows = _meter.CreateCounter<long>("milvus_datanode_msg_rows_count", "rows", "Rows and deletes consumed from the log");
         _flushRequests = _meter.CreateCounter<long>(

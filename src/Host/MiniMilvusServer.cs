@@ -54,6 +54,8 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     /// <summary>Completes with the first failure of a role; whoever started the server stops it then.</summary>
     public Task<Exception> Failed => _roles.Failed;
 
+    internal MemoryBudget Memory => _roles.Memory;
+
     /// <summary>
     /// Starts the roles and returns when they serve. Errors: Conflict when another process owns the data folder or a
     /// port, Invalid for bad settings.

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Compaction;
@@ -24,7 +25,8 @@ public abstract class WoodpeckerEngine : IWoodpecker
     private readonly WoodpeckerOptions _options;
     private readonly TimeProvider _time;
     private readonly IStationSink _stations;
-    private readonly LocalLogs _logs;
+    private readonly LocalLogs _logs = new();
+    private readonly MemoryQuota _tails;
     private readonly EpochWatch _epochs;
     private readonly WriteAdmission _admission;
     private readonly CompactionLoop? _compaction;
@@ -40,7 +42,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
     {
         options.RequireSome();
         (_metadata, _backend, _options, _time, _stations) = (metadata, backend(metadata), options, time, stations);
-        _logs = new LocalLogs(options.TailBytesTotalMax);
+        _tails = options.NewQuota(options.TailBytesTotalMax);
         _epochs = new EpochWatch(metadata, _logs, options, time);
         _admission = new WriteAdmission(options, _backend, time);
         _compaction = CompactionLoop.TryCreate(_backend, metadata, _logs, options, time);
@@ -157,7 +159,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
             var segment = await _backend.CreateSegmentAsync(log, number, term, guard, ct);
 
             var start = new LogPosition(number, 0);
-            var tail = new LogTail(start, _options.TailBytesMax, _logs.TailMemory);
+            var tail = new LogTail(start, _options.TailBytesMax, _tails);
             var queue = new EntryQueue(log, _options, _backend, _admission, _time, start);
             var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time);
             var persister = new GroupPersister(log, guard, _stations);

@@ -1,5 +1,6 @@
 using System.ComponentModel.DataAnnotations;
 using Microsoft.Extensions.Configuration;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Woodpecker;
 
@@ -264,4 +265,11 @@ public sealed partial record WoodpeckerOptions
     /// <summary>How much of a sealed segment a reader takes with one request.</summary>
     [Range(4096, 1 << 30)]
     public int SealedReadBytes { get; init; } = 4 * 1024 * 1024;
+
+    private MemoryBudget? Memory { get; init; }
+
+    /// <summary>Returns options with which the log counts its buffers in <see cref="MemoryBudget.ReservedBytes"/>.</summary>
+    public WoodpeckerOptions CountedIn(MemoryBudget memory) => this with { Memory = memory };
+
+    internal MemoryQuota NewQuota(long bytesMax) => Memory?.NewQuota(bytesMax) ?? new MemoryQuota(bytesMax);
 }

@@ -75,11 +75,49 @@ public sealed class MemoryQuotaTests : IDisposable
         var budget = MemoryBudget.Unbounded;
         using var first = budget.NewQuota(10).Charge(7);
         using (budget.NewQuota().Charge(5))
+        using (budget.Charge(1))
         {
-            Assert.Equal(12, budget.ReservedBytes);
+            Assert.Equal(13, budget.ReservedBytes);
         }
 
         Assert.Equal(7, budget.ReservedBytes);
+    }
+
+    [Fact]
+    public void Becoming_full_and_free_again_is_reported_once_each()
+    {
+        var reports = new List<bool>();
+        _quota.FullChanged += () => reports.Add(_quota.IsFull);
+        using var held = _quota.Charge(99);
+        Array.ForEach([100, 120, 99, 0], bytes => held.Resize(bytes));
+        Assert.Equal([true, false], reports);
+        Assert.Equal(120, _quota.Peak);
+    }
+
+    [Fact]
+    public void A_share_grows_when_another_reservation_is_disposed()
+    {
+        using var held = _quota.Charge();
+        using (_quota.Charge())
+        {
+            Assert.False(held.TryAddWithinShare(51));
+        }
+
+        Assert.False(held.TryAddWithinShare(101));
+        Assert.True(held.TryAddWithinShare(100));
+    }
+
+    [Fact]
+    public async Task Concurrent_requests_stay_within_the_limit_and_leak_nothing()
+    {
+        await Parallel.ForAsync(0, 20_000, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (i, _) =>
+        {
+            using var held = await ReserveAsync(i % 70);
+            await Task.Yield();
+            held.TryAdd(10);
+        });
+        Assert.InRange(_quota.Peak, 69, 100);
+        Assert.Equal(0, _quota.Used);
     }
 
     private Task<Reservation> ReserveAsync(long bytes) => _quota.ReserveAsync(bytes, _deadline.Token).AsTask();

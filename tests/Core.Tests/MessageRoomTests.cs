@@ -74,6 +74,21 @@ public sealed class MessageRoomTests : IDisposable
         Assert.True(outside.IsCompletedSuccessfully);
     }
 
+    [Fact]
+    public async Task Messages_of_one_call_are_admitted_together_and_a_call_that_ended_holds_nothing()
+    {
+        var room = new MessageRoom(bytesMax: 3 * Large, () => _call);
+        var budget = new MemoryBudget(1, () => 0) { Messages = room };
+        var (first, ended, waiting) = (Enter(room, Large), Enter(room, Large), Enter(room, Large));
+        var again = room.EnterAsync(Large, CancellationToken.None).AsTask();
+        ended.Share.Dispose();
+        first.Share.Dispose();
+        await Task.WhenAll(ended.Entered, waiting.Entered, again).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(6 * Large, budget.ReservedBytes);
+        room.Leave();
+        Assert.Equal(0, budget.ReservedBytes);
+    }
+
     private (MessageRoom.Share Share, Task Entered) Enter(MessageRoom room, long bytes, CancellationToken ct = default)
     {
         _call = new MessageRoom.Share(room);

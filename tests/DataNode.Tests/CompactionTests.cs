@@ -3,11 +3,11 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Compaction;
-using MiniMilvus.DataNode.Flush;
 using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Segments;
@@ -430,7 +430,7 @@ public sealed partial class CompactionTests
         var retry = new Retry(world.Time, world.Options.RetryDelayMin, world.Options.RetryDelayMax);
         using var lease = new ChannelLease(World.PChannel, term, world.Coordinator, retry);
         var collector = new GarbageCollector(
-            world.View, [lease], world.Objects, new LiveAttempts(), world.Time, new Metrics(new BufferBudget(1)), NullLogger.Instance,
+            world.View, [lease], world.Objects, new LiveAttempts(), world.Time, new Metrics(new MemoryQuota(1)), NullLogger.Instance,
             world.Options);
         for (var i = 0; i < rounds; i++)
         {

@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Deletes;
@@ -18,7 +19,7 @@ public sealed class DeleteBufferTests
             Term = new Term(1), TimeTick = new Timestamp(7), CommitTick = new Timestamp(9), Transaction = new Timestamp(6), Body = body,
             Position = new LogPosition(2, 5), ResumePosition = new LogPosition(2, 4),
         };
-        var buffer = new DeleteBuffer();
+        using var buffer = new DeleteBuffer(MemoryBudget.Unbounded.Charge());
         buffer.Add(message, body, 0);
         var pending = buffer.Cut();
         Assert.Equal((new LogPosition(2, 4), new LogPosition(2, 6)), (pending.From, pending.Until));

@@ -2,13 +2,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Deletes;
-using MiniMilvus.DataNode.Flush;
 using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Segments;
@@ -298,7 +298,7 @@ public sealed class DeleteMergeTests
         var retry = new Retry(world.Time, world.Options.RetryDelayMin, world.Options.RetryDelayMax);
         using var lease = new ChannelLease(World.PChannel, term, world.Coordinator, retry);
         var collector = new GarbageCollector(
-            world.View, [lease], world.Objects, new LiveAttempts(), world.Time, new Metrics(new BufferBudget(1)), NullLogger.Instance,
+            world.View, [lease], world.Objects, new LiveAttempts(), world.Time, new Metrics(new MemoryQuota(1)), NullLogger.Instance,
             world.Options);
         for (var round = 0; round < 3; round++)
         {

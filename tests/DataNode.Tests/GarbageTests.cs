@@ -5,9 +5,9 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.DataNode.Channels;
-using MiniMilvus.DataNode.Flush;
 using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Storage.Catalog;
@@ -279,7 +279,7 @@ public sealed class GarbageTests
             new Retry(world.Time, world.Options.RetryDelayMin, world.Options.RetryDelayMax));
 
     internal static GarbageCollector Collector(World world, ChannelLease lease, LiveAttempts live, IObjectStore? files = null) =>
-        new(world.View, [lease], files ?? world.Objects, live, world.Time, new Metrics(new BufferBudget(1)), NullLogger.Instance,
+        new(world.View, [lease], files ?? world.Objects, live, world.Time, new Metrics(new MemoryQuota(1)), NullLogger.Instance,
             world.Options);
 
     private static Task PutAsync(World world, string key) =>

@@ -114,7 +114,8 @@ public sealed class PolicyTests
     {
         var time = new ManualTime();
         var policy = new SealPolicy(new DataNodeOptions { SealIdle = idleMinutes * Minute }, time);
-        var buffer = new WriteBuffer(new SegmentId(1), new CollectionId(10), new PartitionId(2), 1, default, time.GetTimestamp(), 0);
+        using var buffer = new WriteBuffer(new SegmentId(1), new CollectionId(10), new PartitionId(2), 1, default, time.GetTimestamp(), 0,
+            MemoryBudget.Unbounded.Charge());
         time.Advance(9 * Minute);
         Assert.Null(policy.Reason(buffer, 0, time.GetTimestamp()));
         var insert = (InsertBody)World.Insert(VChannel.Of(World.PChannel, buffer.Collection, 0), buffer.Segment, 1);

@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.DataNode.Channels;
-using MiniMilvus.DataNode.Flush;
 using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Segments;
@@ -139,7 +139,7 @@ public sealed class RepairTests
         using (var lease = new ChannelLease(World.PChannel, term, world.Coordinator, retry))
         {
             await new GarbageCollector(world.View, [lease], world.Objects, new LiveAttempts(), world.Time,
-                new Metrics(new BufferBudget(1)), NullLogger.Instance, world.Options).CollectAsync(lease, default);
+                new Metrics(new MemoryQuota(1)), NullLogger.Instance, world.Options).CollectAsync(lease, default);
         }
 
         Assert.Empty((await world.View.RefreshAsync(default)).DeleteFilesOf(shard));

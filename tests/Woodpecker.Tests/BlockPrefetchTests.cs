@@ -1,6 +1,6 @@
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Objects;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Tests;
 
@@ -21,8 +21,8 @@ public sealed class BlockPrefetchTests
             var random = new Random(seed);
             var units = new PrefetchUnits(
                 random.Next(0, 60), unit => 1 + (int)(unit * 37 % 130)) { Holds = true, Failures = random.Next(4) };
-            var budget = new ReadBudget(bytesMax: random.Next(0, 1500));
-            budget.Join(); // somebody else reads too
+            var budget = new MemoryQuota(bytesMax: random.Next(0, 1500));
+            using var otherReader = budget.Charge();
             await using var prefetch = new BlockPrefetch(
                 units, budget, Window, random.Next(1, Window + 1), units: random.Next(Math.Min(5, units.Units) + 1));
             for (var next = 0L; next < 100;)
@@ -32,7 +32,7 @@ public sealed class BlockPrefetchTests
                 while (!take.IsCompleted)
                 {
                     Assert.InRange(units.InFlight, 0, Window + 1);
-                    Assert.InRange(budget.ReservedBytes, 0, 1500);
+                    Assert.InRange(budget.Used, 0, 1500);
                     if (units.Held > 0)
                     {
                         units.Release(random.Next(units.Held));
@@ -61,7 +61,7 @@ public sealed class BlockPrefetchTests
     public async Task Prefetch_miss_is_read_again_on_demand()
     {
         var units = new PrefetchUnits(5, _ => 10);
-        await using var prefetch = new BlockPrefetch(units, new ReadBudget(10_000), Window, 1, units: 6);
+        await using var prefetch = new BlockPrefetch(units, new MemoryQuota(10_000), Window, 1, units: 6);
         for (var i = 0; i < 5; i++)
         {
             Assert.NotNull(await prefetch.ReadAsync(i, Never));
@@ -76,7 +76,7 @@ public sealed class BlockPrefetchTests
     public async Task Prefetch_wastes_few_requests_near_the_tail()
     {
         var units = new PrefetchUnits(1000, _ => 10);
-        await using var prefetch = new BlockPrefetch(units, new ReadBudget(10_000), Window, 1, 0);
+        await using var prefetch = new BlockPrefetch(units, new MemoryQuota(10_000), Window, 1, 0);
         for (var i = 0; i < 1000; i++)
         {
             Assert.NotNull(await prefetch.ReadAsync(i, Never));
@@ -111,7 +111,7 @@ public sealed class BlockPrefetchTests
         static async Task<(int Waits, int AskedForNothing, int InFlightMost)> ReadAllAsync(int expected)
         {
             var units = new PrefetchUnits(100, _ => 10) { Holds = true };
-            await using var prefetch = new BlockPrefetch(units, new ReadBudget(10_000), Window, 1, 0);
+            await using var prefetch = new BlockPrefetch(units, new MemoryQuota(10_000), Window, 1, 0);
             var waits = 0;
             for (var i = 0; i <= 100; i++)
             {
@@ -141,7 +141,7 @@ public sealed class BlockPrefetchTests
         foreach (var (isSlow, expected) in new[] { (false, Window + 1), (true, 2) })
         {
             var units = new PrefetchUnits(200, _ => 10) { Holds = true };
-            await using var prefetch = new BlockPrefetch(units, new ReadBudget(10_000), Window, 1, units: 200);
+            await using var prefetch = new BlockPrefetch(units, new MemoryQuota(10_000), Window, 1, units: 200);
             for (var i = 0; i < 100; i++)
             {
                 var take = prefetch.ReadAsync(i, Never).AsTask();
@@ -165,8 +165,8 @@ public sealed class BlockPrefetchTests
     [Fact]
     public async Task Demanded_reads_continue_if_the_read_budget_is_exhausted()
     {
-        var budget = new ReadBudget(1000);
-        Assert.True(budget.TryReserve(1000, 0));
+        var budget = new MemoryQuota(1000);
+        using var all = budget.Charge(1000);
         var units = new[] { new PrefetchUnits(50, _ => 10), new PrefetchUnits(50, _ => 10) };
         await using var first = new BlockPrefetch(units[0], budget, Window, Window, 50);
         await using var second = new BlockPrefetch(units[1], budget, Window, Window, 50);
@@ -177,13 +177,13 @@ public sealed class BlockPrefetchTests
         }
 
         Assert.Equal((50, 50), (units[0].Asked, units[1].Asked));
-        Assert.Equal(1000, budget.ReservedBytes);
+        Assert.Equal(1000, budget.Used);
     }
 
     [Fact]
     public async Task Reader_gets_at_most_its_share_of_the_read_budget()
     {
-        var budget = new ReadBudget(1000);
+        var budget = new MemoryQuota(1000);
         var units = new[] { new PrefetchUnits(50, _ => 90) { Holds = true }, new PrefetchUnits(50, _ => 90) { Holds = true } };
         await using var first = new BlockPrefetch(units[0], budget, 50, 50, 50);
         await using var second = new BlockPrefetch(units[1], budget, 50, 50, 50);
@@ -198,23 +198,23 @@ public sealed class BlockPrefetchTests
     public void Disposed_prefetch_cancels_its_requests_and_releases_its_budget() => Pump.Run(async () =>
     {
         var units = new PrefetchUnits(50, _ => 10) { Holds = true };
-        var budget = new ReadBudget(10_000);
+        var budget = new MemoryQuota(10_000);
         var prefetch = new BlockPrefetch(units, budget, Window, Window, 50);
         using var cancel = new CancellationTokenSource();
         var take = prefetch.ReadAsync(0, cancel.Token).AsTask();
         Assert.Equal(Window + 1, units.InFlight);
-        Assert.Equal(Window * 100, budget.ReservedBytes);
+        Assert.Equal(Window * 100, budget.Used);
         cancel.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => take);
         await prefetch.DisposeAsync();
-        Assert.Equal((0, 0L), (units.InFlight, budget.ReservedBytes));
+        Assert.Equal((0, 0L), (units.InFlight, budget.Used));
     });
 
     [Fact]
     public async Task Failed_prefetch_is_read_again_on_demand()
     {
         var units = new PrefetchUnits(20, _ => 10) { Failures = 3 };
-        await using var prefetch = new BlockPrefetch(units, new ReadBudget(10_000), Window, Window, 20);
+        await using var prefetch = new BlockPrefetch(units, new MemoryQuota(10_000), Window, Window, 20);
         for (var i = 0; i < 10; i++)
         {
             Assert.True((await prefetch.ReadAsync(i, Never))!.Value.Span.SequenceEqual(units.Content(i)));

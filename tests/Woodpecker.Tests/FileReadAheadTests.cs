@@ -1,8 +1,8 @@
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Local;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Tests;
 
@@ -31,7 +31,7 @@ public sealed class FileReadAheadTests
             var written = random.Next(0, 3000);
             await file.WriteAtAsync(0, content.AsMemory(0, written), Never);
             await using var ahead = new FileReadAhead(
-                await _disk.Mount().OpenAsync(name, DiskOpenMode.Read, Never), new ReadBudget(pieces * PieceBytes),
+                await _disk.Mount().OpenAsync(name, DiskOpenMode.Read, Never), new MemoryQuota(pieces * PieceBytes),
                 new(PieceBytes, HeadBytes, straightBytes, largeBytes));
             var at = 0;
             for (var step = 0; step < 200; step++)
@@ -95,21 +95,21 @@ public sealed class FileReadAheadTests
     public void Read_ahead_memory_is_bounded_over_all_readers() => Pump.Run(async () =>
     {
         var inner = new Scripted(20) { Yields = true };
-        var budget = new ReadBudget(3 * PieceBytes);
+        var budget = new MemoryQuota(3 * PieceBytes);
         await using var first = InPieces(inner, budget);
         await using var second = InPieces(inner, budget);
         for (var piece = 0; piece < 20; piece++)
         {
             await RequireAsync(first, inner, piece);
             await RequireAsync(second, inner, piece);
-            Assert.Equal(budget.ReservedBytes, first.ReservedBytes + second.ReservedBytes);
-            Assert.InRange(budget.ReservedBytes, piece == 0 ? 0 : PieceBytes, 3 * PieceBytes);
+            Assert.Equal(budget.Used, first.ReservedBytes + second.ReservedBytes);
+            Assert.InRange(budget.Used, piece == 0 ? 0 : PieceBytes, 3 * PieceBytes);
         }
 
         await first.ForgetAsync();
-        Assert.Equal(budget.ReservedBytes, second.ReservedBytes);
+        Assert.Equal(budget.Used, second.ReservedBytes);
         await second.DisposeAsync();
-        Assert.Equal(0, budget.ReservedBytes);
+        Assert.Equal(0, budget.Used);
     });
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class FileReadAheadTests
     {
         const int Large = 1000;
         var inner = new Scripted(20_000 / PieceBytes);
-        await using var ahead = new FileReadAhead(inner, new ReadBudget(100 * PieceBytes), new(PieceBytes, HeadBytes, Large, Large));
+        await using var ahead = new FileReadAhead(inner, new MemoryQuota(100 * PieceBytes), new(PieceBytes, HeadBytes, Large, Large));
         var at = 0;
         for (var block = 0; block < 5; block++)
         {
@@ -180,7 +180,7 @@ public sealed class FileReadAheadTests
         const int Block = 200;
         const int Piece = 2000;
         var inner = new Scripted(400);
-        await using var ahead = new FileReadAhead(inner, new ReadBudget(100 * Piece), new(Piece, Head: 100, Straight: 100, Large: 1000));
+        await using var ahead = new FileReadAhead(inner, new MemoryQuota(100 * Piece), new(Piece, Head: 100, Straight: 100, Large: 1000));
         var reads = new List<int>();
         for (var at = 0; at + Block + 8 <= inner.Content.Length; at += Block + 8)
         {
@@ -198,9 +198,9 @@ public sealed class FileReadAheadTests
         Assert.InRange(reads[^1], 10, 10 + (inner.Content.Length / Piece) + 3);
     }
 
-    private static FileReadAhead InPieces(IDiskFile inner, int pieces) => InPieces(inner, new ReadBudget(pieces * PieceBytes));
+    private static FileReadAhead InPieces(IDiskFile inner, int pieces) => InPieces(inner, new MemoryQuota(pieces * PieceBytes));
 
-    private static FileReadAhead InPieces(IDiskFile inner, ReadBudget budget) =>
+    private static FileReadAhead InPieces(IDiskFile inner, MemoryQuota budget) =>
         new(inner, budget, new(PieceBytes, PieceBytes, int.MaxValue, int.MaxValue));
 
     private static async Task RequireAsync(FileReadAhead ahead, Scripted inner, int piece)

@@ -4,8 +4,8 @@ using MiniMilvus.Core.Concurrency;
 namespace MiniMilvus.Core.Memory;
 
 /// <summary>
-/// How full the memory of a process is. Writes are slowed above <see cref="SlowFrom"/> and refused at 1, while reads go on; whoever can
-/// free memory is told and does. A part with a limit of its own (growing segments, say) counts as well: the fullest part decides.
+/// Tracks how full the process's memory is. Writes are throttled above <see cref="SlowFrom"/> and rejected at 1, while reads continue.
+/// Components with their own limit, such as growing segments, count as well: the fullest one decides.
 /// </summary>
 public sealed class MemoryBudget
 {
@@ -16,12 +16,13 @@ public sealed class MemoryBudget
     public static MemoryBudget Unbounded => new(long.MaxValue, static () => 0);
 
     private readonly Func<long> _usedBytes;
+    private readonly MemoryQuota _unlimited = new(long.MaxValue);
     private ImmutableArray<Func<double>> _parts = [];
     private ImmutableArray<AsyncSignal> _relief = [];
-    private long _reservedBytes;
+    private ImmutableArray<MemoryQuota> _quotas = [];
 
-    /// <param name="bytesMax">What the process may keep.</param>
-    /// <param name="usedBytes">What it keeps now.</param>
+    /// <param name="bytesMax">The limit of the process.</param>
+    /// <param name="usedBytes">Measures its current use.</param>
     public MemoryBudget(long bytesMax, Func<long> usedBytes) => (BytesMax, _usedBytes) = (bytesMax, usedBytes);
 
     public long BytesMax { get; }
@@ -35,18 +36,29 @@ public sealed class MemoryBudget
     public long UsedBytes => _usedBytes();
 
     /// <summary>The total of all reservations: the engine's own memory, managed and native, without that of a host program.</summary>
-    public long ReservedBytes => Volatile.Read(ref _reservedBytes);
+    public long ReservedBytes => _unlimited.Used + Messages.ReservedBytes + _quotas.Sum(q => q.Used);
 
-    /// <summary>Of the whole or of its fullest part, whichever is more: 0 = empty, 1 = full.</summary>
+    /// <summary>The fullness of the process or of its fullest component: 0 = empty, 1 = full.</summary>
     public double Fullness => Math.Max((double)UsedBytes / BytesMax, _parts.IsEmpty ? 0 : _parts.Max(p => p()));
 
     /// <summary>0 up to <see cref="SlowFrom"/>, 1 when full.</summary>
     public double Pressure => Math.Clamp((Fullness - SlowFrom) / (1 - SlowFrom), 0, 1);
 
-    /// <summary>Creates a quota whose reservations count in <see cref="ReservedBytes"/>.</summary>
-    public MemoryQuota NewQuota(long bytesMax = long.MaxValue) => new(bytesMax) { Budget = this };
+    /// <summary>Creates a quota and calls <see cref="Include"/>.</summary>
+    public MemoryQuota NewQuota(long bytesMax = long.MaxValue)
+    {
+        var quota = new MemoryQuota(bytesMax);
+        Include(quota);
+        return quota;
+    }
 
-    /// <summary>Wakes those who can free memory: for whoever meets pressure.</summary>
+    /// <summary>Counts a quota in <see cref="ReservedBytes"/>. It is never removed, so it must not belong to one request.</summary>
+    public void Include(MemoryQuota quota) => ImmutableInterlocked.Update(ref _quotas, static (all, one) => all.Add(one), quota);
+
+    /// <summary>Reserves memory that has no quota of its own.</summary>
+    public Reservation Charge(long bytes = 0) => _unlimited.Charge(bytes);
+
+    /// <summary>Wakes the components that can free memory.</summary>
     public void AskForRelief()
     {
         foreach (var signal in _relief)
@@ -59,10 +71,8 @@ public sealed class MemoryBudget
     /// <param name="fullness">0 = empty, 1 = full.</param>
     public void Watch(Func<double> fullness) => ImmutableInterlocked.Update(ref _parts, static (all, one) => all.Add(one), fullness);
 
-    /// <summary>The signal of somebody who can free memory.</summary>
+    /// <summary>Registers the signal of a component that can free memory.</summary>
     public void Join(AsyncSignal relief) => ImmutableInterlocked.Update(ref _relief, static (all, one) => all.Add(one), relief);
 
     public void Leave(AsyncSignal relief) => ImmutableInterlocked.Update(ref _relief, static (all, one) => all.Remove(one), relief);
-
-    internal void AddReserved(long bytes) => Interlocked.Add(ref _reservedBytes, bytes);
 }

@@ -1,64 +1,75 @@
 namespace MiniMilvus.Core.Memory;
 
-/// <summary>Bytes of a <see cref="MemoryQuota"/>, held until disposal. It is thread-safe and may be disposed more than once.</summary>
+/// <summary>
+/// Bytes of a <see cref="MemoryQuota"/>, held until disposal. It is thread-safe, and growing it takes no lock. Once disposed it stays
+/// empty, so work that finishes late cannot leak bytes.
+/// </summary>
 public sealed class Reservation : IDisposable
 {
+    private const long Disposed = -1;
     private readonly MemoryQuota _quota;
     private long _bytes;
-    private bool _disposed;
 
-    internal Reservation(MemoryQuota quota) => _quota = quota;
-
-    public long Bytes => Volatile.Read(ref _bytes);
-
-    /// <summary>Sets the size, even beyond the quota's limit. It does nothing after disposal, so late work cannot leak bytes.</summary>
-    public void Resize(long bytes)
+    /// <param name="bytes">Already added to the quota.</param>
+    internal Reservation(MemoryQuota quota, long bytes)
     {
-        lock (_quota.Gate)
-        {
-            Add(bytes - _bytes);
-        }
+        (_quota, _bytes) = (quota, bytes);
+        quota.CountReservations(1);
     }
+
+    public long Bytes => Math.Max(0, Volatile.Read(ref _bytes));
+
+    /// <summary>Sets the size, even beyond the quota's limit.</summary>
+    public void Resize(long bytes) => _quota.Add(Update(bytes, isRelative: false));
 
     /// <summary>Like <see cref="Resize"/>, but by a difference, which may be negative.</summary>
-    public void Add(long bytes)
+    public void Add(long bytes) => _quota.Add(Update(bytes, isRelative: true));
+
+    /// <summary>Adds the bytes if they fit in the quota.</summary>
+    public bool TryAdd(long bytes)
     {
-        lock (_quota.Gate)
+        if (!_quota.TryAdd(bytes))
         {
-            if (!_disposed)
-            {
-                ArgumentOutOfRangeException.ThrowIfLessThan(bytes, -_bytes);
-                Volatile.Write(ref _bytes, _bytes + bytes);
-                _quota.Add(bytes);
-            }
+            return false;
         }
+
+        Adopt(bytes);
+        return true;
     }
+
+    /// <summary>Like <see cref="TryAdd"/>, but limited to an equal share of the quota for each of its reservations.</summary>
+    public bool TryAddWithinShare(long bytes) => Bytes + bytes <= _quota.EqualShare && TryAdd(bytes);
 
     /// <summary>Takes over the bytes of another reservation of the same quota, and disposes that one.</summary>
-    public void Absorb(Reservation other)
+    public void Absorb(Reservation other) => Adopt(other._quota == _quota && other != this
+        ? other.Close()
+        : throw new ArgumentException("Expected another reservation of the same quota.", nameof(other)));
+
+    public void Dispose() => _quota.Add(-Close());
+
+    /// <summary>Takes bytes that the quota already counts. After disposal, it releases them.</summary>
+    private void Adopt(long bytes) => _quota.Add(Update(bytes, isRelative: true) - bytes);
+
+    /// <returns>The change in size.</returns>
+    private long Update(long bytes, bool isRelative)
     {
-        if (other._quota != _quota || other == this)
+        while (Volatile.Read(ref _bytes) is var before and not Disposed)
         {
-            throw new ArgumentException("Expected another reservation of the same quota.", nameof(other));
-        }
-
-        lock (_quota.Gate)
-        {
-            if (!_disposed)
+            var after = isRelative ? before + bytes : bytes;
+            ArgumentOutOfRangeException.ThrowIfNegative(after, nameof(bytes));
+            if (Interlocked.CompareExchange(ref _bytes, after, before) == before)
             {
-                Volatile.Write(ref _bytes, _bytes + Interlocked.Exchange(ref other._bytes, 0));
+                return after - before;
             }
-
-            other.Dispose();
         }
+
+        return 0;
     }
 
-    public void Dispose()
+    private long Close()
     {
-        lock (_quota.Gate)
-        {
-            Add(-_bytes);
-            _disposed = true;
-        }
+        var bytes = Interlocked.Exchange(ref _bytes, Disposed);
+        _quota.CountReservations(bytes == Disposed ? 0 : -1);
+        return Math.Max(0, bytes);
     }
 }

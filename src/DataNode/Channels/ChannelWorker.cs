@@ -29,7 +29,7 @@ internal sealed class ChannelWorker
         _context = context;
         _lease = lease;
         _seals = new SealPolicy(context.Options, context.Time);
-        _shards = new ShardSet(lease.Channel, context.Catalog, context.Log);
+        _shards = new ShardSet(lease.Channel, context.Catalog, context.Budget, context.Log);
         _jobs = new JobSet(_wake);
     }
 
@@ -108,7 +108,6 @@ internal sealed class ChannelWorker
         await using var reader = new ChannelReader(_context.LogReader, _lease.Channel, from, _context.Options, _context.Time, _context.Log);
         using var timer = _context.Time.CreateTimer(_ => Ring(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         using var cancelled = ct.Register(_wake.Pulse);
-        _context.Budget.Join(_wake);
         _context.Memory.Join(_wake);
         Task<LogEvent>? pending = null;
         try
@@ -166,7 +165,6 @@ internal sealed class ChannelWorker
         }
         finally
         {
-            _context.Budget.Leave(_wake);
             _context.Memory.Leave(_wake);
             stop.Cancel();
             await EndAsync(pending);
@@ -225,7 +223,7 @@ internal sealed class ChannelWorker
     }
 
     /// <summary>
-    /// The buffers are full: what is on its way out makes room; when nothing is, the largest growing buffer is let go. True = read on.
+    /// Frees buffer memory by uploading deletes or, if no upload is running, by evicting buffers. Returns true if reading may continue.
     /// </summary>
     private bool MakeRoom(MessageConsumer consumer, ShardScheduler scheduler, long now)
     {
@@ -238,10 +236,9 @@ internal sealed class ChannelWorker
         while (_context.Budget.IsFull && scheduler.UploadsInFlight == 0 && Largest() is var (shard, buffer))
         {
             scheduler.AskForSeal(shard, buffer, "memory", now);
-            var freed = buffer.Evict();
-            Log.BufferEvicted(_context.Log, buffer.Segment, shard.Channel, freed);
+            Log.BufferEvicted(_context.Log, buffer.Segment, shard.Channel, buffer.Bytes);
             _context.Metrics.Evicted();
-            _context.Budget.Refund(freed);
+            buffer.Evict();
         }
 
         return !_context.Budget.IsFull;
@@ -294,11 +291,11 @@ internal sealed class ChannelWorker
     {
         foreach (var shard in _shards.All)
         {
-            _context.Budget.Refund(shard.Deletes.Discard() + (shard.Deletes.InFlight?.Bytes ?? 0));
+            shard.Deletes.Dispose();
             foreach (var buffer in shard.Segments.Values)
             {
                 _context.Metrics.Buffered(buffer.IsDiscarded ? 0 : -buffer.Rows);
-                _context.Budget.Refund(buffer.Clear());
+                buffer.Dispose();
             }
         }
     }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.DataNode.Checkpoints;
-using MiniMilvus.DataNode.Deletes;
 using MiniMilvus.DataNode.Flush;
 
 namespace MiniMilvus.DataNode.Channels;
@@ -16,7 +15,7 @@ internal abstract record JobOutcome
     /// <param name="WasKept">False when the catalog no longer wanted it.</param>
     public sealed record SegmentDone(Shard Shard, WriteBuffer Buffer, bool WasKept) : JobOutcome;
 
-    public sealed record DeletesDone(Shard Shard, PendingDeletes Batch) : JobOutcome;
+    public sealed record DeletesDone(Shard Shard) : JobOutcome;
 
     public sealed record CheckpointDone(Shard Shard, ResumePoint Point, bool WasKept) : JobOutcome;
 

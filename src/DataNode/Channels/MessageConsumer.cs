@@ -33,7 +33,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 {
                     shard.Begin(
                         new WriteBuffer(create.Segment, create.Collection, create.Partition, create.SchemaVersion,
-                            ResumePoint.Before(message), now, LogBytes));
+                            ResumePoint.Before(message), now, LogBytes, context.Budget.Charge()));
                 }
 
                 break;
@@ -82,7 +82,8 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
 
             Log.SegmentWithoutBeginning(context.Log, insert.Segment, shard.Channel, message.Position);
             buffer = new WriteBuffer(
-                insert.Segment, insert.Collection, insert.Partition, insert.SchemaVersion, ResumePoint.Before(message), now, LogBytes);
+                insert.Segment, insert.Collection, insert.Partition, insert.SchemaVersion, ResumePoint.Before(message), now, LogBytes,
+                context.Budget.Charge());
             shard.Begin(buffer);
         }
 
@@ -98,7 +99,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         }
 
         LogBytes += insert.Rows.Bytes;
-        context.Budget.Charge(buffer.Add(insert.Rows, message.CommitTick, now));
+        buffer.Add(insert.Rows, message.CommitTick, now);
         context.Metrics.Consumed("insert", insert.Rows.Count);
         context.Metrics.Buffered(insert.Rows.Count);
         if (context.Stations.IsEnabled)
@@ -116,7 +117,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         }
 
         LogBytes += delete.Keys.Bytes;
-        context.Budget.Charge(shard.Deletes.Add(message, delete, now));
+        shard.Deletes.Add(message, delete, now);
         context.Metrics.Consumed("delete", delete.Keys.Count);
         if (shard.Deletes.Count >= context.Options.DeleteCountMax || shard.Deletes.Bytes >= context.Options.DeleteBytesMax)
         {

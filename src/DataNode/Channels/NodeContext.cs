@@ -11,5 +11,5 @@ namespace MiniMilvus.DataNode.Channels;
 /// <summary>What the channels of a node share.</summary>
 internal sealed record NodeContext(
     ILogReader LogReader, CatalogView Catalog, SegmentFlusher Flusher, Deletes.DeleteFlusher DeleteFlusher, ISealRequester Seals,
-    BufferBudget Budget, MemoryBudget Memory, Retry Retry, TimeProvider Time, IStationSink Stations, Metrics Metrics, ILogger Log,
+    MemoryQuota Budget, MemoryBudget Memory, Retry Retry, TimeProvider Time, IStationSink Stations, Metrics Metrics, ILogger Log,
     DataNodeOptions Options);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Checkpoints;
 using MiniMilvus.DataNode.Deletes;
@@ -15,6 +16,7 @@ internal sealed class Shard(
     CollectionId collection,
     ResumePoint committed,
     bool hasCheckpoint,
+    MemoryQuota buffers,
     ImmutableArray<(LogPosition From, LogPosition Until)> deletesInFiles)
 {
     private readonly Dictionary<SegmentId, WriteBuffer> _segments = [];
@@ -26,7 +28,7 @@ internal sealed class Shard(
     public bool HasCheckpoint { get; private set; } = hasCheckpoint;
     /// <summary>Unflushed segments, sealed ones too.</summary>
     public IReadOnlyDictionary<SegmentId, WriteBuffer> Segments => _segments;
-    public DeleteBuffer Deletes { get; } = new();
+    public DeleteBuffer Deletes { get; } = new(buffers.Charge());
     public bool IsDropped { get; set; }
     /// <summary>A message of its own came since its last checkpoint.</summary>
     public bool IsActive { get; set; }

@@ -78,7 +78,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         jobs.Start(async () =>
         {
             await context.DeleteFlusher.FlushAsync(lease, shard.Channel, shard.Collection, batch, ct);
-            return new JobOutcome.DeletesDone(shard, batch);
+            return new JobOutcome.DeletesDone(shard);
         });
     }
 
@@ -86,7 +86,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     {
         shard.IsDropped = true;
         shard.DeletesDue = false;
-        context.Budget.Refund(shard.Deletes.Discard());
+        shard.Deletes.Discard();
         foreach (var buffer in shard.Segments.Values.Where(b => !b.IsSealed).ToArray())
         {
             Discard(buffer);
@@ -118,7 +118,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
                 break;
             case JobOutcome.DeletesDone done:
                 UploadsInFlight--;
-                context.Budget.Refund(done.Shard.Deletes.Committed(done.Batch));
+                done.Shard.Deletes.Committed();
                 StartDueWork(done.Shard, consumed, now);
                 break;
             case JobOutcome.CheckpointDone done:
@@ -226,12 +226,12 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     private void Release(WriteBuffer buffer)
     {
         context.Metrics.Buffered(buffer.IsDiscarded ? 0 : -buffer.Rows);
-        context.Budget.Refund(buffer.Clear());
+        buffer.Dispose();
     }
 
     private void Discard(WriteBuffer buffer)
     {
         context.Metrics.Buffered(-buffer.Rows);
-        context.Budget.Refund(buffer.Discard());
+        buffer.Discard();
     }
 }

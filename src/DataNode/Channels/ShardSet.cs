@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.DataNode.Checkpoints;
 using MiniMilvus.Storage.Catalog;
@@ -12,7 +13,7 @@ namespace MiniMilvus.DataNode.Channels;
 /// is dropped (S5): the intent to create it preceded its CreateCollection, which lies above where reading began if the catalog did not
 /// show it then.
 /// </summary>
-internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, ILogger log)
+internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuota buffers, ILogger log)
 {
     private readonly Dictionary<VChannel, Shard> _shards = [];
 
@@ -64,7 +65,7 @@ internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, ILogger l
         var snapshot = catalog.Current;
         var checkpoint = snapshot.CheckpointOf(channel);
         var point = checkpoint is null ? default : new ResumePoint(checkpoint.Position, checkpoint.Tick);
-        return _shards[channel] = new Shard(channel, collection, point, checkpoint is not null,
+        return _shards[channel] = new Shard(channel, collection, point, checkpoint is not null, buffers,
             [.. snapshot.DeleteFilesOf(channel).Values.Where(f => f.Until > point.Position).Select(f => (f.From, f.Until))]);
     }
 

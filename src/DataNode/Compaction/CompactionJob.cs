@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -25,8 +26,8 @@ namespace MiniMilvus.DataNode.Compaction;
 /// Rows whose deletes are old enough are purged. The output records the log position up to which it includes deletes, so later deletes,
 /// including concurrent ones, are applied to it as to any other segment.
 /// </remarks>
-internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, TimeProvider time,
-    IStationSink stations, Metrics metrics, ILogger log)
+internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, MemoryBudget memory,
+    TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
     /// <param name="files">The shard's delete files that are old enough to purge their rows, in log order.</param>
     /// <param name="expiry">Selects the expired rows, which are omitted.</param>
@@ -41,6 +42,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         var intent = Intent(plan, new SegmentId(id), files);
         await lease.CommitAsync(new BeginCompaction(plan.Channel, lease.Term, intent), ct);
         await gate.WaitAsync(ct);
+        using var working = memory.Charge(plan.Inputs.Sum(s => s.Bytes)); // An estimate, which is high if the vectors are mapped.
         var selection = await RowSelection.MakeAsync(objects, compute, plan.Inputs, files, ct, expiry, importedUntil: importedUntil);
         var expired = plan.Inputs.Aggregate(expiry.Until, (last, s) => Timestamp.Later(last, s.ExpiredUntil));
         var output = intent with { State = SegmentState.Dropped, PurgedUntil = selection.PurgedUntil, ExpiredUntil = expired };

@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
@@ -11,10 +12,10 @@ internal readonly record struct BufferedDelete(PartitionId Partition, Column Key
 
 /// <summary>Deletes on their way into one file: all those of the shard with positions in [From, Until).</summary>
 internal sealed record PendingDeletes(
-    List<BufferedDelete> Deletes, long Count, long Bytes, LogPosition From, LogPosition Until, Timestamp MaxTick, ResumePoint ResumeFrom);
+    List<BufferedDelete> Deletes, long Count, LogPosition From, LogPosition Until, Timestamp MaxTick, ResumePoint ResumeFrom);
 
 /// <summary>The deletes of one shard that are in no committed delete file. The checkpoint may not pass the first of them (S7).</summary>
-internal sealed class DeleteBuffer
+internal sealed class DeleteBuffer(Reservation memory) : IDisposable
 {
     private List<BufferedDelete> _open = [];
     private ResumePoint _resumeFrom;
@@ -31,8 +32,7 @@ internal sealed class DeleteBuffer
     /// <summary>Where the first uncommitted delete can be read again.</summary>
     public ResumePoint? ResumeFrom => InFlight?.ResumeFrom ?? (Count > 0 ? _resumeFrom : null);
 
-    /// <returns>The bytes that it holds more than before.</returns>
-    public long Add(LogMessage message, DeleteBody body, long now)
+    public void Add(LogMessage message, DeleteBody body, long now)
     {
         if (Count == 0)
         {
@@ -47,13 +47,13 @@ internal sealed class DeleteBuffer
         _maxTick = Timestamp.Later(_maxTick, message.CommitTick);
         Count += body.Keys.Count;
         Bytes += bytes;
-        return bytes;
+        memory.Add(bytes);
     }
 
-    /// <summary>Closes what has come so far into a batch; one batch at a time.</summary>
+    /// <summary>Moves the open deletes into a batch. Only one batch may be in flight.</summary>
     public PendingDeletes Cut()
     {
-        InFlight = new PendingDeletes(_open, Count, Bytes, _from, _until, _maxTick, _resumeFrom);
+        InFlight = new PendingDeletes(_open, Count, _from, _until, _maxTick, _resumeFrom);
         _open = [];
         _maxTick = default;
         Count = 0;
@@ -61,20 +61,21 @@ internal sealed class DeleteBuffer
         return InFlight;
     }
 
-    /// <returns>The bytes freed: the batch is in a committed file.</returns>
-    public long Committed(PendingDeletes batch)
+    /// <summary>Releases the batch in flight, whose file has been committed.</summary>
+    public void Committed()
     {
         InFlight = null;
-        return batch.Bytes;
+        memory.Resize(Bytes);
     }
 
-    /// <summary>Lets the open deletes go: the collection is dropped. Returns the bytes freed.</summary>
-    public long Discard()
+    /// <summary>Releases the open deletes of a dropped collection.</summary>
+    public void Discard()
     {
-        var freed = Bytes;
+        memory.Add(-Bytes);
         _open = [];
         Count = 0;
         Bytes = 0;
-        return freed;
     }
+
+    public void Dispose() => memory.Dispose();
 }

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Garbage;
@@ -19,13 +20,13 @@ namespace MiniMilvus.DataNode.Flush;
 /// committed file.
 /// </summary>
 internal sealed class SegmentFlusher(
-    CatalogView catalog, IObjectStore objects, IComputePool compute, SegmentReplay replay, LiveAttempts live, BufferBudget budget,
-    WorkSlots slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
+    CatalogView catalog, IObjectStore objects, IComputePool compute, SegmentReplay replay, LiveAttempts live, MemoryQuota budget,
+    MemoryQuota slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
     /// <returns>False if the segment has been dropped or compacted.</returns>
     public async Task<bool> FlushAsync(ChannelLease lease, VChannel channel, WriteBuffer buffer, CancellationToken ct)
     {
-        using var slot = await slots.WaitAsync(ct);
+        using var slot = await slots.ReserveAsync(1, ct);
         if (buffer.Rows == 0 || buffer.IsDiscarded)
         {
             return await CommitAsync(lease, channel, Record(channel, buffer, SegmentState.Dropped), ct);
@@ -33,38 +34,23 @@ internal sealed class SegmentFlusher(
 
         var began = time.GetTimestamp();
         var record = Record(channel, buffer, SegmentState.Flushed) with { Rows = buffer.Rows };
-        var charged = 0L;
-        try
+        var batches = buffer.IsEvicted ? await TryReplayAsync(record, ct) : buffer.Batches;
+        if (batches is null)
         {
-            var batches = buffer.Batches;
-            if (buffer.IsEvicted)
-            {
-                var again = await TryReplayAsync(record, ct);
-                if (again is null)
-                {
-                    return false;
-                }
-
-                charged = again.Sum(b => b.Rows.Bytes);
-                budget.Charge(charged);
-                batches = again;
-            }
-
-            using var attempt = live.Begin();
-            record = await UploadAsync(lease, attempt, record, batches, ct);
-            var kept = await CommitAsync(lease, channel, record, ct);
-            if (kept)
-            {
-                Log.SegmentFlushed(log, record.Id, channel, record.Rows, record.Bytes);
-                metrics.Flushed("insert", record.Rows, record.Bytes, time.GetElapsedTime(began));
-            }
-
-            return kept;
+            return false;
         }
-        finally
+
+        using var replayed = budget.Charge(buffer.IsEvicted ? batches.Sum(b => b.Rows.Bytes) : 0);
+        using var attempt = live.Begin();
+        record = await UploadAsync(lease, attempt, record, batches, ct);
+        var kept = await CommitAsync(lease, channel, record, ct);
+        if (kept)
         {
-            budget.Refund(charged);
+            Log.SegmentFlushed(log, record.Id, channel, record.Rows, record.Bytes);
+            metrics.Flushed("insert", record.Rows, record.Bytes, time.GetElapsedTime(began));
         }
+
+        return kept;
     }
 
     /// <summary>
@@ -74,22 +60,14 @@ internal sealed class SegmentFlusher(
     /// <returns>False if the segment has been dropped or compacted.</returns>
     public async Task<bool> RepairAsync(ChannelLease lease, SegmentRecord damaged, CancellationToken ct)
     {
-        using var slot = await slots.WaitAsync(ct);
+        using var slot = await slots.ReserveAsync(1, ct);
         var known = catalog.Current.SegmentsOf(damaged.Collection);
         var logged = Logged(damaged, LogPosition.Beginning).ToList();
         var batches = await replay.CollectAsync(damaged, logged, ct);
-        var charged = batches.Sum(b => b.Rows.Bytes);
-        budget.Charge(charged);
-        try
-        {
-            using var attempt = live.Begin();
-            return await CommitAsync(lease, damaged.Channel,
-                await UploadAsync(lease, attempt, damaged with { IsDamaged = false, Indexes = [] }, batches, ct), ct);
-        }
-        finally
-        {
-            budget.Refund(charged);
-        }
+        using var replayed = budget.Charge(batches.Sum(b => b.Rows.Bytes));
+        using var attempt = live.Begin();
+        return await CommitAsync(lease, damaged.Channel,
+            await UploadAsync(lease, attempt, damaged with { IsDamaged = false, Indexes = [] }, batches, ct), ct);
 
         IEnumerable<LoggedSegment> Logged(SegmentRecord segment, LogPosition deletesUntil)
         {

@@ -93,7 +93,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         var count = deletes.Sum(d => (long)d.Keys.Count);
         if (file.Matched is not null)
         {
-            return new PendingDeletes(deletes, count, 0, file.From, file.Until, file.MaxTick, default); // also what a merge left out
+            return new PendingDeletes(deletes, count, file.From, file.Until, file.MaxTick, default); // also what a merge left out
         }
 
         var first = 0;
@@ -103,7 +103,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         }
 
         return count == file.Deletes
-            ? new PendingDeletes([.. deletes.Skip(first)], count, 0, file.From, file.Until, file.MaxTick, default)
+            ? new PendingDeletes([.. deletes.Skip(first)], count, file.From, file.Until, file.MaxTick, default)
             : throw MiniMilvusException.Corrupted(
                 $"{file.Path}: expected {file.Deletes} deletes between {file.From} and {file.Until}, found {count} on replay (T4)");
     }

@@ -1,5 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Checkpoints;
@@ -20,7 +21,8 @@ internal sealed class WriteBuffer(
     int schemaVersion,
     ResumePoint resumeFrom,
     long now,
-    long logBytes)
+    long logBytes,
+    Reservation memory) : IDisposable
 {
     private List<BufferedRows> _batches = [];
 
@@ -35,8 +37,7 @@ internal sealed class WriteBuffer(
     public long CreatedAt { get; } = now;
     public long LastRowAt { get; private set; } = now;
     public long Rows { get; private set; }
-    /// <summary>The bytes currently held, as charged to the memory budget.</summary>
-    public long Bytes { get; private set; }
+    public long Bytes => memory.Bytes;
     public IReadOnlyList<BufferedRows> Batches => _batches;
     public bool IsEvicted { get; private set; }
     public bool IsSealed { get; private set; }
@@ -47,20 +48,15 @@ internal sealed class WriteBuffer(
     /// <summary>The position of the segment's Flush message.</summary>
     public LogPosition End { get; private set; }
 
-    /// <returns>The number of bytes added to the buffer.</returns>
-    public long Add(RowBatch rows, Timestamp commitTick, long at)
+    public void Add(RowBatch rows, Timestamp commitTick, long at)
     {
         Rows += rows.Count;
         LastRowAt = at;
-        if (IsEvicted)
+        if (!IsEvicted)
         {
-            return 0;
+            _batches.Add(new BufferedRows(rows, commitTick));
+            memory.Add(rows.Bytes);
         }
-
-        var bytes = rows.Bytes;
-        _batches.Add(new BufferedRows(rows, commitTick));
-        Bytes += bytes;
-        return bytes;
     }
 
     public void Seal(LogPosition end)
@@ -69,26 +65,22 @@ internal sealed class WriteBuffer(
         End = end;
     }
 
-    /// <summary>Releases the rows and returns the number of bytes freed.</summary>
-    public long Evict()
+    public void Evict()
     {
         IsEvicted = true;
-        return Clear();
+        Dispose();
     }
 
-    /// <inheritdoc cref="Evict"/>
-    public long Discard()
+    public void Discard()
     {
         IsDiscarded = true;
-        return Clear();
+        Dispose();
     }
 
-    /// <summary>Releases the rows after the flush and returns the number of bytes freed.</summary>
-    public long Clear()
+    /// <summary>Releases the rows. The segment's description stays valid.</summary>
+    public void Dispose()
     {
-        var freed = Bytes;
-        Bytes = 0;
         _batches = [];
-        return freed;
+        memory.Dispose();
     }
 }

@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
@@ -14,7 +15,8 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
     private const int SlotsMax = 64;
 
     /// <summary>Returns null for local storage, whose files are mapped directly.</summary>
-    public async Task<CachingObjectStore?> OpenAsync(IObjectStore bucket, IMetaStore meta, TimeProvider time, CancellationToken ct)
+    public async Task<CachingObjectStore?> OpenAsync(
+        IObjectStore bucket, IMetaStore meta, MemoryBudget memory, TimeProvider time, CancellationToken ct)
     {
         if (options.StorageType != StorageType.Remote)
         {
@@ -24,6 +26,7 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         var deployment = await DeploymentMark.FindIdAsync(meta, ct) ?? "";
         var cache = owned.Add(await CachingObjectStore.OpenAsync(bucket, deployment, OpenDisk(), options.Cache, time, logger, ct));
         owned.Add(CacheMetrics.Observe(cache, options.Tariff));
+        memory.Include(cache.Memory);
         return cache;
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using Grpc.Core;
 using MiniMilvus.Coordinator;
@@ -94,6 +95,8 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
 
     public Task<Exception> Failed => _failed.Task;
 
+    public MemoryBudget Memory => memory;
+
     /// <summary>Who may do what; known once the stores are open.</summary>
     public AccessControl Access { get; private set; } = null!;
 
@@ -177,6 +180,8 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
                 options, _meta, _time, _owned, e => StopFor("log store", e), logs.CreateLogger("MiniMilvus.Host"), ct);
         }
 
+        _owned.Add(new Meter("MiniMilvus.Memory")).CreateObservableGauge(
+            "minimilvus_memory_reserved_bytes", () => memory.ReservedBytes, "bytes", "Memory reserved for data, indexes, buffers and jobs");
         _catalog = new CatalogView(_meta, _time);
         Access = new AccessControl(_catalog, options.Security.DefaultRootPassword, _time);
         if (options.Roles == Roles.LogStore)
@@ -185,7 +190,7 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         }
 
         _logStores = new StoreDirectory(_meta.RangeAsync, _owned.Add(new LogStoreConnections(Connect, _time, tls)).Connect, _time);
-        _woodpecker = await stores.OpenLogAsync(_meta, _objects, _logStores, logs.CreateLogger("MiniMilvus.Woodpecker"), ct);
+        _woodpecker = await stores.OpenLogAsync(_meta, _objects, _logStores, memory, logs.CreateLogger("MiniMilvus.Woodpecker"), ct);
         Version = options.Has(Roles.Coordinator)
             ? await ClusterVersion.OpenAsync(options, _meta, _logStores, _time, logs.CreateLogger("MiniMilvus.Host"), ct) : null;
     }
@@ -274,7 +279,8 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         {
             searching = _owned.Add(new ThreadComputePool("query", Environment.ProcessorCount + 1));
             var building = _owned.Add(new ThreadComputePool("graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs));
-            var cache = await new QueryCache(options, _owned, _logs.CreateLogger("MiniMilvus.Cache")).OpenAsync(files, _meta, _time, ct);
+            var cache = await new QueryCache(options, _owned, _logs.CreateLogger("MiniMilvus.Cache"))
+                .OpenAsync(files, _meta, memory, _time, ct);
             Cluster.Cache = cache;
             _queryNode = new QueryNodeRole(
                 Hooks.QueryLog(queryReads), _catalog, cache ?? (IObjectStore)files, _coordinator, searching, building, memory, _time,

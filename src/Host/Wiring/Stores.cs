@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Disk;
@@ -169,9 +170,10 @@ internal sealed class Stores(
 
     /// <param name="stores">Of the metadata; they are used where the settings say so, or where a segment has been written to them.</param>
     public async Task<IWoodpecker> OpenLogAsync(
-        IMetaStore meta, IObjectStore objects, ILogStores stores, ILogger logger, CancellationToken ct)
+        IMetaStore meta, IObjectStore objects, ILogStores stores, MemoryBudget memory, ILogger logger, CancellationToken ct)
     {
         IWoodpecker log;
+        var settings = options.Woodpecker.CountedIn(memory);
         var isLocal = options.StorageType == StorageType.Local;
         var fence = isLocal
             ? null
@@ -185,17 +187,16 @@ internal sealed class Stores(
 
         if (options.Woodpecker.IsReplicated || (await stores.ListAsync(ct)).Count > 0)
         {
-            log = new QuorumWoodpecker(stores, objects, isLocal ? _disk : null, meta, options.Woodpecker, time, stations, Self,
+            log = new QuorumWoodpecker(stores, objects, isLocal ? _disk : null, meta, settings, time, stations, Self,
                 fence ?? ObjectFence.ConditionalPut, logger);
         }
         else if (!isLocal)
         {
-            log = new ObjectWoodpecker(
-                objects, meta, options.Woodpecker, time, stations, Self, fence ?? ObjectFence.ConditionalPut, logger);
+            log = new ObjectWoodpecker(objects, meta, settings, time, stations, Self, fence ?? ObjectFence.ConditionalPut, logger);
         }
         else
         {
-            log = new LocalWoodpecker(_disk!, meta, options.Woodpecker, time, stations, Self, logger);
+            log = new LocalWoodpecker(_disk!, meta, settings, time, stations, Self, logger);
         }
 
         resources.Add(log);

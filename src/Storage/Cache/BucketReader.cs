@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Storage.Cache;
@@ -7,11 +8,11 @@ namespace MiniMilvus.Storage.Cache;
 internal sealed class BucketReader(IObjectStore bucket)
 {
     public const int ChunkBytes = 4 << 20;
-    private readonly Permits _chunks = new(4);
-    private readonly Permits _inFlight = new(CachingObjectStore.RequestsMax);
+    private readonly MemoryQuota _chunks = new(4);
+    private readonly MemoryQuota _inFlight = new(CachingObjectStore.RequestsMax);
 
     /// <summary>Leaves the other half of the requests to range reads.</summary>
-    private readonly Permits _wholeObjects = new(CachingObjectStore.RequestsMax / 2);
+    private readonly MemoryQuota _wholeObjects = new(CachingObjectStore.RequestsMax / 2);
 
     private long _requests, _bytes;
 
@@ -21,7 +22,7 @@ internal sealed class BucketReader(IObjectStore bucket)
 
     public async ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct)
     {
-        using var permit = await _wholeObjects.TakeAsync(ct);
+        using var permit = await _wholeObjects.ReserveAsync(1, ct);
         return Count(await SendAsync(() => bucket.GetAsync(key, ct), ct));
     }
 
@@ -31,25 +32,18 @@ internal sealed class BucketReader(IObjectStore bucket)
     /// <summary>Asks for the object's size only if the first chunk is full, so a small object takes one round trip.</summary>
     public async ValueTask<CachedFile?> TryDownloadAsync(string key, DiskTier disk, CancellationToken ct)
     {
-        Permits.Permit? permit = await _chunks.TakeAsync(ct);
-        try
+        using var permit = await _chunks.ReserveAsync(1, ct);
+        var first = await GetRangeAsync(key, 0, ChunkBytes, ct);
+        var bytes = first.Length < ChunkBytes
+            ? first.Length
+            : (await SendAsync(() => bucket.HeadAsync(key, ct), ct) ?? throw ObjectKeys.NotFound(key)).Bytes;
+        return await disk.TryWriteAsync(key, bytes, async write =>
         {
-            var first = await GetRangeAsync(key, 0, ChunkBytes, ct);
-            var bytes = first.Length < ChunkBytes
-                ? first.Length
-                : (await SendAsync(() => bucket.HeadAsync(key, ct), ct) ?? throw ObjectKeys.NotFound(key)).Bytes;
-            return await disk.TryWriteAsync(key, bytes, async write =>
-            {
-                await write(RequireLength(key, first, bytes));
-                permit?.Dispose();
-                (first, permit) = (default, null);
-                await CopyRestAsync(key, bytes, write, ct);
-            }, ct);
-        }
-        finally
-        {
-            permit?.Dispose();
-        }
+            await write(RequireLength(key, first, bytes));
+            first = default;
+            permit.Dispose();
+            await CopyRestAsync(key, bytes, write, ct);
+        }, ct);
     }
 
     /// <summary>Fetches chunks in parallel and writes them in order. Permits are taken in that order too, which avoids deadlock.</summary>
@@ -60,7 +54,7 @@ internal sealed class BucketReader(IObjectStore bucket)
         {
             for (long offset = ChunkBytes; offset < bytes && !hasFailed; offset += ChunkBytes)
             {
-                last = CopyAsync(offset, last, await _chunks.TakeAsync(ct));
+                last = CopyAsync(offset, last, await _chunks.ReserveAsync(1, ct));
             }
         }
         finally
@@ -68,7 +62,7 @@ internal sealed class BucketReader(IObjectStore bucket)
             await last;
         }
 
-        async Task CopyAsync(long offset, Task previous, Permits.Permit permit)
+        async Task CopyAsync(long offset, Task previous, Reservation permit)
         {
             try
             {
@@ -97,7 +91,7 @@ internal sealed class BucketReader(IObjectStore bucket)
 
     private async ValueTask<T> SendAsync<T>(Func<ValueTask<T>> request, CancellationToken ct)
     {
-        using var permit = await _inFlight.TakeAsync(ct);
+        using var permit = await _inFlight.ReserveAsync(1, ct);
         Interlocked.Increment(ref _requests);
         return await request();
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
@@ -31,7 +32,8 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
 
     private CachingObjectStore(IObjectStore bucket, string deployment, IDisk? disk, CacheOptions options, TimeProvider time, ILogger logger)
     {
-        (Bucket, _reader, _memory) = (bucket, new BucketReader(bucket), new MemoryTier(options.MemoryBytesMax, time));
+        Memory = new MemoryQuota(options.MemoryBytesMax);
+        (Bucket, _reader, _memory) = (bucket, new BucketReader(bucket), new MemoryTier(Memory, time));
         _disk = disk is null || options.DiskBytesMax <= 0
             ? null
             : new DiskTier(disk, options.DiskBytesMax, Crc32C.Of(Encoding.UTF8.GetBytes(deployment)), _lock, time, logger);
@@ -39,6 +41,9 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
 
     /// <summary>The underlying store, for mutable objects.</summary>
     public IObjectStore Bucket { get; }
+
+    /// <summary>The quota of the memory tier.</summary>
+    public MemoryQuota Memory { get; }
 
     /// <summary>What the disk tier can hold now: 0 if it is absent or failing, and less than its limit if space is short.</summary>
     public long DiskBytesMax => _disk?.Capacity ?? 0;
@@ -56,7 +61,7 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
             {
                 return (_disk?.Statistics ?? default) with
                 {
-                    Hits = _hits, Misses = _misses, Requests = _reader.Requests, FetchedBytes = _reader.Bytes, MemoryBytes = _memory.Bytes,
+                    Hits = _hits, Misses = _misses, Requests = _reader.Requests, FetchedBytes = _reader.Bytes, MemoryBytes = Memory.Used,
                 };
             }
         }

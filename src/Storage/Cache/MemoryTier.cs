@@ -1,7 +1,9 @@
+using MiniMilvus.Core.Memory;
+
 namespace MiniMilvus.Storage.Cache;
 
 /// <summary>An LRU cache of small objects and ranges, which also expire when unused. The caller holds the cache's lock.</summary>
-internal sealed class MemoryTier(long bytesMax, TimeProvider time)
+internal sealed class MemoryTier(MemoryQuota quota, TimeProvider time)
 {
     /// <summary>The key, the list node and the dictionary slot: a tiny range costs more than its content.</summary>
     private const int OverheadBytes = 256;
@@ -9,8 +11,7 @@ internal sealed class MemoryTier(long bytesMax, TimeProvider time)
     private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(1);
     private readonly Dictionary<CacheKey, LinkedListNode<Entry>> _entries = [];
     private readonly LinkedList<Entry> _oldestFirst = [];
-
-    public long Bytes { get; private set; }
+    private readonly Reservation _memory = quota.Charge();
 
     public bool TryGet(CacheKey key, out ReadOnlyMemory<byte> content)
     {
@@ -30,19 +31,19 @@ internal sealed class MemoryTier(long bytesMax, TimeProvider time)
     public void Add(CacheKey key, ReadOnlyMemory<byte> content)
     {
         var entry = new Entry(key, content, time.GetTimestamp());
-        if (entry.Bytes > bytesMax / 8 || _entries.ContainsKey(key))
+        if (entry.Bytes > quota.BytesMax / 8 || _entries.ContainsKey(key))
         {
             return;
         }
 
         _entries[key] = _oldestFirst.AddLast(entry);
-        Bytes += entry.Bytes;
+        _memory.Add(entry.Bytes);
         Trim();
     }
 
     public void Trim()
     {
-        while (_oldestFirst.First is { } oldest && (Bytes > bytesMax || time.GetElapsedTime(oldest.Value.UsedAt) >= s_idleMax))
+        while (_oldestFirst.First is { } oldest && (quota.Used > quota.BytesMax || time.GetElapsedTime(oldest.Value.UsedAt) >= s_idleMax))
         {
             Remove(oldest);
         }
@@ -59,7 +60,7 @@ internal sealed class MemoryTier(long bytesMax, TimeProvider time)
     {
         _oldestFirst.Remove(node);
         _entries.Remove(node.Value.Key);
-        Bytes -= node.Value.Bytes;
+        _memory.Add(-node.Value.Bytes);
     }
 
     private record struct Entry(CacheKey Key, ReadOnlyMemory<byte> Content, long UsedAt)

@@ -106,6 +106,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
             Emit(Station.TermBegun);
             owner.Checkpointer =
                 checkpoints is null ? null : new RecoveryCheckpointer(channel, recovery, checkpoints, owner._archive, options, time);
+            tail.CountIn(memory);
             owner._running = owner.RunAsync(
                 ticks, new SegmentStage(assignment.Term, options, coordinator, recovery.Shards), time, stations);
             return owner;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
@@ -34,21 +35,15 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
     private readonly List<Cursor> _cursors = [];
     private readonly AsyncSignal _changed = new();
     private long _firstIndex;
-    private long _bytes;
+    private Reservation _memory = new MemoryQuota(bytesMax).Charge();
     private LogPosition _start = start;
     private TimeTick _tick;
     private Exception? _closed;
 
-    public long Bytes
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _bytes;
-            }
-        }
-    }
+    public long Bytes => _memory.Bytes;
+
+    /// <summary>Counts the messages until <see cref="Close"/>. Called after recovery, which drops buffers without closing them.</summary>
+    public void CountIn(MemoryBudget budget) => _memory = budget.Charge(Bytes);
 
     /// <summary>The newest messages, at most <paramref name="count"/>, in log order.</summary>
     public IReadOnlyList<(LogMessage Message, long Bytes)> Last(int count)
@@ -65,12 +60,12 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         lock (_lock)
         {
             _messages.Add((message, bytes));
-            _bytes += bytes;
+            _memory.Add(bytes);
 
             // A confirmed message is a tick of its own: everything stamped before it is durable too (W2, T1).
             _tick = new TimeTick(message.Term, message.TimeTick, message.Position.Next);
             Evict(bytesMax, Timestamp.Max);
-            if (_bytes > TakenBytesMax && SlowestIndex() is { } slowest)
+            if (Bytes > TakenBytesMax && SlowestIndex() is { } slowest)
             {
                 Evict(TakenBytesMax, Timestamp.Max, slowest);
             }
@@ -101,6 +96,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         lock (_lock)
         {
             _closed ??= reason;
+            _memory.Dispose();
         }
 
         _changed.Pulse();
@@ -135,11 +131,11 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
     /// <summary>Evicts the oldest messages below both a timestamp and an index, until at most <paramref name="bytes"/> remain.</summary>
     private void Evict(long bytes, Timestamp before, long beforeIndex = long.MaxValue)
     {
-        while (_bytes > bytes && _messages.Count - _head > 1 && _messages[_head].Message.TimeTick < before && _firstIndex < beforeIndex)
+        while (Bytes > bytes && _messages.Count - _head > 1 && _messages[_head].Message.TimeTick < before && _firstIndex < beforeIndex)
         {
             var (evicted, size) = _messages[_head];
             _messages[_head++] = default;
-            _bytes -= size;
+            _memory.Add(-size);
             _firstIndex++;
             _start = evicted.Position.Next;
         }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.LogStore;
 
@@ -15,9 +16,8 @@ namespace MiniMilvus.Transport;
 /// <param name="stream">The socket's stream, which may be encrypted.</param>
 internal sealed class AppendSession(Socket socket, Stream stream, ILogStore store)
 {
-    private readonly object _gate = new(); // a Lock cannot be waited for
     private readonly Lock _answering = new();
-    private long _underWayBytes;
+    private readonly MemoryQuota _inFlight = new(TransportLimits.RequestBytesMax);
 
     /// <summary>Until the client leaves, or the socket is closed.</summary>
     public void Run()
@@ -32,9 +32,13 @@ internal sealed class AppendSession(Socket socket, Stream stream, ILogStore stor
                 break;
             }
 
-            var waitsForRest = Enter(frame.BlockBytes) && frame.HasMore;
+            // Blocking this thread fills the client's socket, which is the backpressure.
+            var memory = _inFlight.ReserveAsync(frame.BlockBytes, over.Token).AsTask().GetAwaiter().GetResult();
+
+            // Above half of the quota, an append that waits for later messages could keep them out.
+            var waitsForRest = frame.HasMore && _inFlight.Used <= _inFlight.BytesMax / 2;
             OwnThread.WaitFor(writes: true, flushes: !waitsForRest && !HasMore()); // what comes while it flushes shares the next flush
-            _ = AppendAsync(frame, bytes, waitsForRest, over.Token);
+            _ = AppendAsync(frame, bytes, memory, waitsForRest, over.Token);
         }
 
         over.Cancel();
@@ -76,7 +80,7 @@ internal sealed class AppendSession(Socket socket, Stream stream, ILogStore stor
         }
     }
 
-    private async Task AppendAsync(AppendFrame frame, byte[] bytes, bool waitsForRest, CancellationToken ct)
+    private async Task AppendAsync(AppendFrame frame, byte[] bytes, Reservation memory, bool waitsForRest, CancellationToken ct)
     {
         MiniMilvusException? failure = null;
         try
@@ -95,7 +99,7 @@ internal sealed class AppendSession(Socket socket, Stream stream, ILogStore stor
             failure = MiniMilvusException.Unavailable("log store: the connection was closed");
         }
 
-        Leave(frame.BlockBytes);
+        memory.Dispose();
         Answer(new AppendAnswer(frame.Call, failure));
     }
 
@@ -111,33 +115,6 @@ internal sealed class AppendSession(Socket socket, Stream stream, ILogStore stor
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
             socket.Dispose(); // whoever has left needs no answer
-        }
-    }
-
-    /// <summary>
-    /// One message at least; the client's socket fills up meanwhile. False when half of the room is taken: what waits for messages behind
-    /// it may keep those out.
-    /// </summary>
-    private bool Enter(int bytes)
-    {
-        lock (_gate)
-        {
-            while (_underWayBytes > 0 && _underWayBytes + bytes > TransportLimits.RequestBytesMax)
-            {
-                Monitor.Wait(_gate);
-            }
-
-            _underWayBytes += bytes;
-            return _underWayBytes <= TransportLimits.RequestBytesMax / 2;
-        }
-    }
-
-    private void Leave(int bytes)
-    {
-        lock (_gate)
-        {
-            _underWayBytes -= bytes;
-            Monitor.Pulse(_gate);
         }
     }
 }

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Local;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
@@ -16,7 +16,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
 {
     private const int ReadBytes = 1024 * 1024;
     private const int ReadAheadBytes = 8 * ReadBytes;
-    private readonly LocalSegmentReader _reader = new(file, log, segment, ReadBytes, new ReadBudget(ReadAheadBytes));
+    private readonly LocalSegmentReader _reader = new(file, log, segment, ReadBytes, new MemoryQuota(ReadAheadBytes));
     private LogPosition _known = request.Known;
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)

@@ -1,19 +1,19 @@
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Blocks;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>
-/// A file of blocks. Who has read on for a while is given copies out of large pieces, which are used again; while one is used the next few
-/// are on their way, unless they lie in the page cache, where nobody waits for them. Whoever jumps, comes to the end, or finds no room in
-/// the budget has a short look at each header and large payloads straight. What a piece holds may be older than the file:
+/// Reads a file of blocks. Sequential reads are copied from large, reused pieces, and the next few pieces are prefetched unless they are in
+/// the page cache. After a seek, at the end of the file, or when the quota is full, it reads a little at each header, and reads large
+/// payloads directly. A piece may be older than the file:
 /// <see cref="ForgetAsync"/> makes the next look a fresh one.
 /// </summary>
 /// <param name="file">Disposed with this.</param>
-/// <param name="budget">What all readers may hold in pieces.</param>
+/// <param name="budget">Limits the pieces of all readers (Q8).</param>
 /// <param name="sizes">In bytes.</param>
-internal sealed class FileReadAhead(IDiskFile file, ReadBudget budget, FileReadAhead.Sizes sizes) : IAsyncDisposable
+internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileReadAhead.Sizes sizes) : IAsyncDisposable
 {
     private const int PiecesAhead = 3;
     private readonly Queue<(byte[] Piece, Task<int> Read)> _ahead = new(PiecesAhead);
@@ -24,7 +24,7 @@ internal sealed class FileReadAhead(IDiskFile file, ReadBudget budget, FileReadA
     private int _bytes;
     private long _next;
     private long _run;
-    private int _pieceCount;
+    private Reservation? _memory;
     private bool _isStraight;
 
     /// <param name="Piece">Of a piece.</param>
@@ -36,8 +36,8 @@ internal sealed class FileReadAhead(IDiskFile file, ReadBudget budget, FileReadA
         public static Sizes Of(int piece) => new(piece, Math.Min(piece, 8 * 1024), 32 * 1024, Math.Max(32 * 1024, piece / 2));
     }
 
-    /// <summary>The bytes of its pieces: what it has from the budget.</summary>
-    public long ReservedBytes => (long)_pieceCount * sizes.Piece;
+    /// <summary>The size of its pieces.</summary>
+    public long ReservedBytes => _memory?.Bytes ?? 0;
 
     private long End => _offset + _bytes;
 
@@ -108,12 +108,13 @@ internal sealed class FileReadAhead(IDiskFile file, ReadBudget budget, FileReadA
         (_bytes, _run) = (0, 0);
         _spare.Clear();
         _piece = null;
-        if (_pieceCount > 0)
-        {
-            budget.Release(ReservedBytes);
-            budget.Leave();
-            _pieceCount = 0;
-        }
+        ReleaseMemory();
+    }
+
+    private void ReleaseMemory()
+    {
+        _memory?.Dispose();
+        _memory = null;
     }
 
     public async ValueTask DisposeAsync()
@@ -176,23 +177,18 @@ internal sealed class FileReadAhead(IDiskFile file, ReadBudget budget, FileReadA
             return spare;
         }
 
-        if (_pieceCount == 0)
+        _memory ??= budget.Charge();
+        if (_memory.TryAddWithinShare(sizes.Piece))
         {
-            budget.Join();
+            return new byte[sizes.Piece];
         }
 
-        if (!budget.TryReserve(sizes.Piece, ReservedBytes))
+        if (_memory.Bytes == 0)
         {
-            if (_pieceCount == 0)
-            {
-                budget.Leave();
-            }
-
-            return null;
+            ReleaseMemory(); // A reader without pieces must not reduce the shares of the others.
         }
 
-        _pieceCount++;
-        return new byte[sizes.Piece];
+        return null;
     }
 
     private void Use(byte[]? piece)

@@ -1,15 +1,15 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Metadata;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>Log segments as files of a folder, one folder for each log.</summary>
 internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time) : ILogBackend
 {
-    private readonly ReadBudget _readAhead = new(options.ReadAheadBytesMax);
+    private readonly MemoryQuota _readAhead = options.NewQuota(options.ReadAheadBytesMax);
     private readonly DiskSpaceGuard _space = new(disk, options, time);
     private readonly SpareSegments _spares = new(disk, options.SpareSegments);
 

@@ -1,10 +1,10 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Metadata;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Local;
 
@@ -40,7 +40,7 @@ internal static class LocalRecovery
 
         var file = await disk.OpenAsync(path, DiskOpenMode.ReadWrite, ct);
         await using var reader = new LocalSegmentReader(
-            file, log, segment.Number, options.ReadBytes, new ReadBudget(options.ReadAheadBytesMax));
+            file, log, segment.Number, options.ReadBytes, new MemoryQuota(options.ReadAheadBytesMax));
         var hasHeader = await reader.HasHeaderAsync(ct);
         var unproven = isReplica ? 0 : reader.Offset;
         var offsets = new Queue<(long EndEntry, long EndOffset)>();
@@ -99,7 +99,7 @@ internal static class LocalRecovery
 
         var file = await disk.OpenAsync(path, DiskOpenMode.ReadWrite, ct);
         await using var reader = new LocalSegmentReader(
-            file, log, segment.Number, options.ReadBytes, new ReadBudget(options.ReadAheadBytesMax));
+            file, log, segment.Number, options.ReadBytes, new MemoryQuota(options.ReadAheadBytesMax));
         if (!await reader.IsOfAsync(new Term(segment.Epoch), ct) || await reader.EndsWithFooterAsync(segment.End, ct))
         {
             return;

@@ -1,15 +1,15 @@
 using System.Globalization;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Blocks;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>Reads a segment's file block by block, through one buffer. Used by readers and by recovery alike.</summary>
-internal sealed class LocalSegmentReader(IDiskFile file, string log, long segment, int readBytes, ReadBudget budget) : ISegmentReader
+internal sealed class LocalSegmentReader(IDiskFile file, string log, long segment, int readBytes, MemoryQuota budget) : ISegmentReader
 {
     private readonly FileReadAhead _ahead = new(file, budget, FileReadAhead.Sizes.Of(Math.Max(readBytes, 2 * BlockHeader.Bytes)));
     private readonly byte[] _header = new byte[BlockHeader.Bytes];

@@ -1,34 +1,17 @@
-using System.Threading.Channels;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// One for all logs of a store: a flush starts at once while the disk has fewer than so many under way, the others wait in order. What a
-/// file takes meanwhile shares its next one.
+/// Limits the concurrent flushes of all logs of a store. The others wait in order, and a file's writes in the meantime share one flush.
 /// </summary>
-internal sealed class FlushScheduler
+internal sealed class FlushScheduler(int atOnceMax)
 {
-    private readonly Channel<byte> _turns;
-
-    public FlushScheduler(int atOnceMax)
-    {
-        _turns = Channel.CreateBounded<byte>(atOnceMax);
-        for (var i = 0; i < atOnceMax; i++)
-        {
-            _turns.Writer.TryWrite(0);
-        }
-    }
+    private readonly MemoryQuota _slots = new(atOnceMax);
 
     public async Task RunAsync(Func<CancellationToken, ValueTask> flush, CancellationToken ct)
     {
-        await _turns.Reader.ReadAsync(ct);
-        try
-        {
-            await flush(ct);
-        }
-        finally
-        {
-            _turns.Writer.TryWrite(0);
-        }
+        using var slot = await _slots.ReserveAsync(1, ct);
+        await flush(ct);
     }
 }

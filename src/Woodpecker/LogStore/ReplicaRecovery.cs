@@ -1,11 +1,11 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Local;
 using MiniMilvus.Woodpecker.Metadata;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
@@ -31,7 +31,7 @@ internal static class ReplicaRecovery
         var record = new LogSegmentRecord(replica.Segment, LogSegmentState.Active, -1, 0, "");
         var entries = await LocalRecovery.RecoverAsync(disk, replica.Log, record, LogPosition.Beginning, options, ct, isReplica: true);
         var file = await disk.OpenAsync(path, DiskOpenMode.ReadWrite, ct);
-        var budget = new ReadBudget(options.ReadAheadBytesMax);
+        var budget = new MemoryQuota(options.ReadAheadBytesMax);
         await using var reader = new LocalSegmentReader(file, replica.Log, replica.Segment, options.ReadBytes, budget);
         if (!await reader.HasHeaderAsync(ct))
         {

@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Woodpecker.Reading;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Woodpecker.Objects;
 
@@ -32,29 +32,27 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     /// <summary>One more request beyond what is known to exist, for so many units that were found in a row.</summary>
     private const int HitsPerGuess = 16;
     private readonly IPrefetchSource _source;
-    private readonly ReadBudget _budget;
+    private readonly Reservation _memory;
     private readonly int _windowMax;
     private readonly SortedDictionary<long, Request> _requests = [];
     private readonly CancellationTokenSource _stop = new();
     private long _knownToExist;
     private long _expectedUnits;
-    private long _reservedBytes;
     private int _window;
     private int _probeDistance;
     private int _hitsInARow;
     private long _firstMiss = long.MaxValue;
 
     /// <param name="source">What is read.</param>
-    /// <param name="budget">Shared by all readers.</param>
+    /// <param name="budget">Shared by all readers. None waits for it, so a full quota slows readers but cannot stop them.</param>
     /// <param name="windowMax">Gets on their way, or delivered ahead, at once.</param>
     /// <param name="window">How many at first: more where it is known that much is there.</param>
     /// <param name="units">How many units there are at least.</param>
-    public BlockPrefetch(IPrefetchSource source, ReadBudget budget, int windowMax, int window, long units)
+    public BlockPrefetch(IPrefetchSource source, MemoryQuota budget, int windowMax, int window, long units)
     {
-        (_source, _budget, _windowMax, _knownToExist) = (source, budget, windowMax, units);
+        (_source, _memory, _windowMax, _knownToExist) = (source, budget.Charge(), windowMax, units);
         _window = Math.Min(window, windowMax);
         _probeDistance = _window > 1 ? _window : 0;
-        budget.Join();
     }
 
     /// <summary>
@@ -125,7 +123,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         }
 
         RemoveAnswered();
-        _budget.Leave();
+        _memory.Dispose();
         _stop.Dispose();
     }
 
@@ -194,12 +192,11 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     private bool TryPrefetch(long unit)
     {
         var bytes = _source.ReserveFor(unit);
-        if (!_budget.TryReserve(bytes, _reservedBytes))
+        if (!_memory.TryAddWithinShare(bytes))
         {
             return false;
         }
 
-        _reservedBytes += bytes;
         _requests.Add(unit, new Request(FetchAsync(unit, bytes)) { ReservedBytes = bytes });
         return true;
     }
@@ -232,8 +229,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
 
     private void ResizeReservation(Request request, int bytes)
     {
-        _budget.Release(request.ReservedBytes - bytes);
-        _reservedBytes -= request.ReservedBytes - bytes;
+        _memory.Add(bytes - request.ReservedBytes);
         request.ReservedBytes = bytes;
     }
 
@@ -241,7 +237,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     {
         public Task<PrefetchResult> Answer { get; } = answer;
 
-        /// <summary>What it has from the budget.</summary>
+        /// <summary>Its part of the reader's reservation.</summary>
         public int ReservedBytes { get; set; }
 
         public bool IsProcessed { get; set; }

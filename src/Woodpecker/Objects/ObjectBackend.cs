@@ -1,11 +1,11 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.Compaction;
 using MiniMilvus.Woodpecker.Metadata;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Objects;
 
@@ -19,7 +19,7 @@ internal sealed class ObjectBackend : ILogBackend
     private readonly IObjectStore _store;
     private readonly TimeProvider _time;
     private readonly BlockObjects _objects;
-    private readonly ReadBudget _readAhead;
+    private readonly MemoryQuota _readAhead;
     private readonly LogMetadata _metadata;
     private readonly WoodpeckerOptions _options;
     private readonly LockFence? _lock;
@@ -28,7 +28,7 @@ internal sealed class ObjectBackend : ILogBackend
     {
         (_store, _time) = (store, time);
         (_objects, _readAhead, _metadata, _options) =
-            (new BlockObjects(store, options, time), new ReadBudget(options.ReadAheadBytesMax), metadata, options);
+            (new BlockObjects(store, options, time), options.NewQuota(options.ReadAheadBytesMax), metadata, options);
         _lock = fence == ObjectFence.Lock
             ? new LockFence(_objects, metadata, (segment, log) => NewReader(BlockKeys.Of(log, segment), isFinished: false))
             : null;

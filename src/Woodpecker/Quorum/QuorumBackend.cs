@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Compaction;
 using MiniMilvus.Woodpecker.LogStore;
 using MiniMilvus.Woodpecker.Metadata;
 using MiniMilvus.Woodpecker.Objects;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
@@ -22,7 +22,7 @@ internal sealed class QuorumBackend(
     TimeProvider time) : ILogBackend
 {
     private readonly StoreHealth _health = new(stores, options, time);
-    private readonly ReadBudget _readAhead = new(options.ReadAheadBytesMax);
+    private readonly MemoryQuota _readAhead = options.NewQuota(options.ReadAheadBytesMax);
 
     public int GroupsInFlightMax => options.IsReplicated ? 8 : others.GroupsInFlightMax;
 

@@ -1,9 +1,9 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Local;
 using MiniMilvus.Woodpecker.LogStore;
-using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.Quorum;
 /// Reads a segment from its replicas, block by block, as a local one is read from its file. What does not verify at one replica is looked
 /// for at the others.
 /// </summary>
-internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, int readBytes, ReadBudget budget) : ISegmentReader
+internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, int readBytes, MemoryQuota budget) : ISegmentReader
 {
     private readonly LocalSegmentReader _blocks = new(file, id.Log, id.Segment, readBytes, budget);
     private bool _isPlaced;

@@ -5,14 +5,12 @@ using MiniMilvus.Woodpecker.Writing;
 namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>What this process does with each log: its writer, if it has one, and its readers.</summary>
-internal sealed class LocalLogs(long tailBytesMax)
+internal sealed class LocalLogs
 {
     private readonly ConcurrentDictionary<string, State> _logs = new(StringComparer.Ordinal);
     private readonly AsyncSignal _opened = new();
 
     public ReadMetrics Reads { get; } = new();
-
-    public TailMemory TailMemory { get; } = new(tailBytesMax);
 
     /// <summary>The tail of a writer that lives here; null when there is none.</summary>
     public LogTail? TailOf(string log) => _logs.TryGetValue(log, out var state) && state.Tail is { IsClosed: false } tail ? tail : null;

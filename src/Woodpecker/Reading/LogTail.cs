@@ -1,5 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.Reading;
@@ -8,14 +9,15 @@ namespace MiniMilvus.Woodpecker.Reading;
 /// The end of a log as its writer publishes it to readers in the same process: the confirmed position, a signal when it moves, and the
 /// newest blocks in memory (only while somebody reads, and bounded: a reader that falls behind goes to the files).
 /// </summary>
-internal sealed class LogTail(LogPosition start, int bytesMax, TailMemory memory)
+/// <param name="quota">Shared by all logs. A tail that exceeds it evicts only its own blocks.</param>
+internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota)
 {
     private readonly Lock _lock = new();
     private readonly AsyncSignal _moved = new();
     private readonly List<DecodedBlock> _recent = [];
+    private readonly Reservation _memory = quota.Charge();
     private LogPosition _confirmed = start;
     private LogPosition _end = start;
-    private long _bytes;
     private int _readers;
     private bool _isClosed;
 
@@ -129,7 +131,8 @@ internal sealed class LogTail(LogPosition start, int bytesMax, TailMemory memory
         lock (_lock)
         {
             _isClosed = true;
-            Forget(); // nobody looks here any more
+            _recent.Clear();
+            _memory.Dispose();
         }
 
         _moved.Pulse();
@@ -169,11 +172,11 @@ internal sealed class LogTail(LogPosition start, int bytesMax, TailMemory memory
     private void Remember(List<DecodedBlock> blocks)
     {
         _recent.AddRange(blocks);
-        Count(blocks.Sum(b => (long)b.Bytes));
+        _memory.Add(blocks.Sum(b => (long)b.Bytes));
         var dropped = 0;
-        while (dropped < _recent.Count && (_bytes > bytesMax || memory.IsFull))
+        while (dropped < _recent.Count && (_memory.Bytes > bytesMax || quota.Used > quota.BytesMax))
         {
-            Count(-_recent[dropped++].Bytes);
+            _memory.Add(-_recent[dropped++].Bytes);
         }
 
         _recent.RemoveRange(0, dropped);
@@ -182,12 +185,6 @@ internal sealed class LogTail(LogPosition start, int bytesMax, TailMemory memory
     private void Forget()
     {
         _recent.Clear();
-        Count(-_bytes);
-    }
-
-    private void Count(long bytes)
-    {
-        _bytes += bytes;
-        memory.Add(bytes);
+        _memory.Resize(0);
     }
 }

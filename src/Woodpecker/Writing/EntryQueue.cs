@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
@@ -21,6 +22,7 @@ internal sealed class EntryQueue : IDisposable
     private readonly WriteAdmission _admission;
     private readonly TimeProvider _time;
     private readonly FlushRateLimiter _flushRate;
+    private readonly Reservation _memory;
     private EntryGroup? _open;
     private LogPosition _next;
     private long _segmentBytes;
@@ -31,14 +33,13 @@ internal sealed class EntryQueue : IDisposable
     private int _entries;
     private Exception? _refusal;
     private bool _isFailed;
-    private long _reservedBytes;
-    private bool _isDisposed;
 
     public EntryQueue(
         string log, WoodpeckerOptions options, ILogBackend backend, WriteAdmission admission, TimeProvider time, LogPosition start)
     {
         (_log, _options, _backend, _admission, _time, _next) = (log, options, backend, admission, time, start);
         _segmentStarted = time.GetTimestamp();
+        _memory = admission.Unacked.Charge();
         _flushRate = new FlushRateLimiter(backend.GroupInterval, time, _changed.Pulse);
     }
 
@@ -60,7 +61,7 @@ internal sealed class EntryQueue : IDisposable
     /// <summary>Completes at the next change; take it before looking.</summary>
     public Task Changed => _changed.Next;
 
-    /// <param name="isAdmitted">It belongs behind an entry that was taken: never too much for the process's memory.</param>
+    /// <param name="isAdmitted">The entry belongs to an admitted batch, so it may exceed the memory limit.</param>
     public ValueTask<PendingAppend> EnqueueAsync(ReadOnlyMemory<byte> entry, bool isAdmitted, CancellationToken ct)
     {
         PendingAppend placed;
@@ -74,14 +75,13 @@ internal sealed class EntryQueue : IDisposable
 
             if (isAdmitted)
             {
-                _admission.Reserve(entry.Length);
+                _memory.Add(entry.Length);
             }
-            else if (!_admission.TryReserve(entry.Length))
+            else if (!_memory.TryAdd(entry.Length))
             {
                 return ValueTask.FromException<PendingAppend>(_admission.Refusal(_log, entry.Length));
             }
 
-            _reservedBytes += entry.Length;
             if (_waiting.Count > 0 || !FitsQueue(entry))
             {
                 var waits = WaitAsync(new Waiter(entry), ct);
@@ -196,7 +196,7 @@ internal sealed class EntryQueue : IDisposable
         lock (_lock)
         {
             _bytes -= group.Bytes;
-            ReleaseBytes(group.Bytes);
+            _memory.Add(-group.Bytes);
             _entries -= group.Entries.Count;
             _admission.ReturnList(group.Entries);
 
@@ -239,8 +239,8 @@ internal sealed class EntryQueue : IDisposable
             groups = [.. _groups];
             waiting = [.. _waiting];
 
-            // What is on its way is held until it has come to rest.
-            ReleaseBytes(_isDisposed ? _reservedBytes : groups.Sum(g => g.Bytes) + waiting.Sum(w => (long)w.Entry.Length));
+            // Groups that are being written stay reserved until their writes end.
+            _memory.Add(-groups.Sum(g => g.Bytes) - waiting.Sum(w => (long)w.Entry.Length));
             _groups.Clear();
             _waiting.Clear();
             _open = null;
@@ -264,8 +264,7 @@ internal sealed class EntryQueue : IDisposable
         lock (_lock)
         {
             _flushRate.Dispose();
-            ReleaseBytes(_reservedBytes);
-            _isDisposed = true;
+            _memory.Dispose();
         }
     }
 
@@ -277,12 +276,6 @@ internal sealed class EntryQueue : IDisposable
     /// </summary>
     private bool MustFlushNow(EntryGroup group) =>
         group != _open || group.Bytes >= _backend.BlockBytesMax || _waiting.Count > 0 || _refusal is not null;
-
-    private void ReleaseBytes(long bytes)
-    {
-        _reservedBytes -= bytes;
-        _admission.Release(bytes);
-    }
 
     private bool Reaches(int bytes, long before) => _open!.Bytes >= bytes && before < bytes;
 
@@ -352,7 +345,7 @@ internal sealed class EntryQueue : IDisposable
                         }
 
                         _waiting.Remove(node);
-                        ReleaseBytes(waiter.Entry.Length);
+                        _memory.Add(-waiter.Entry.Length);
                     }
 
                     waiter.Served.TrySetCanceled(ct);

@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Backends;
 
 namespace MiniMilvus.Woodpecker.Writing;
@@ -20,17 +21,19 @@ internal sealed class WriteAdmission : IDisposable
     private readonly ILogBackend _backend;
     private readonly TimeProvider _time;
     private readonly AdmissionMetrics _metrics;
-    private long _unackedBytes;
 
     public WriteAdmission(WoodpeckerOptions options, ILogBackend backend, TimeProvider time)
     {
         (_memory, _delayMax) = (Watermarks.Of(options.UnackedBytesMax, options.UnackedSlowFrom), options.AppendDelayMax);
         (_backend, _time) = (backend, time);
+        Unacked = options.NewQuota(options.UnackedBytesMax);
         _metrics = new AdmissionMetrics(this);
     }
 
-    /// <summary>Bytes of entries that are queued, on their way, or wait for a full queue, over all logs.</summary>
-    public long UnackedBytes => Interlocked.Read(ref _unackedBytes);
+    /// <summary>The entries of all logs that are queued, being written, or waiting for a full queue.</summary>
+    public MemoryQuota Unacked { get; }
+
+    public long UnackedBytes => Unacked.Used;
 
     public double MemoryPressure => _memory.PressureAt(UnackedBytes);
 
@@ -69,24 +72,6 @@ internal sealed class WriteAdmission : IDisposable
         _metrics.Slowed(delay);
         return Task.Delay(delay, _time, ct);
     }
-
-    /// <summary>False when it would be too much; a single entry is never too much.</summary>
-    public bool TryReserve(int bytes)
-    {
-        var unacked = Interlocked.Add(ref _unackedBytes, bytes);
-        if (unacked <= _memory.High || unacked == bytes)
-        {
-            return true;
-        }
-
-        Interlocked.Add(ref _unackedBytes, -bytes);
-        return false;
-    }
-
-    /// <summary>For what belongs behind an entry that was taken: too much for a moment is better than half of it.</summary>
-    public void Reserve(int bytes) => Interlocked.Add(ref _unackedBytes, bytes);
-
-    public void Release(long bytes) => Interlocked.Add(ref _unackedBytes, -bytes);
 
     /// <summary>An empty list for the entries of a group.</summary>
     public List<ReadOnlyMemory<byte>> RentList()
