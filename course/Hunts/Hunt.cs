@@ -58,13 +58,12 @@ internal sealed record Hunt(
             [
                 "Append a crash and another search. Is the delete lost in storage or only in memory?",
                 "Rule Q3. The compacted segment contains a, and the delete is in no file yet. Who must apply it?",
-                "In src/QueryNode/Sealed/SegmentHandoff.cs, compare the arguments of HandOff with their documentation.",
+                "In src/QueryNode/Loading/SegmentPublisher.cs, compare the arguments of TryPublish with their documentation.",
             ],
-            "The caller told HandOff that it had applied all buffered deletes, but had applied none. Apply them first, or pass 0 and "
-            + "let HandOff apply them under its lock (Q3).",
+            "The caller told TryPublish that it had applied all buffered deletes, but had applied none. Apply them first, or pass none and "
+            + "let TryPublish apply them under its lock (Q3).",
             [
-                new("src/QueryNode/Sealed/SegmentHandoff.cs", @" *// Apply most buffered deletes.*\n", ""),
-                new("src/QueryNode/Sealed/SealedLoader.cs", @"(?s)\n *///[^\n]*deletes that are in no file yet.*?\}, ct\);\n", ""),
+                new("src/QueryNode/Loading/SegmentPublisher.cs", @" *// Apply most buffered deletes.*\n", ""),
             ]),
 
         new(6, "An acknowledged row is lost in a failover", "epoch-checked-before-flush",

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.QueryNode.Channels;
-using MiniMilvus.QueryNode.Growing;
 
 namespace MiniMilvus.QueryNode;
 
@@ -43,7 +43,7 @@ internal sealed class QueryNodeMetrics : IDisposable
 
     public void AddWaitingRows(long rows) => Interlocked.Add(ref _rowsWaitingForGraph, rows);
 
-    public void ObserveGrowing(GrowingBudget budget) =>
+    public void ObserveGrowing(MemoryQuota budget) =>
         _meter.CreateObservableGauge("minimilvus_querynode_growing_bytes", () => budget.Used, "bytes",
             "growing rows and their graphs, as QueryNode:GrowingBytesMax counts them");
 

@@ -80,7 +80,7 @@ public sealed record QueryNodeOptions
     /// <summary>Bytes of sealed segments above which no further one is loaded (Q8).</summary>
     public long SealedBytesMax { get; init; } = 8L << 30;
 
-    /// <summary>With a bucket, a segment that is not read for this long is evicted. Zero keeps every flushed segment cold.</summary>
+    /// <summary>A segment that is not read for this long is evicted. Zero keeps a bucket's segments cold and local ones resident.</summary>
     public TimeSpan SegmentIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Sealed segments of a shard that are loaded at once.</summary>

@@ -15,9 +15,6 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Cold;
-using MiniMilvus.QueryNode.Growing;
-using MiniMilvus.QueryNode.Postings;
-using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
@@ -63,26 +60,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         _time = time;
         _options = options;
         _logger = loggers.CreateLogger("MiniMilvus.QueryNode");
-        var budget = new GrowingBudget(options.GrowingBytesMax);
-        // When it is full, shards stop reading the log and reads stop with them: writes have to stop before.
+        _parts = new ShardParts(catalog, store, coordinator, pool, building, memory, time, stations, _metrics, _logger, options);
+        var budget = _parts.Growing;
+        // When it is full, shards stop reading the log and reads stall, so writes must be throttled earlier.
         memory.Watch(() => (double)budget.Used / budget.BytesMax);
-        var builder = new GraphBuilder(building, options.GraphWorkers, budget, _metrics, _logger)
-        {
-            Urgent = (pool, Math.Max(1, options.SearchThreads / 2)),
-            Memory = memory,
-        };
-        var (residents, loaderOptions) = ((ResidentSet?)null, options);
-        if (store is CachingObjectStore cache)
-        {
-            cache.Invalidate(ObjectPaths.DeletesRoot); // Their records have no checksum that would reveal a stale copy.
-            residents = new ResidentSet(new ColdFiles(cache, pool, options), catalog, options, time);
-            (store, loaderOptions) = (cache.Bucket, options with { SealedBytesMax = ColdFiles.ResidentBytesMax(options) });
-        }
-
-        var loader = new SealedLoader(store, coordinator, pool, memory, loaderOptions, _logger);
-        _parts = new ShardParts(options, _metrics, stations, builder, budget, loader,
-            new SavedGraphs(store, building, builder, memory, time, options, _logger),
-            new PostingBuilder(pool, memory, budget, loader, time, options, _logger), residents);
         _positions = new ReaderPositions(coordinator, options, time, _logger);
         var idle = new ConcurrentDictionary<PChannel, IdleShards>();
         _shards = new ShardRunners((channel, collection) => new ShardRunner(
@@ -101,10 +82,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     internal QueryNodeMetrics Metrics => _metrics;
 
     /// <summary>Bytes of growing rows and their graphs.</summary>
-    internal long GrowingBytes => _parts.Budget.Used;
+    internal long GrowingBytes => _parts.Growing.Used;
 
     /// <summary>Bytes of memory that sealed segments take.</summary>
-    internal long SealedBytes => _parts.Loader.Bytes + (_parts.Residents?.Files.UsedBytes ?? 0);
+    internal long SealedBytes => _parts.Sealed.Used + _parts.Cold.UsedBytes;
 
     /// <summary>Follows the catalog and keeps what is loaded there loaded here, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -212,12 +193,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var runners = record.Channels.Select(_shards.Find).OfType<ShardRunner>().ToList();
         var progress = runners.Count == 0 ? 0 : (int)runners.Average(r => r.Progress);
         var segments = runners.Select(r => r.LoadedShard?.Snapshot ?? ShardSnapshot.Empty)
-            .SelectMany(shard => shard.Cold.Select(s => s.Describe()).Concat(shard.Segments.Select(s => s.Describe())));
+            .SelectMany(shard => shard.Cold.Select(s => s.Describe(record)).Concat(shard.Segments.Select(s => s.Describe())));
         var prewarms = runners.ConvertAll(r => r.Prewarm).DefaultIfEmpty(new PrewarmProgress(default, 0, null));
         return ValueTask.FromResult(new LoadStatus(progress, [.. segments])
         {
             Failure = runners.Select(r => r.LastingFailure).FirstOrDefault(f => f is not null),
-            Prewarm = _parts.Residents is null ? null : new PrewarmProgress(prewarms.Min(p => p.At), (int)prewarms.Average(p => p.Percent),
+            Prewarm = new PrewarmProgress(prewarms.Min(p => p.At), (int)prewarms.Average(p => p.Percent),
                 prewarms.Select(p => p.Failure).FirstOrDefault(f => f is not null)),
         });
     }
@@ -234,8 +215,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     private ISegmentSource SourceOf(ReadView view, CollectionRecord record, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
     {
-        _parts.Residents?.Touch(view);
-        if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, _parts.Residents!.Files, _reads) is not { } cold)
+        if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, _parts.Cold, _reads) is not { } cold)
         {
             return view;
         }
@@ -249,14 +229,23 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, bool isExact,
         ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, CancellationToken ct)
     {
-        while (true)
+        for (var began = _parts.Eviction.Now; ;)
         {
             var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ct);
+            var residencyChanged = _parts.ResidencyChanged.Next;
             var view = Open(isExact ? guarantee : reached, _catalog.Current);
             if (view.IsCatalogOlder)
             {
                 view.Dispose();
                 view = Open(view.At, await _catalog.RefreshAsync(ct));
+            }
+
+            _parts.Eviction.Touch(view);
+            if (!view.Cold.IsEmpty && _parts.Eviction.RequestReload(view.Cold.Select(p => p.Stored), began))
+            {
+                view.Dispose();
+                await residencyChanged.WaitAsync(ct);
+                continue;
             }
 
             if (view.At >= view.Horizon)

@@ -1,36 +1,50 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Growing;
-using MiniMilvus.QueryNode.Postings;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode.Tests;
 
-/// <summary>A shard that nothing runs: the test applies messages, moves its tSafe and shows segments itself.</summary>
+/// <summary>A shard that nothing runs: the test applies messages, moves its tSafe and publishes segments itself.</summary>
 internal static class BareShard
 {
-    public static LoadedShard Of(VChannel channel, GrowingBudget? budget = null)
+    public static LoadedShard Of(VChannel channel, ShardParts? parts = null) =>
+        new(channel, () => World.Schema, _ => new GrowingSearch(MetricType.L2, new()), parts ?? PartsOf(new QueryNodeOptions()));
+
+    /// <summary>The components of a node, without their background loops.</summary>
+    public static ShardParts PartsOf(QueryNodeOptions options, World? world = null, IObjectStore? objects = null, TestPool? pool = null) =>
+        new(world?.Catalog!, objects ?? world?.Objects ?? new MemoryObjectStore(), world?.Coordinator!, pool ?? new TestPool(),
+            new TestPool(), MemoryBudget.Unbounded, TimeProvider.System, NoStations.Instance, new QueryNodeMetrics(), NullLogger.Instance,
+            options);
+
+    public static Task<SealedSegment> LoadAsync(this ShardParts parts, SegmentRecord record) =>
+        parts.Loader.LoadAsync(StoredOf(record), [], isPrewarm: false, default);
+
+    /// <summary>A resident segment 1 that has no files.</summary>
+    public static SealedSegment Resident(this ShardParts parts, RowBatch rows, long[] ticks)
     {
-        var options = new QueryNodeOptions();
-        return new LoadedShard(channel, () => World.Schema, _ => new GrowingSearch(MetricType.L2, new()),
-            PartsOf(options, budget ?? new GrowingBudget(options.GrowingBytesMax), new MemoryObjectStore()));
+        var record = new SegmentRecord
+        {
+            Id = new SegmentId(1), Collection = World.Collection, Partition = World.Partition, Channel = default,
+            State = SegmentState.Flushed, Start = default,
+        };
+        return new SealedSegment(record.Id, record.Partition, rows, ticks, space: new Residency(parts.Sealed, StoredOf(record), [], false));
     }
 
-    /// <summary>What shards share, of which nothing runs either.</summary>
-    public static ShardParts PartsOf(QueryNodeOptions options, GrowingBudget budget, IObjectStore objects)
+    public static void Publish(this LoadedShard shard, SealedSegment segment, ReadOnlyMemory<LoggedDelete> applied = default)
     {
-        var metrics = new QueryNodeMetrics();
-        var builder = new GraphBuilder(new TestPool(), 1, budget, metrics, NullLogger.Instance);
-        var loader = new SealedLoader(objects, new FakeCoordinator(), new TestPool(), MemoryBudget.Unbounded, options, NullLogger.Instance);
-        return new ShardParts(
-            options, metrics, NoStations.Instance, builder, budget,
-            loader,
-            new SavedGraphs(objects, new TestPool(), builder, MemoryBudget.Unbounded, TimeProvider.System, options, NullLogger.Instance),
-            new PostingBuilder(new TestPool(), MemoryBudget.Unbounded, budget, loader, TimeProvider.System, options, NullLogger.Instance));
+        Assert.True(shard.TryPublish(segment, segment.Residency!.Stored.Files, applied));
+        segment.Release();
     }
+
+    private static StoredSegment StoredOf(SegmentRecord record) =>
+        new(new StoredFiles(record, [], LogPosition.Max), new HashSet<SegmentId>(), new());
 }

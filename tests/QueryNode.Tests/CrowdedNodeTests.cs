@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.QueryNode.Channels;
-using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests;
@@ -15,7 +15,7 @@ public sealed class CrowdedNodeTests : IDisposable
     private const int Failed = 6002;
     private const int Crowded = 6020;
     private const long Self = 7;
-    private readonly GrowingBudget _budget = new(1 << 20);
+    private MemoryQuota _budget = null!;
     private readonly ManualTime _time = new();
     private readonly CancellationTokenSource _stop = new();
 
@@ -63,16 +63,14 @@ public sealed class CrowdedNodeTests : IDisposable
         await world.Journal.WaitAsync(CaughtUp);
         for (var times = 1; times <= 2; times++)
         {
-            var held = _budget.Used;
-            var waits = _budget.ReserveAsync(_budget.BytesMax, _stop.Token).AsTask();
+            var held = _budget.Charge(_budget.BytesMax);
+            var waits = _budget.ReserveAsync(1, _stop.Token).AsTask();
             await LookAsync(6);
             Assert.Equal(3 * times, world.Coordinator.Commits.Count); // Another node may have come.
             Assert.Equal(times, world.Journal.Count(Crowded));
-            _budget.Release(held);
-            await waits;
+            held.Dispose();
+            using var granted = await waits;
             await LookAsync(1);
-            _budget.Release(_budget.BytesMax);
-            _budget.Charge(held);
         }
     }
 
@@ -101,7 +99,8 @@ public sealed class CrowdedNodeTests : IDisposable
 
         var positions = new ReaderPositions(world.Coordinator, options, world.Time, world.Journal);
         positions.Registered(Self);
-        var (parts, idle) = (BareShard.PartsOf(options, _budget, world.Objects), new IdleShards(positions, options.IdleShardsMin));
+        var (parts, idle) = (BareShard.PartsOf(options, world), new IdleShards(positions, options.IdleShardsMin));
+        _budget = parts.Growing;
         var shards = new ShardRunners((channel, collection) => new ShardRunner(
             channel, collection, world.Log, world.Catalog, parts, positions, idle, world.Time, world.Journal));
         var wanted = new WantedShard(World.Collection, ImmutableHashSet<long>.Empty);

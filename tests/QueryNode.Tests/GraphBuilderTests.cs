@@ -74,9 +74,9 @@ public sealed class GraphBuilderTests
     {
         var (pool, flushed, growing) = (new HeldPool(), NewSegment(16), NewSegment(16));
         using var metrics = new QueryNodeMetrics();
-        _ = new InterimIndex(flushed, [World.Vector], metrics, _ => { });
+        flushed.Interim = new InterimIndex(flushed, [World.Vector], metrics, new MemoryQuota(1).Charge());
         flushed.Retire();
-        var builder = new GraphBuilder(pool, 1, new GrowingBudget(1 << 30), metrics, NullLogger.Instance)
+        var builder = new GraphBuilder(pool, 1, metrics, NullLogger.Instance)
         {
             Memory = new MemoryBudget(100, () => usedPercent),
         };
@@ -104,7 +104,7 @@ public sealed class GraphBuilderTests
         first.Vectors[0].UnlockGraph();
         var saved = await first.Vectors[0].CopyGraphAsync(new TestPool(), default);
         GrowingSegment[] segments = [NewSegment(64), NewSegment(64)];
-        var builder = new GraphBuilder(new TestPool(), 2, new GrowingBudget(1 << 30), new QueryNodeMetrics(), NullLogger.Instance)
+        var builder = new GraphBuilder(new TestPool(), 2, new QueryNodeMetrics(), NullLogger.Instance)
         {
             Urgent = (urgent, 1),
         };
@@ -158,7 +158,7 @@ public sealed class GraphBuilderTests
     {
         var (pool, segment) = (new HeldPool(), NewSegment(rows));
         var (builder, stop) =
-            (new GraphBuilder(pool, workers, new GrowingBudget(1 << 30), new QueryNodeMetrics(),
+            (new GraphBuilder(pool, workers, new QueryNodeMetrics(),
                 NullLogger.Instance), new CancellationTokenSource());
         var building = builder.RunAsync(stop.Token);
         builder.Offer(segment);

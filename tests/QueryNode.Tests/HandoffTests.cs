@@ -68,19 +68,21 @@ public sealed class HandoffTests
     {
         var log = new FakeLog();
         var channel = VChannel.Of(new PChannel("p"), World.Collection, 0);
-        var shard = BareShard.Of(channel);
-        var segment = new SealedSegment(new SegmentId(1), World.Partition, World.Rows([1, 2, 3]), new long[] { 10, 10, 10 });
+        var parts = BareShard.PartsOf(new QueryNodeOptions());
+        var shard = BareShard.Of(channel, parts);
+        var segment = parts.Resident(World.Rows([1, 2, 3]), new long[] { 10, 10, 10 });
         void Delete(ulong tick, long key) =>
             shard.Apply(
                 log.Append(channel, tick,
-                    new DeleteBody(World.Collection, PartitionId.All, new ScalarColumn<long>(World.Id, DataType.Int64, new[] { key }))), 0);
+                    new DeleteBody(World.Collection, PartitionId.All, new ScalarColumn<long>(World.Id, DataType.Int64, new[] { key }))),
+                parts.Growing.Charge());
 
         Delete(20, 1);
-        var buffered = shard.DeletesFrom(0);
-        Assert.Single(buffered);
-        LoadedShard.ApplyTo(segment, buffered[0]);
+        var buffered = shard.Buffered;
+        Assert.Equal(1, buffered.Length);
+        segment.Delete(buffered.Span, default);
         Delete(30, 2);
-        shard.HandOff(segment, buffered.Length);
+        shard.Publish(segment, buffered);
 
         var shown = Assert.Single(shard.Snapshot.Sealed);
         Assert.Equal([true, true, false], Enumerable.Range(0, 3).Select(row => shown.Deletes.IsDeleted(row, new Timestamp(30))));

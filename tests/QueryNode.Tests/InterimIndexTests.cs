@@ -60,7 +60,7 @@ public sealed class InterimIndexTests
         var flushed = new SealedSegment(
             new SegmentId(1), World.Partition, rows, new long[64], [Storage.Disk.FileView.Of(file, isMapped: true)]);
         using var metrics = new QueryNodeMetrics();
-        flushed.SetInterim(new InterimIndex(growing, [vectors.Field], metrics, _ => { }));
+        flushed.Interim = new InterimIndex(growing, [vectors.Field], metrics, new MemoryQuota(1).Charge());
         Assert.True(growing.TryAcquire());
 
         flushed.ShareRowsWithInterim();
@@ -84,14 +84,13 @@ public sealed class InterimIndexTests
             new SegmentId(1), World.Partition, World.Schema, _ => new GrowingSearch(MetricType.L2, new()), s_options);
         var flushed = new SealedSegment(new SegmentId(1), World.Partition, World.Rows(s_keys[..64]), new long[64]);
         using var metrics = new QueryNodeMetrics();
-        flushed.SetInterim(new InterimIndex(growing, [growing.Vectors.Single().Field], metrics, _ => { }));
-        var loader = new SealedLoader(
-            new MemoryObjectStore(), new FakeCoordinator(), new TestPool(), MemoryBudget.Unbounded, s_options, NullLogger.Instance);
+        flushed.Interim = new InterimIndex(growing, [growing.Vectors.Single().Field], metrics, new MemoryQuota(1).Charge());
+        var parts = BareShard.PartsOf(s_options);
         await using var world = await FilledAsync(s_options);
         var record = await world.FlushAsync(1);
 
         flushed.Delete(World.Rows(s_keys[..deleted]).PrimaryKeyColumn, new Timestamp(20), new Timestamp(20));
-        await loader.LoadIndexesAsync(flushed, record, world.Record, default);
+        await parts.Loader.LoadIndexesAsync(flushed, record, world.Record, default);
 
         Assert.Equal(isKept, flushed.Interim is not null);
     }
@@ -119,12 +118,11 @@ public sealed class InterimIndexTests
             new SegmentId(1), World.Partition, World.Schema, _ => new GrowingSearch(MetricType.L2, new()), s_options);
         growing.Append(World.Rows(s_keys[..64]), new Timestamp(10), 1);
         await growing.Vectors.Single().ExtendAsync(new TestPool(), 1, default);
-        var loader = new SealedLoader(
-            new MemoryObjectStore(), new FakeCoordinator(), new TestPool(), MemoryBudget.Unbounded, s_options, NullLogger.Instance);
-        loader.ChargePostings(s_options.SealedBytesMax);
+        var parts = BareShard.PartsOf(s_options);
+        using var postings = parts.Sealed.Postings.Charge(s_options.SealedBytesMax);
         var flushed = new SealedSegment(new SegmentId(1), World.Partition, World.Rows(s_keys[..64]), new long[64]);
         await using var world = await World.StartAsync(run: false);
-        loader.KeepGraphs(flushed, growing, world.Record, new QueryNodeMetrics());
+        flushed.Interim = InterimIndex.TryCreate(flushed, growing, world.Record, parts.Sealed, parts.Metrics);
         Assert.NotNull(flushed.Interim);
     }
 
@@ -146,18 +144,17 @@ public sealed class InterimIndexTests
         ]), new Timestamp(10), 1);
         await vectors.ExtendAsync(new TestPool(), 1, default);
 
-        var loader = new SealedLoader(
-            new MemoryObjectStore(), new FakeCoordinator(), new TestPool(), MemoryBudget.Unbounded, s_options, NullLogger.Instance);
+        var parts = BareShard.PartsOf(s_options);
         var flushed = new SealedSegment(new SegmentId(1), World.Partition, World.Rows(keys), keys.Select(_ => 10L).ToArray());
-        loader.KeepGraphs(flushed, growing, world.Record, new QueryNodeMetrics());
+        flushed.Interim = InterimIndex.TryCreate(flushed, growing, world.Record, parts.Sealed, parts.Metrics);
         growing.Retire();
-        var (atFlush, graph) = (loader.Bytes, vectors.IndexBytes);
+        var (atFlush, graph) = (parts.Sealed.Used, vectors.IndexBytes);
         await vectors.ExtendAsync(new TestPool(), 1, default);
-        growing.ChargeGraphs(new GrowingBudget(1));
+        growing.ChargeGraphs();
         Assert.InRange(vectors.IndexBytes, graph + (Step * Dim), long.MaxValue);
-        Assert.Equal(atFlush + vectors.IndexBytes - graph, loader.Bytes);
+        Assert.Equal(atFlush + vectors.IndexBytes - graph, parts.Sealed.Used);
         flushed.Release();
-        Assert.Equal(atFlush, loader.Bytes); // which its own release gives back
+        Assert.Equal(0, parts.Sealed.Used);
     }
 
     [Fact]

@@ -46,20 +46,25 @@ public sealed class MappedFileTests
         var record = await IndexedAsync(world, "graph");
         record = world.Catalog.Current.FindSegment(record.Collection, record.Id)!;
         var files = new WatchedObjects(world.Objects) { MapsViews = true };
-        var loader = BareShard.PartsOf(world.Options, new Growing.GrowingBudget(1), files).Loader;
-        var source = await loader.LoadAsync(record, default);
-        await loader.LoadIndexesAsync(source, record, world.Record, default);
-        var bytes = loader.Bytes;
+        var parts = BareShard.PartsOf(world.Options, world, files);
+        var source = await parts.LoadAsync(record);
+        await parts.Loader.LoadIndexesAsync(source, record, world.Record, default);
+        var bytes = parts.Sealed.Used;
 
         record = record with { Id = new SegmentId(99), Inherited = new Inheritance(record.Channel, record.Id.Value, record.MaxTick) };
-        var fork = await loader.LoadAsync(record, default);
-        await loader.LoadIndexesAsync(fork, record, world.Record, default);
+        var fork = await parts.LoadAsync(record);
+        await parts.Loader.LoadIndexesAsync(fork, record, world.Record, default);
         source.Delete(World.Rows([1]).PrimaryKeyColumn, record.MaxTick.Plus(1), record.MaxTick.Plus(1));
         source.Release();
         Assert.Equal((true, 0), (fork.IsIndexed, fork.Deletes.Count));
-        Assert.Equal((2, 2, bytes), (files.Opened, files.Mapped, loader.Bytes));
+        Assert.Equal((2, 2, bytes), (files.Opened, files.Mapped, parts.Sealed.Used));
+
+        source.Residency!.Stored.WasEvicted = true;
+        var reloaded = await parts.Loader.LoadAsync(source.Residency.Stored, [], isPrewarm: false, default);
+        Assert.Equal((2, bytes), (files.Opened, parts.Sealed.Used));
+        reloaded.Release();
         fork.Release();
-        Assert.Equal((0, 0L), (files.Mapped, loader.Bytes));
+        Assert.Equal((0, 0L), (files.Mapped, parts.Sealed.Used));
     }
 
     [Fact]
@@ -120,10 +125,10 @@ public sealed class MappedFileTests
         var record = await FlushedAsync(world);
         var bytes = (await SegmentReader.OpenAsync(world.Objects, record.ManifestPath, default)).Manifest.Bytes;
         var pool = new TestPool { Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) };
-        var loader = Loader(2 * bytes - 1);
-        var first = loader.LoadAsync(record, default).AsTask();
+        var parts = Loader(2 * bytes - 1);
+        var first = parts.LoadAsync(record);
         await pool.Arrived;
-        var second = loader.LoadAsync(record, default).AsTask(); // waits: what is under way may give room back
+        var second = parts.LoadAsync(record); // waits: what is under way may give room back
         Assert.NotSame(second, await Task.WhenAny(second, Task.Delay(100)));
 
         var gate = pool.Gate;
@@ -131,16 +136,15 @@ public sealed class MappedFileTests
         gate.SetException(MiniMilvusException.Unavailable("the disk is gone"));
         await Assert.ThrowsAsync<MiniMilvusException>(() => first);
         var loaded = await second.WaitAsync(TimeSpan.FromSeconds(20));
-        Assert.Equal(loaded.MemoryBytes, loader.Bytes);
+        Assert.Equal(loaded.MemoryBytes, parts.Sealed.Used);
         loaded.Release();
-        Assert.Equal(0, loader.Bytes);
+        Assert.Equal(0, parts.Sealed.Used);
 
         // Nothing is under way that could make room.
-        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => Loader(bytes - 1).LoadAsync(record, default).AsTask());
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(() => Loader(bytes - 1).LoadAsync(record));
         Assert.Equal(ErrorReason.CapacityExceeded, error.Reason);
 
-        SealedLoader Loader(long bytesMax) => new(
-            world.Objects, world.Coordinator, pool, world.Memory, world.Options with { SealedBytesMax = bytesMax }, NullLogger.Instance);
+        ShardParts Loader(long bytesMax) => BareShard.PartsOf(world.Options with { SealedBytesMax = bytesMax }, world, pool: pool);
     }
 
     [Theory, InlineData(true), InlineData(false)]
@@ -151,19 +155,18 @@ public sealed class MappedFileTests
         var manifest = (await SegmentReader.OpenAsync(world.Objects, record.ManifestPath, default)).Manifest;
         var vectors = manifest.Files.Single(f => f.Type == DataType.FloatVector).Bytes;
         var objects = new WatchedObjects(world.Objects) { MapsViews = isMapped };
-        var loader = new SealedLoader(objects, world.Coordinator, new TestPool(), world.Memory,
-            world.Options with { SealedBytesMax = manifest.Bytes - (vectors / 2) }, NullLogger.Instance);
+        var parts = BareShard.PartsOf(world.Options with { SealedBytesMax = manifest.Bytes - (vectors / 2) }, world, objects);
         if (isMapped)
         {
-            (await loader.LoadAsync(record, default)).Release();
+            (await parts.LoadAsync(record)).Release();
         }
         else
         {
-            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => loader.LoadAsync(record, default).AsTask());
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(() => parts.LoadAsync(record));
             Assert.Equal(ErrorReason.CapacityExceeded, error.Reason);
         }
 
-        Assert.Equal(0, loader.Bytes);
+        Assert.Equal(0, parts.Sealed.Used);
     }
 
     [Theory]

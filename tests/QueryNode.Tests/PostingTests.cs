@@ -13,6 +13,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Filters;
 using MiniMilvus.Index.Values;
+using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
@@ -141,16 +142,15 @@ public sealed class PostingTests
         foreach (var bytesMax in new long[] { 0, 1 << 20 })
         {
             var options = new QueryNodeOptions { SealedBytesMax = bytesMax };
-            var loader = new SealedLoader(
-                new MemoryObjectStore(), new FakeCoordinator(), new TestPool(), MemoryBudget.Unbounded, options, NullLogger.Instance);
-            var builder = new PostingBuilder(
-                new TestPool(), MemoryBudget.Unbounded, new GrowingBudget(1), loader, TimeProvider.System, options, NullLogger.Instance);
+            var parts = BareShard.PartsOf(options);
+            var builder = parts.Postings;
             var segment = new SealedSegment(new SegmentId(9), World.Partition, Batch(new Random(1), 300), new long[300]);
             await builder.CompleteAsync(segment, SegmentPostings.Of(s_schema), default);
             Assert.Equal(3, segment.Postings.Fields.Length);
             Assert.All(segment.Postings.Fields, f => Assert.Equal(bytesMax > 0 ? 300 : 0, f.Rows));
-            Assert.Equal(segment.Postings.Fields.Sum(f => f.Bytes), loader.Bytes);
-            Assert.Equal(loader.Bytes, segment.Postings.Release());
+            Assert.Equal(segment.Postings.Fields.Sum(f => f.Bytes), parts.Sealed.Used);
+            segment.Release();
+            Assert.Equal(0, parts.Sealed.Used);
         }
     }
 
@@ -164,29 +164,27 @@ public sealed class PostingTests
         var schema = World.Schema with { Fields = World.Schema.Fields.Add(s_schema.Find(s_text)! with { Id = new FieldId(104) }) };
         var needed = (await SegmentReader.OpenAsync(world.Objects, record.ManifestPath, default)).Manifest.Bytes;
         var (probe, only) = await LoadAsync(1, long.MaxValue);
-        var (loader, segments) = await LoadAsync(2, (2 * probe.Bytes) + needed - 1);
-        await loader.LoadAsync(record, default);
+        var (parts, segments) = await LoadAsync(2, (2 * probe.Sealed.Used) + needed - 1);
+        await parts.LoadAsync(record);
         Assert.Equal([0, 3], segments.Select(s => s.Postings.Fields.Single().Rows).Order());
 
-        var (full, kept) = await LoadAsync(1, probe.Bytes + needed - only[0].Postings.Fields.Single().Bytes - 1);
-        await Assert.ThrowsAsync<MiniMilvusException>(() => full.LoadAsync(record, default).AsTask());
+        var (full, kept) = await LoadAsync(1, probe.Sealed.Used + needed - only[0].Postings.Fields.Single().Bytes - 1);
+        await Assert.ThrowsAsync<MiniMilvusException>(() => full.LoadAsync(record));
         Assert.Equal(3, kept[0].Postings.Fields.Single().Rows); // To give them up would not have been enough.
 
-        async Task<(SealedLoader Loader, List<SealedSegment> Segments)> LoadAsync(int count, long bytesMax)
+        async Task<(ShardParts Parts, List<SealedSegment> Segments)> LoadAsync(int count, long bytesMax)
         {
             var options = new QueryNodeOptions { SealedBytesMax = bytesMax };
-            var loader = new SealedLoader(
-                world.Objects, world.Coordinator, new TestPool(), MemoryBudget.Unbounded, options, NullLogger.Instance);
-            var builder = new PostingBuilder(
-                new TestPool(), MemoryBudget.Unbounded, new GrowingBudget(1), loader, TimeProvider.System, options, NullLogger.Instance);
+            var parts = BareShard.PartsOf(options, world);
+            var builder = parts.Postings;
             var segments = new List<SealedSegment>();
             for (var i = 0; i < count; i++)
             {
-                segments.Add(await loader.LoadAsync(record, default));
+                segments.Add(await parts.LoadAsync(record));
                 await builder.CompleteAsync(segments[i], SegmentPostings.Of(schema), default);
             }
 
-            return (loader, segments);
+            return (parts, segments);
         }
     }
 

@@ -8,6 +8,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Postings;
+using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
@@ -24,7 +25,7 @@ public sealed class StoredPostingsTests : IAsyncLifetime
     private static readonly FieldId s_sparse = new(104);
 
     private World _world = null!;
-    private SealedLoader _loader = null!;
+    private ShardParts _parts = null!;
     private CollectionRecord _collection = null!;
     private SegmentRecord _record = null!;
     private SealedSegment _segment = null!;
@@ -41,9 +42,8 @@ public sealed class StoredPostingsTests : IAsyncLifetime
         var dense = World.Rows([.. Enumerable.Range(0, Rows).Select(key => (long)key)]);
         _world.Insert(10, new RowBatch(World.Id, dense.Columns.Add(new SparseVectorColumn(s_sparse, Vectors(Rows)))));
         _record = await _world.WriteFilesAsync(1);
-        _loader = new SealedLoader(
-            _world.Objects, _world.Coordinator, new TestPool(), MemoryBudget.Unbounded, _world.Options, NullLogger.Instance);
-        _segment = await _loader.LoadAsync(_record, default);
+        _parts = BareShard.PartsOf(_world.Options, _world);
+        _segment = await _parts.LoadAsync(_record);
         _segment.Postings = SegmentPostings.Of(_collection.Schema);
     }
 
@@ -53,25 +53,25 @@ public sealed class StoredPostingsTests : IAsyncLifetime
     public async Task Stored_postings_are_searched_without_a_build_and_are_freed_with_the_segment()
     {
         var record = await WriteIndexAsync();
-        Assert.Equal(1, await _loader.LoadIndexesAsync(_segment, record, _collection, default));
-        Assert.Equal(0, await _loader.LoadIndexesAsync(_segment, record, _collection, default));
+        Assert.Equal(1, await _parts.Loader.LoadIndexesAsync(_segment, record, _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(_segment, record, _collection, default));
 
         Assert.False(_segment.Postings.HasWork(_segment));
         Assert.InRange(SearchAndCountScoredRows(_segment), 3, Rows / 10);
-        Assert.Equal(_segment.DataBytes + record.Indexes[0].Bytes, _loader.Bytes);
+        Assert.Equal(_segment.DataBytes + record.Indexes[0].Bytes, _parts.Sealed.Used);
         _segment.Release();
-        Assert.Equal(0, _loader.Bytes);
+        Assert.Equal(0, _parts.Sealed.Used);
     }
 
     [Fact]
     public async Task Segment_without_the_file_builds_postings_in_memory_and_frees_them_when_the_file_arrives()
     {
-        Assert.Equal(0, await _loader.LoadIndexesAsync(_segment, _record, _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(_segment, _record, _collection, default));
         var built = _segment.Postings.Find(s_sparse)!;
         built.Extend(_segment, default);
         Assert.InRange(SearchAndCountScoredRows(_segment), 3, Rows / 10);
 
-        await _loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
+        await _parts.Loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
         Assert.True(built.HasWork(_segment));
         built.Extend(_segment, default);
         Assert.Equal(0, built.Bytes);
@@ -81,9 +81,9 @@ public sealed class StoredPostingsTests : IAsyncLifetime
     [Fact]
     public async Task Fork_uses_the_postings_of_the_loaded_source()
     {
-        await _loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
+        await _parts.Loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
         Assert.True(_segment.TryAcquire());
-        var fork = new SealedSegment(new SegmentId(2), World.Partition, _segment, _ => { });
+        var fork = new SealedSegment(new SegmentId(2), World.Partition, _segment);
         _segment.Release();
 
         Assert.InRange(SearchAndCountScoredRows(fork), 3, Rows / 10);
@@ -95,10 +95,10 @@ public sealed class StoredPostingsTests : IAsyncLifetime
     {
         var record = await WriteIndexAsync(damage);
 
-        Assert.Equal(0, await _loader.LoadIndexesAsync(_segment, record, _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(_segment, record, _collection, default));
 
         Assert.IsType<DiscardIndex>(Assert.Single(_world.Coordinator.Commits));
-        Assert.Equal(_segment.DataBytes, _loader.Bytes);
+        Assert.Equal(_segment.DataBytes, _parts.Sealed.Used);
         Assert.Equal(Rows, SearchAndCountScoredRows(_segment));
         Assert.True(_segment.Postings.HasWork(_segment));
     }

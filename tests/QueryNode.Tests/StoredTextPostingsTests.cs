@@ -11,6 +11,7 @@ using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Filters;
 using MiniMilvus.Index.Postings;
+using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
@@ -30,7 +31,7 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
     };
 
     private World _world = null!;
-    private SealedLoader _loader = null!;
+    private ShardParts _parts = null!;
     private CollectionRecord _collection = null!;
     private SegmentRecord _record = null!;
     private SealedSegment _segment = null!;
@@ -41,9 +42,8 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
         _collection = _world.Record with { Schema = World.Schema with { Fields = World.Schema.Fields.Add(s_field) } };
         _world.Insert(10, new RowBatch(World.Id, World.Rows([0, 1, 2, 3]).Columns.Add(new StringColumn(s_field.Id, s_texts))));
         _record = await _world.WriteFilesAsync(1);
-        _loader = new SealedLoader(
-            _world.Objects, _world.Coordinator, new TestPool(), MemoryBudget.Unbounded, _world.Options, NullLogger.Instance);
-        _segment = await _loader.LoadAsync(_record, default);
+        _parts = BareShard.PartsOf(_world.Options, _world);
+        _segment = await _parts.LoadAsync(_record);
         _segment.Postings = SegmentPostings.Of(_collection.Schema);
     }
 
@@ -53,16 +53,16 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
     public async Task Stored_postings_serve_a_segment_and_its_fork_without_a_build_and_are_freed_with_them()
     {
         var record = await WriteIndexAsync();
-        Assert.Equal(1, await _loader.LoadIndexesAsync(_segment, record, _collection, default));
-        Assert.Equal(0, await _loader.LoadIndexesAsync(_segment, record, _collection, default));
-        var fork = new SealedSegment(new SegmentId(2), World.Partition, _segment, _ => { });
+        Assert.Equal(1, await _parts.Loader.LoadIndexesAsync(_segment, record, _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(_segment, record, _collection, default));
+        var fork = new SealedSegment(new SegmentId(2), World.Partition, _segment);
 
         Assert.False(_segment.Postings.HasWork(_segment));
         Assert.Equal(2, FilterAndCountAnalyzedRows(_segment));
         Assert.Equal(2, FilterAndCountAnalyzedRows(fork));
-        Assert.Equal(_segment.DataBytes + record.Indexes[0].Bytes, _loader.Bytes);
+        Assert.Equal(_segment.DataBytes + record.Indexes[0].Bytes, _parts.Sealed.Used);
         fork.Release();
-        Assert.Equal(0, _loader.Bytes);
+        Assert.Equal(0, _parts.Sealed.Used);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
         built.Extend(_segment, default);
         Assert.Equal(2, FilterAndCountAnalyzedRows(_segment));
 
-        await _loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
+        await _parts.Loader.LoadIndexesAsync(_segment, await WriteIndexAsync(), _collection, default);
         Assert.True(built.HasWork(_segment));
         built.Extend(_segment, default);
         Assert.Equal(0, built.Bytes);
@@ -84,7 +84,7 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
     {
         var partial = new SealedSegment(_record.Id, World.Partition, World.Rows([0, 1, 2, 3]), new long[4]);
 
-        Assert.Equal(0, await _loader.LoadIndexesAsync(partial, await WriteIndexAsync(), _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(partial, await WriteIndexAsync(), _collection, default));
         Assert.Empty(_world.Coordinator.Commits);
     }
 
@@ -92,10 +92,10 @@ public sealed class StoredTextPostingsTests : IAsyncLifetime
     [InlineData("flipped"), InlineData("missing"), InlineData("other rows")]
     public async Task Damaged_file_is_reported_for_rebuilding_and_changes_no_result(string damage)
     {
-        Assert.Equal(0, await _loader.LoadIndexesAsync(_segment, await WriteIndexAsync(damage), _collection, default));
+        Assert.Equal(0, await _parts.Loader.LoadIndexesAsync(_segment, await WriteIndexAsync(damage), _collection, default));
 
         Assert.IsType<DiscardIndex>(Assert.Single(_world.Coordinator.Commits));
-        Assert.Equal(_segment.DataBytes, _loader.Bytes);
+        Assert.Equal(_segment.DataBytes, _parts.Sealed.Used);
         Assert.Equal(s_texts.Length, FilterAndCountAnalyzedRows(_segment));
         Assert.True(_segment.Postings.HasWork(_segment));
     }

@@ -24,12 +24,12 @@ public sealed class ValueIndexTests
     [Fact]
     public void Scalar_index_that_is_created_later_finds_older_rows_and_gives_its_memory_back_when_it_is_dropped()
     {
-        var (log, budget) = (new FakeLog(), new GrowingBudget(1 << 30));
-        var shard = BareShard.Of(s_channel, budget);
+        var (log, parts) = (new FakeLog(), BareShard.PartsOf(new QueryNodeOptions()));
+        var shard = BareShard.Of(s_channel, parts);
         long[] keys = [.. Enumerable.Range(0, Rows).Select(i => (long)i)];
-        shard.HandOff(new SealedSegment(new SegmentId(1), World.Partition, World.Rows(keys), new long[Rows]), 0);
+        shard.Publish(parts.Resident(World.Rows(keys), new long[Rows]));
         var insert = new InsertBody(World.Collection, World.Partition, new SegmentId(2), 1, World.Rows([.. keys.Select(k => k + Rows)]));
-        shard.Apply(log.Append(s_channel, 20, insert), 0);
+        shard.Apply(log.Append(s_channel, 20, insert), parts.Growing.Charge());
         var filter = ColumnPredicate.Compile(FilterExpression.Parse("age == 42 and color == 'red'", World.Schema)!);
         Assert.All(shard.Snapshot.Segments, s => Assert.Null(filter.FindFew(s.Postings.FindValues, s.Rows)));
 
@@ -43,10 +43,10 @@ public sealed class ValueIndexTests
 
         shard.IndexValues(ValueIndexes.Of(Collection(("age", null), ("$meta", "color")))); // What was there stays.
         Assert.Equal(2 * Rows / 100, shard.Snapshot.Segments.Sum(s => filter.FindFew(s.Postings.FindValues, s.Rows)!.Count()));
-        Assert.InRange(budget.Used, 2 * Rows, 5 * Rows);
+        Assert.InRange(parts.Growing.Used, 2 * Rows, 5 * Rows);
         shard.IndexValues([]);
         Assert.All(shard.Snapshot.Segments, s => Assert.Empty(s.Postings.Fields));
-        Assert.Equal(0, budget.Used);
+        Assert.Equal(0, parts.Growing.Used);
     }
 
     /// <summary>These have no few rows to pick: looking at all of them is as fast.</summary>
@@ -54,11 +54,13 @@ public sealed class ValueIndexTests
     public void Read_that_an_index_leaves_few_rows_is_short_beside_a_small_growing_segment()
     {
         const int Many = 20_000;
-        var shard = BareShard.Of(s_channel);
+        var parts = BareShard.PartsOf(new QueryNodeOptions());
+        var shard = BareShard.Of(s_channel, parts);
         long[] keys = [.. Enumerable.Range(0, Many).Select(i => (long)i)];
-        shard.HandOff(new SealedSegment(new SegmentId(1), World.Partition, World.Rows(keys), new long[Many]), 0);
+        shard.Publish(parts.Resident(World.Rows(keys), new long[Many]));
         shard.Apply(new FakeLog().Append(
-            s_channel, 20, new InsertBody(World.Collection, World.Partition, new SegmentId(2), 1, World.Rows([Many, Many + 1]))), 0);
+            s_channel, 20, new InsertBody(World.Collection, World.Partition, new SegmentId(2), 1, World.Rows([Many, Many + 1]))),
+            parts.Growing.Charge());
         Assert.False(IsShort());
         shard.IndexValues(ValueIndexes.Of(Collection(("age", null))));
         Assert.Single(shard.Snapshot.Sealed[0].Postings.Fields).Extend(shard.Snapshot.Sealed[0], default);

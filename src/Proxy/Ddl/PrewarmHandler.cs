@@ -84,7 +84,7 @@ internal sealed class PrewarmHandler(Catalog catalog, IQueryRouter router)
                 $"prewarm task {task} not found: collection '{other.Name}' has had no such request since it was loaded"),
         };
 
-    /// <summary>A node is warm only once it has loaded the collection. For a node that loads eagerly, that is sufficient.</summary>
+    /// <summary>A node is warm only once it has loaded the collection. An older node with a local folder reports nothing else.</summary>
     private static PrewarmProgress ProgressOf(LoadStatus status, Timestamp requested) => status switch
     {
         { ProgressPercent: < Whole, Failure: { } failure } => new(requested, status.ProgressPercent, failure.Message),

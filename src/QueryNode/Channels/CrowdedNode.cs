@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Channels;
@@ -13,7 +13,7 @@ namespace MiniMilvus.QueryNode.Channels;
 /// files found no room when it was loaded anew goes too.
 /// </summary>
 internal sealed class CrowdedNode(
-    CatalogView catalog, ICoordinator coordinator, ShardRunners shards, GrowingBudget budget, QueryNodeOptions options, TimeProvider time,
+    CatalogView catalog, ICoordinator coordinator, ShardRunners shards, MemoryQuota budget, QueryNodeOptions options, TimeProvider time,
     ILogger logger)
 {
     /// <summary>Looks in a row at which a shard waits for room. Usually segments that become files make some.</summary>

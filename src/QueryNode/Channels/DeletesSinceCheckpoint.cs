@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 
@@ -13,20 +14,19 @@ internal readonly record struct LoggedDelete(
 /// The deletes of a shard since its checkpoint: what a segment that is loaded now has missed while no delete file holds it (S7). Cut at
 /// each new checkpoint, and charged to the growing budget (Q8). It is changed under the shard's lock and read without one.
 /// </summary>
-internal sealed class DeletesSinceCheckpoint
+internal sealed class DeletesSinceCheckpoint(Reservation memory)
 {
     /// <summary>What a message takes beside its keys.</summary>
     public const long EntryBytes = 128;
 
     private volatile State _state = new([], 0);
 
-    public int Count => _state.Count;
-
     /// <summary>The current deletes. Later changes do not affect the result.</summary>
     public ReadOnlyMemory<LoggedDelete> All => _state.All;
 
-    public void Add(in LoggedDelete delete)
+    public void Add(in LoggedDelete delete, Reservation reserved)
     {
+        memory.Absorb(reserved);
         var (deletes, count) = _state;
         if (count == deletes.Length)
         {
@@ -37,20 +37,17 @@ internal sealed class DeletesSinceCheckpoint
         _state = new State(deletes, count + 1);
     }
 
-    /// <summary>A copy of the deletes from an index on.</summary>
-    public LoggedDelete[] From(int first) => All[first..].ToArray();
+    /// <summary>The deletes that were added since an earlier value of <see cref="All"/>.</summary>
+    public ReadOnlySpan<LoggedDelete> After(ReadOnlySpan<LoggedDelete> earlier) =>
+        All.Span[(earlier.IsEmpty ? 0 : All.Span.LastIndexOf(earlier[^1]) + 1)..];
 
-    public int CountBelow(LogPosition position) => _state.Deletes.Take(Count).TakeWhile(d => d.Position < position).Count();
-
-    /// <summary>
-    /// Forgets deletes below a checkpoint: they are in committed delete files. Returns the bytes that were taken for them.
-    /// </summary>
-    public long CutBelow(LogPosition checkpoint)
+    /// <summary>Discards the deletes below a checkpoint, which are in committed delete files.</summary>
+    public void CutBelow(LogPosition checkpoint)
     {
-        var cut = CountBelow(checkpoint);
-        var bytes = _state.Deletes.Take(cut).Sum(d => d.Bytes);
-        _state = cut == 0 ? _state : new State(From(cut), Count - cut);
-        return bytes;
+        var (deletes, count) = _state;
+        var cut = deletes.Take(count).TakeWhile(d => d.Position < checkpoint).Count();
+        _state = cut == 0 ? _state : new State(deletes[cut..count], count - cut);
+        memory.Add(-deletes.Take(cut).Sum(d => d.Bytes));
     }
 
     private sealed record State(LoggedDelete[] Deletes, int Count)

@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Values;
-using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.QueryNode.Sealed;
 
@@ -25,11 +26,11 @@ namespace MiniMilvus.QueryNode.Channels;
 //   15    Delete b             5 sealed, 6 growing        c
 //
 // Life cycle:
-//   1. The sealed segments in the catalog are loaded and published (HandOff). Cover records the checkpoint that they cover.
+//   1. The sealed segments in the catalog are published. Cover records the checkpoint that they cover.
 //   2. The log is replayed from there (Apply). Rows go into growing segments; deletes are applied to every segment and buffered.
 //   3. SafeTime advances with each message and tick, and the reads that waited for it take the snapshot.
 //   4. When a segment is flushed, its files are loaded in the background and the deletes since the checkpoint are applied to them.
-//   5. HandOff applies the last deletes and atomically replaces the growing form with the sealed one.
+//   5. TryPublish applies the last deletes and atomically replaces the growing form with the sealed one.
 //   6. When the checkpoint advances, the deletes below it are in delete files and leave the buffer (CutDeletes).
 //
 // Invariants:
@@ -37,23 +38,27 @@ namespace MiniMilvus.QueryNode.Channels;
 //   - A read never takes the lock. It keeps the segments of its snapshot until it ends (Q4).
 //   - Replay is idempotent: rows whose segment is already sealed on this node are skipped (S5).
 //   - The memory reserved for a message is released exactly once, with its segment or its buffered delete (Q8).
+//
+// A cold segment has no delete mask. One is rebuilt from its delete files and the buffer, so the two must never leave a gap (Q10):
+//   - The handoff gives every stored segment its new delete files (Update) before it trims the buffer (CutDeletes).
+//   - A reader takes the buffer before the snapshot and the files.
+//   - A compacted segment gets no newer files, because they may lack its deletes. It holds back the buffer until it is replaced.
 
 /// <summary>
 /// The state of one loaded vchannel. The log reader and the handoff modify it under one lock, in short steps without I/O. Reads use only
 /// the published snapshot and tSafe.
 /// </summary>
-internal sealed partial class LoadedShard(
+internal sealed class LoadedShard(
     VChannel channel, Func<CollectionSchema> schema, Func<FieldId, GrowingSearch> searchOf, ShardParts parts)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<SegmentId> _settled = [];
-    private readonly HashSet<PartitionId> _dropped = [];
     private readonly Dictionary<SegmentId, LogPosition> _began = [];
     private IReadOnlySet<SegmentId> _awaited = new HashSet<SegmentId>();
     private bool _hasCaughtUp;
     private LogPosition _coveredUntil;
     private LogPosition _deletesCutUntil;
-    private readonly DeletesSinceCheckpoint _deletes = new();
+    private readonly DeletesSinceCheckpoint _deletes = new(parts.Growing.Charge());
     private volatile ShardSnapshot _snapshot = ShardSnapshot.Empty;
     private volatile Exception? _closed;
 
@@ -76,7 +81,8 @@ internal sealed partial class LoadedShard(
     /// <summary>The values that have a scalar index in every segment.</summary>
     public ImmutableArray<IndexedValue> IndexedValues { get; private set; } = [];
 
-    public int BufferedDeletes => _deletes.Count;
+    /// <summary>The buffered deletes. The result is immutable.</summary>
+    public ReadOnlyMemory<LoggedDelete> Buffered => _deletes.All;
 
     // Estimated overhead per message and per row: objects, and the key and tick tables.
     private const long MessageBytes = 400;
@@ -105,16 +111,16 @@ internal sealed partial class LoadedShard(
     }
 
     /// <summary>Applies a message of this vchannel. Rows of settled segments and dropped partitions are skipped (S5).</summary>
-    /// <param name="bytes">The memory reserved for the message from the growing budget.</param>
-    public void Apply(LogMessage message, long bytes)
+    /// <param name="memory">Reserved for the message. The shard absorbs it if it keeps the message.</param>
+    public void Apply(LogMessage message, Reservation memory)
     {
         switch (message.Body)
         {
             case InsertBody insert:
-                Insert(insert, message, bytes);
+                Insert(insert, message, memory);
                 break;
             case DeleteBody delete:
-                Delete(delete, message, bytes);
+                Delete(delete, message, memory);
                 break;
             case DropPartitionBody drop:
                 DropPartition(drop.Partition);
@@ -136,17 +142,9 @@ internal sealed partial class LoadedShard(
     {
         lock (_gate)
         {
-            return _settled.Contains(record.Id) || _dropped.Contains(record.Partition)
+            return _settled.Contains(record.Id) || _snapshot.Dropped.Contains(record.Partition)
                 ? null
                 : _snapshot.Growing.FirstOrDefault(g => g.Id == record.Id)?.Rows ?? 0;
-        }
-    }
-
-    public LoggedDelete[] DeletesFrom(int first)
-    {
-        lock (_gate)
-        {
-            return _deletes.From(first);
         }
     }
 
@@ -185,7 +183,7 @@ internal sealed partial class LoadedShard(
         lock (_gate)
         {
             var inFiles = _snapshot.Stored.Select(s => s.Files.Checkpoint).Aggregate(checkpoint, LogPosition.Min); // Q10
-            parts.Budget.Release(_deletes.CutBelow(inFiles));
+            _deletes.CutBelow(inFiles);
             (_coveredUntil, _deletesCutUntil) = (checkpoint, inFiles);
         }
     }
@@ -200,65 +198,74 @@ internal sealed partial class LoadedShard(
     }
 
     /// <summary>
-    /// Atomically applies the remaining deletes to a sealed segment and publishes it in place of its growing form and its compaction inputs
-    /// (Q2, Q3).
+    /// Atomically applies the remaining deletes to a loaded segment and publishes it in place of its other forms and its compaction inputs
+    /// (Q2, Q3). A segment that has been removed meanwhile is ignored. Returns false if its files have changed.
     /// </summary>
-    /// <param name="appliedDeletes">The number of buffered deletes that the caller has already applied.</param>
-    /// <param name="replaced">The segments that it was compacted from.</param>
-    /// <param name="purgedUntil">Reads below this timestamp must not use the segment (Q7).</param>
-    public void HandOff(
-        SealedSegment segment, int appliedDeletes, IReadOnlySet<SegmentId>? replaced = null, Timestamp purgedUntil = default)
+    /// <param name="files">The files that the caller has applied.</param>
+    /// <param name="applied">The buffered deletes that the caller has applied.</param>
+    public bool TryPublish(SealedSegment segment, StoredFiles files, ReadOnlyMemory<LoggedDelete> applied)
     {
+        var stored = segment.Residency!.Stored;
         lock (_gate)
         {
-            foreach (var delete in _deletes.From(appliedDeletes))
-            {
-                ApplyTo(segment, delete);
-            }
-
-            var isDropped = _dropped.Contains(segment.Partition);
-            segment.Postings = segment.Postings == SegmentPostings.None ? SegmentPostings.Of(schema()) : segment.Postings;
-            segment.Postings.IndexValues(IndexedValues);
-            Publish(isDropped ? null : segment, segment.Id, replaced, purgedUntil);
-            if (isDropped)
-            {
-                segment.Release();
-                return;
-            }
-        }
-
-        parts.Postings.Offer(segment);
-    }
-
-    /// <summary>
-    /// A faster <see cref="HandOff"/> for a segment whose growing form has the same rows and all their deletes: the sealed form inherits
-    /// those deletes. Returns false if the growing form is no longer in the snapshot.
-    /// </summary>
-    public bool TryHandOff(SealedSegment segment, GrowingSegment growing, IReadOnlySet<SegmentId> replaced, Timestamp purgedUntil)
-    {
-        lock (_gate)
-        {
-            if (!_snapshot.Growing.Contains(growing))
+            if (!ReferenceEquals(stored.Files, files))
             {
                 return false;
             }
 
-            segment.ContinueDeletesOf(growing);
-            segment.Postings = growing.Postings.HandOver();
-            Publish(segment, segment.Id, replaced, purgedUntil);
-        }
+            if (!_settled.Contains(stored.Id) || _snapshot.Cold.Contains(stored))
+            {
+                segment.Delete(_deletes.After(applied.Span), CancellationToken.None);
+                segment.Postings = segment.Postings == SegmentPostings.None ? SegmentPostings.Of(schema()) : segment.Postings;
+                Publish(stored, segment);
+            }
 
-        parts.Postings.Charge(segment);
-        parts.Postings.Offer(segment);
-        return true;
+            return true;
+        }
     }
 
-    /// <summary>Removes the inputs of a compaction whose output is empty.</summary>
-    public void Purge(SegmentId output, IReadOnlySet<SegmentId> replaced, Timestamp purgedUntil)
+    /// <summary>A faster publish for a segment whose growing form has the same rows and all their deletes, unless that is gone.</summary>
+    public void PublishWithDeletesOf(GrowingSegment growing, SealedSegment segment)
     {
         lock (_gate)
         {
-            Publish(null, output, replaced, purgedUntil);
+            if (_snapshot.Growing.Contains(growing))
+            {
+                segment.ContinueDeletesOf(growing);
+                segment.Postings = growing.Postings.HandOver();
+                Publish(segment.Residency!.Stored, segment);
+            }
+        }
+    }
+
+    /// <summary>Publishes a segment without loading it. An empty compaction output only removes its inputs.</summary>
+    public void PublishCold(StoredSegment stored)
+    {
+        lock (_gate)
+        {
+            Publish(stored, null);
+        }
+    }
+
+    /// <summary>Makes a resident segment cold. Running reads keep the resident copy (Q4).</summary>
+    public void Evict(Residency residency)
+    {
+        lock (_gate)
+        {
+            if (_snapshot.Sealed.Any(s => s.Residency == residency))
+            {
+                (residency.Stored.IsRequested, residency.Stored.WasEvicted) = (false, true);
+                Publish(residency.Stored, null);
+                parts.Metrics.Evictions.Add(1);
+            }
+        }
+    }
+
+    public void Update(StoredSegment stored, StoredFiles files)
+    {
+        lock (_gate)
+        {
+            stored.Files = files;
         }
     }
 
@@ -289,12 +296,12 @@ internal sealed partial class LoadedShard(
     }
 
     /// <summary>Permanently removes a segment from future snapshots.</summary>
-    public bool Release(SegmentId id)
+    public void Release(SegmentId id)
     {
         lock (_gate)
         {
             _settled.Add(id);
-            return Remove(s => s == id, _ => false) > 0;
+            Swap(_snapshot.Without((s, _) => s == id));
         }
     }
 
@@ -302,9 +309,7 @@ internal sealed partial class LoadedShard(
     {
         lock (_gate)
         {
-            _dropped.Add(partition);
-            _snapshot = _snapshot with { Dropped = _snapshot.Dropped.Add(partition) };
-            Remove(_ => false, p => p == partition);
+            Swap(_snapshot.Without((_, p) => p == partition) with { Dropped = _snapshot.Dropped.Add(partition) });
         }
     }
 
@@ -315,73 +320,73 @@ internal sealed partial class LoadedShard(
         _closed = reason;
         lock (_gate)
         {
-            Remove(_ => true, _ => true);
-            parts.Budget.Release(_deletes.CutBelow(LogPosition.Max));
+            Swap(_snapshot.Without((_, _) => true));
+            _deletes.CutBelow(LogPosition.Max);
         }
 
         SafeTime.Fail(reason);
     }
 
-    public static void ApplyTo(SealedSegment segment, in LoggedDelete delete)
+    private void Publish(StoredSegment stored, SealedSegment? resident)
     {
-        if (delete.Partition.Covers(segment.Partition))
+        _settled.Add(stored.Id);
+        _settled.UnionWith(stored.Replaced);
+        var next = _snapshot.Without((id, _) => id == stored.Id || stored.Replaced.Contains(id));
+        next = next with { Horizon = Timestamp.Later(next.Horizon, stored.Record.PurgedUntil) };
+        if (stored.Record.State == SegmentState.Dropped || next.Dropped.Contains(stored.Partition))
         {
-            segment.Delete(delete.Keys, delete.Tick, delete.Before);
+            Swap(next);
+        }
+        else if (resident?.TryAcquire() == true)
+        {
+            (resident.Residency!.Shard, resident.Residency.Since) = (this, parts.Eviction.Now);
+            resident.Postings.IndexValues(IndexedValues);
+            Swap(next with { Sealed = next.Sealed.Add(resident) });
+            parts.Postings.Charge(resident);
+            parts.Postings.Offer(resident);
+        }
+        else
+        {
+            Swap(next with { Cold = next.Cold.Add(stored) });
         }
     }
 
     // A single assignment swaps the snapshot, so every read sees each row in exactly one form.
-    private void Publish(
-        SealedSegment? segment, SegmentId id, IReadOnlySet<SegmentId>? replaced, Timestamp purgedUntil, StoredSegment? cold = null)
+    private void Swap(ShardSnapshot next)
     {
-        bool IsReplaced(SegmentId other) => other == id || replaced?.Contains(other) == true;
-        var current = _snapshot;
-        _settled.Add(id);
-        _settled.UnionWith(replaced ?? (IEnumerable<SegmentId>)[]);
-        var kept = current.Sealed.RemoveAll(s => IsReplaced(s.Id));
-        _snapshot = new ShardSnapshot(current.Growing.RemoveAll(g => IsReplaced(g.Id)), segment is null ? kept : kept.Add(segment))
-        {
-            Horizon = Timestamp.Later(current.Horizon, purgedUntil), Dropped = current.Dropped,
-            Cold = current.Cold.RemoveAll(s => IsReplaced(s.Id)) is var others && cold is null ? others : others.Add(cold),
-        };
-        segment?.Residency?.IsPublished = true;
-        foreach (var growing in current.Growing.Where(g => IsReplaced(g.Id)))
+        var previous = _snapshot;
+        _snapshot = next;
+        foreach (var growing in previous.Growing.Except(next.Growing))
         {
             Retire(growing);
         }
 
-        foreach (var gone in current.Sealed.Where(s => IsReplaced(s.Id) && s != segment))
+        foreach (var gone in previous.Sealed.Except(next.Sealed))
         {
             gone.Release();
         }
+
+        parts.ResidencyChanged.Pulse();
     }
 
     // Below the covered position, even an unsettled segment is skipped: it was compacted and left the catalog before this node saw it.
     private bool Skips(InsertBody insert, LogPosition position) =>
         (position < _coveredUntil && !_awaited.Contains(insert.Segment))
-        || _settled.Contains(insert.Segment) || _dropped.Contains(insert.Partition);
+        || _settled.Contains(insert.Segment) || _snapshot.Dropped.Contains(insert.Partition);
 
-    private void Insert(InsertBody insert, LogMessage message, long bytes)
+    private void Insert(InsertBody insert, LogMessage message, Reservation memory)
     {
         GrowingSegment segment;
         lock (_gate)
         {
             if (Skips(insert, message.Position))
             {
-                parts.Budget.Release(bytes);
                 return;
             }
 
-            try
-            {
-                segment = _snapshot.Growing.FirstOrDefault(g => g.Id == insert.Segment) ?? Open(insert, message.Position);
-                segment.Append(insert.Rows, message.CommitTick, bytes);
-            }
-            catch
-            {
-                parts.Budget.Release(bytes); // The segment never counted these bytes, so it will not release them.
-                throw;
-            }
+            segment = _snapshot.Growing.FirstOrDefault(g => g.Id == insert.Segment) ?? Open(insert, message.Position);
+            segment.Append(insert.Rows, message.CommitTick, memory.Bytes);
+            segment.RowMemory!.Absorb(memory);
         }
 
         // The backlog is counted first. Otherwise the two gauges would briefly report the new rows as indexed.
@@ -401,70 +406,36 @@ internal sealed partial class LoadedShard(
     {
         _began[insert.Segment] = position;
         var segment = GrowingSegment.Create(insert.Segment, insert.Partition, schema(), searchOf, parts.Options);
+        segment.ChargeTo(parts.Growing);
         segment.Postings.IndexValues(IndexedValues);
         parts.SavedGraphs.Follow(insert.Collection, segment, isReplayed: !_hasCaughtUp);
         _snapshot = _snapshot with { Growing = _snapshot.Growing.Add(segment) };
         return segment;
     }
 
-    private void Delete(DeleteBody delete, LogMessage message, long bytes)
+    private void Delete(DeleteBody delete, LogMessage message, Reservation memory)
     {
         lock (_gate)
         {
-            var before = delete.BeforeIn(message);
-            if (message.Position < _deletesCutUntil)
+            var logged = new LoggedDelete(
+                message.Position, message.CommitTick, delete.BeforeIn(message), delete.Partition, delete.Keys, memory.Bytes);
+            if (message.Position >= _deletesCutUntil) // Otherwise this node is behind the data node, and the delete is in a file.
             {
-                parts.Budget.Release(bytes); // This node is behind the data node: the delete is in a file.
-            }
-            else
-            {
-                _deletes.Add(new LoggedDelete(message.Position, message.CommitTick, before, delete.Partition, delete.Keys, bytes));
+                _deletes.Add(logged, memory);
             }
 
             foreach (var segment in _snapshot.Segments)
             {
-                if (delete.Partition.Covers(segment.Partition))
-                {
-                    segment.Delete(delete.Keys, message.CommitTick, before);
-                }
+                segment.Delete([logged], CancellationToken.None);
             }
         }
     }
 
-    private int Remove(Func<SegmentId, bool> byId, Func<PartitionId, bool> byPartition)
+    private void Retire(GrowingSegment growing)
     {
-        var current = _snapshot;
-        var kept = new ShardSnapshot(
-            current.Growing.RemoveAll(g => byId(g.Id) || byPartition(g.Partition)),
-            current.Sealed.RemoveAll(s => byId(s.Id) || byPartition(s.Partition)))
-        {
-            Horizon = current.Horizon, Dropped = current.Dropped,
-            Cold = current.Cold.RemoveAll(s => byId(s.Id) || byPartition(s.Partition)),
-        };
-        _snapshot = kept;
-        foreach (var growing in current.Growing.Except(kept.Growing))
-        {
-            Retire(growing);
-        }
-
-        foreach (var gone in current.Sealed.Except(kept.Sealed))
-        {
-            gone.Release();
-        }
-
-        return current.Growing.Length + current.Sealed.Length - kept.Growing.Length - kept.Sealed.Length;
-    }
-
-    private void Retire(GrowingSegment? growing)
-    {
-        if (growing is null)
-        {
-            return;
-        }
-
         _began.Remove(growing.Id);
         parts.Metrics.AddGrowingRows(-growing.Rows);
-        parts.Budget.Release(growing.Retire());
+        growing.Retire();
         parts.SavedGraphs.Forget(growing);
         if (growing.Interim is null)
         {

@@ -8,8 +8,8 @@ using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
-using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Catalog;
 
@@ -39,7 +39,6 @@ internal sealed class ShardRunner(
     private volatile LoadedShard? _shard;
     private volatile Exception? _failure;
     private volatile LazyLoader? _lazy;
-    private readonly HashSet<SegmentId> _suspects = [];
     private long _failingSince;
     private CatchUpProgress? _catchUp;
     private readonly AsyncSignal _phaseChanged = new();
@@ -147,8 +146,9 @@ internal sealed class ShardRunner(
         view = await catalog.RefreshAsync(ct);
         from = view.CheckpointOf(channel)?.Position ?? from;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        _lazy = parts.Residents is { } set ? new LazyLoader(shard, collection, catalog, set, parts, _suspects, time, logger) : null;
-        var handoff = new SegmentHandoff(channel, collection, shard, parts, time, logger) { Lazy = _lazy };
+        var publisher = new SegmentPublisher(shard, catalog, parts, logger);
+        var lazy = _lazy = new LazyLoader(shard, collection, catalog, publisher, parts, time, logger);
+        var handoff = new SegmentHandoff(channel, collection, shard, lazy, publisher, parts, time, logger);
         var damaged = await handoff.LoadTargetAsync(
             view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
         shard.Cover(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
@@ -164,15 +164,15 @@ internal sealed class ShardRunner(
             await positions.SetAsync(channel, from, ct);
             foreach (var segment in damaged.Segments)
             {
-                await parts.Loader.ReportDamageAsync(segment.Record, ct); // The log is already retained for the repair.
+                await parts.Damage.ReportAsync(segment.Record, ct); // The log is already retained for the repair.
             }
 
             foreach (var deletes in damaged.Deletes)
             {
                 Log.DeletesDamaged(logger, channel, deletes.Record.Path, deletes.Record.From, deletes.Problem.Message);
-                await parts.Loader.ReportDamageAsync(deletes.Record, ct);
             }
 
+            await parts.Damage.ReportAsync(damaged.Deletes, ct);
             if (damaged.IsInherited)
             {
                 throw MiniMilvusException.Corrupted($"{damaged.Name} is damaged ({damaged.Problem.Message}); a fork cannot load "
@@ -190,7 +190,7 @@ internal sealed class ShardRunner(
         Log.TargetLoaded(logger, channel, shard.Snapshot.Sealed.Length + shard.Snapshot.Cold.Length, from);
         var tail = TailAsync(shard, from, damaged, stop.Token);
         var follow = handoff.FollowAsync(catalog, view, position => positions.Checkpointed(channel, position), stop.Token);
-        Task[] loops = _lazy is { } lazy ? [tail, follow, lazy.RunAsync(stop.Token)] : [tail, follow];
+        Task[] loops = [tail, follow, lazy.RunAsync(stop.Token)];
         var first = await Task.WhenAny(loops);
         stop.Cancel();
         try
@@ -303,13 +303,14 @@ internal sealed class ShardRunner(
     private async ValueTask ApplyAsync(LoadedShard shard, LogMessage message, CancellationToken ct)
     {
         var bytes = shard.BytesOf(message);
-        if (bytes > 0 && !parts.Budget.TryReserve(bytes))
+        var reserved = bytes == 0 ? parts.Growing.Charge() : parts.Growing.TryReserve(bytes);
+        if (reserved is null)
         {
-            Log.GrowingFull(logger, channel, parts.Budget.Used, parts.Budget.BytesMax);
-            await parts.Budget.ReserveAsync(bytes, ct);
+            Log.GrowingFull(logger, channel, parts.Growing.Used, parts.Growing.BytesMax);
         }
 
-        shard.Apply(message, bytes);
+        using var memory = reserved ?? await parts.Growing.ReserveAsync(bytes, ct);
+        shard.Apply(message, memory);
         if (message.Body is InsertBody insert)
         {
             parts.Metrics.RowsConsumed.Add(insert.Rows.Count);
@@ -336,7 +337,7 @@ internal sealed class ShardRunner(
     {
         var record = Record;
         return record.Indexes.FirstOrDefault(i => i.Field == field) is { } index
-            ? GrowingSearch.Of(index.Metric, IndexKind.Of(record.Schema.Find(field)!, index), parts.Options)
+            ? GrowingSearch.Of(record.Schema.Find(field)!, index, parts.Options)
             : new GrowingSearch(MetricType.Cosine, new());
     }
 }

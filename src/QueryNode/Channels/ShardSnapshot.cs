@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Time;
-using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Segments;
 
@@ -16,11 +16,11 @@ internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, Imm
 {
     public static readonly ShardSnapshot Empty = new([], []);
 
-    /// <summary>Flushed segments that are only in the bucket and its cache.</summary>
+    /// <summary>Flushed segments that are not in memory.</summary>
     public ImmutableArray<StoredSegment> Cold { get; init; } = [];
 
-    /// <summary>The segments in a bucket, cold or resident.</summary>
-    public IEnumerable<StoredSegment> Stored => Cold.Concat(Sealed.Select(s => s.Residency?.Stored).OfType<StoredSegment>());
+    /// <summary>The flushed segments, cold or resident.</summary>
+    public IEnumerable<StoredSegment> Stored => Cold.Concat(Sealed.Select(s => s.Residency!.Stored));
 
     /// <summary>Rows deleted at or below this may be gone from the segments for good: no read below it may use them (Q7).</summary>
     public Timestamp Horizon { get; init; }
@@ -33,4 +33,11 @@ internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, Imm
         Growing.FirstOrDefault(g => g.Id == id) ?? Sealed.FirstOrDefault(s => s.Id == id)?.Interim?.Growing;
 
     public IEnumerable<Segment> Segments => Sealed.CastArray<Segment>().Concat(Growing);
+
+    public ShardSnapshot Without(Func<SegmentId, PartitionId, bool> isRemoved) => this with
+    {
+        Growing = Growing.RemoveAll(s => isRemoved(s.Id, s.Partition)),
+        Sealed = Sealed.RemoveAll(s => isRemoved(s.Id, s.Partition)),
+        Cold = Cold.RemoveAll(s => isRemoved(s.Id, s.Partition)),
+    };
 }

@@ -12,6 +12,7 @@ using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Objects;
@@ -101,7 +102,7 @@ internal sealed class ColdIndexSearch
     private async Task ProbeAsync(Target target, long keyBase, ColdCandidates[] best, CancellationToken ct)
     {
         var stored = target.Part.Stored;
-        using var centroids = await _read.Files.Centroids.TakeAsync(3L * target.File.ColdHeadBytes, ct); // As stored, and as floats.
+        using var centroids = await _read.Files.Centroids.ReserveAsync(3L * target.File.ColdHeadBytes, ct); // As stored, and as floats.
         var opening = _read.OpenAsync(stored, ct);
         var filtering = FindVisibleAsync(target.Part, ct);
         await Task.WhenAll(opening, filtering, TryScanAsync());
@@ -111,9 +112,9 @@ internal sealed class ColdIndexSearch
         {
             try
             {
-                await _read.Files.RefetchingAsync(stored.Record, ScanAsync);
+                await _read.Files.Store.RefetchingAsync(stored.Record, ScanAsync);
             }
-            catch (MiniMilvusException e) when (ColdFiles.IsDamage(e))
+            catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
             {
                 target.IsDamaged = true;
                 stored.ReportDamage(new DamagedIndex(target.File, e.Message));
@@ -124,7 +125,7 @@ internal sealed class ColdIndexSearch
         {
             try
             {
-                var head = await _read.Files.Cache.GetRangeAsync(target.Path, 0, target.File.ColdHeadBytes, ct);
+                var head = await _read.Files.Store.Objects.GetRangeAsync(target.Path, 0, target.File.ColdHeadBytes, ct);
                 var reader = await opening;
                 var index = ColdIndex.Open(head, _space, reader.Manifest.Rows, reader.Indexed(_request.VectorField).Checksum);
                 // The nearest rows that pass a filter may be in any list.
@@ -142,9 +143,9 @@ internal sealed class ColdIndexSearch
         async Task<(int Seen, bool IsAll)> ScanListsAsync(ColdIndex index, double effort)
         {
             var probe = await _pool.RunAsync(() => index.Probe(_request.Queries, _request.TopK, effort), ct);
-            using var lease = await _read.Files.Ranges.TakeAsync(probe.Ranges.Sum(r => (long)r.Bytes), ct);
+            using var lease = await _read.Files.Ranges.ReserveAsync(probe.Ranges.Sum(r => (long)r.Bytes), ct);
             var lists = await Task.WhenAll(
-                probe.Ranges.Select(r => _read.Files.Cache.GetRangeAsync(target.Path, r.Offset, r.Bytes, ct).AsTask()));
+                probe.Ranges.Select(r => _read.Files.Store.Objects.GetRangeAsync(target.Path, r.Offset, r.Bytes, ct).AsTask()));
             var allowed = await filtering;
             return (await _pool.RunAsync(() => probe.Scan(lists, allowed, keyBase, best), ct), probe.IsExhaustive);
         }

@@ -3,8 +3,10 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.QueryNode.Segments;
@@ -41,12 +43,12 @@ internal sealed class ColdRead : ISegmentSource
     private readonly ConcurrentDictionary<SegmentId, SegmentReader> _readers = [];
     private readonly ConcurrentDictionary<SegmentId, (int[] Rows, ImmutableArray<Column> Columns)> _fetched = [];
     private readonly ConcurrentQueue<StoredSegment> _used = [];
-    private readonly Quota _queue;
+    private readonly MemoryQuota _queue;
 
     private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output,
         ColdFiles files, ReadServices node)
     {
-        (_collection, _fields, _output, Files, _node, _queue) = (collection, fields, output, files, node, files.Columns.NewQueue());
+        (_collection, _fields, _output, Files, _node, _queue) = (collection, fields, output, files, node, files.NewQueue());
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
         Parts = [.. lacking.Where(p => p.Stored.Record.MinTick <= view.At && p.Stored.Record.MaxTick > view.Expired)];
@@ -123,20 +125,20 @@ internal sealed class ColdRead : ISegmentSource
     {
         _used.Enqueue(stored);
         return _readers.GetValueOrDefault(stored.Id)
-            ?? (_readers[stored.Id] = await Files.ReadAsync(stored, () => Files.OpenAsync(stored.Record, ct)));
+            ?? (_readers[stored.Id] = await Files.Store.ReadAsync(stored, () => Files.Store.OpenAsync(stored.Record, ct)));
     }
 
     public async Task<Column[]> ReadRowsAsync(StoredSegment stored, IEnumerable<FieldId> fields, int[] rows, CancellationToken ct)
     {
         var reader = await OpenAsync(stored, ct);
-        return await Files.ReadAsync(stored, () => Files.ReadRowsAsync(reader, fields, rows, ct));
+        return await Files.Store.ReadAsync(stored, () => Files.ReadRowsAsync(reader, fields, rows, ct));
     }
 
     /// <summary>A view of one segment with the given fields. It occupies memory until it is disposed.</summary>
     public async Task<ReadView> LoadAsync(ColdPart part, ImmutableArray<FieldId> fields, CancellationToken ct)
     {
         _used.Enqueue(part.Stored);
-        var segment = await Files.ReadAsync(
+        var segment = await Files.Store.ReadAsync(
             part.Stored, () => Files.LoadAsync(part.Stored.Files, part.Buffered, fields.Contains, _queue, ct));
         var view = Resident.Over([segment]);
         segment.Release();

@@ -13,7 +13,7 @@ namespace MiniMilvus.QueryNode.Growing;
 /// Extends the graphs of growing segments in the background, step by step, on the compute pool: as many at a time as there are workers, and
 /// one graph by all of them where much waits at once, after a restart above all.
 /// </summary>
-internal sealed class GraphBuilder(IComputePool pool, int workers, GrowingBudget budget, QueryNodeMetrics metrics, ILogger logger)
+internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetrics metrics, ILogger logger)
 {
     private const int QueueMax = 4096;
     private readonly Channel<GrowingSegment> _queue = Channel.CreateBounded<GrowingSegment>(new BoundedChannelOptions(QueueMax));
@@ -113,7 +113,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, GrowingBudget
                 Log.GraphTakenOver(logger, segment.Id, linked);
             }
 
-            segment.ChargeGraphs(budget);
+            segment.ChargeGraphs();
             metrics.AddWaitingRows(-segment.SubtractWaiting(linked));
             metrics.GraphsBuilt.Add(1);
             return true;

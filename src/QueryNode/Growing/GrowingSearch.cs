@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Index;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Hnsw;
 
 namespace MiniMilvus.QueryNode.Growing;
@@ -10,22 +10,14 @@ namespace MiniMilvus.QueryNode.Growing;
 /// <param name="IsWhole">Whether it is over whole vectors, for an index that goes on from such a one (HNSW_SQ).</param>
 internal readonly record struct GrowingSearch(MetricType Metric, HnswOptions? Graph, bool IsWhole = false)
 {
-    /// <summary>
-    /// Of a graph that only serves until its segment has its index, which goes another way: half the work, and as good as searches need it.
-    /// </summary>
-    private const int PassingEfConstruction = 100;
-
-    public static GrowingSearch Of(MetricType metric, IndexKind kind, QueryNodeOptions options)
+    public static GrowingSearch Of(FieldSchema field, IndexRecord index, QueryNodeOptions options)
     {
-        var asked = kind.Structure == IndexStructure.Lists
-            ? new HnswOptions { EfConstruction = PassingEfConstruction }
-            : HnswOptions.Of(kind);
-        return new GrowingSearch(metric, kind.Structure == IndexStructure.Scan
-            ? null
-            : asked with
-            {
-                M = Math.Min(asked.M, options.GrowingMMax),
-                EfConstruction = Math.Min(asked.EfConstruction, options.GrowingEfConstructionMax)
-            }, kind.Structure == IndexStructure.CodedGraph);
+        var format = IndexFormat.Of(field, index);
+        var asked = format?.GrowingGraph?.Invoke(IndexKind.Of(field, index));
+        return new GrowingSearch(index.Metric, asked is null ? null : asked with
+        {
+            M = Math.Min(asked.M, options.GrowingMMax),
+            EfConstruction = Math.Min(asked.EfConstruction, options.GrowingEfConstructionMax),
+        }, format?.GrowsInFullPrecision == true);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -88,9 +89,10 @@ internal sealed class GrowingSegment : Segment
     /// <summary>1 while the segment waits in the builder's queue.</summary>
     internal int IsQueued;
     private int _waitingRows;
-    private readonly Lock _chargeGate = new();
-    private long _graphBytesCharged;
+    private Reservation? _graphMemory;
     private bool _isReleased;
+
+    public Reservation? RowMemory { get; private set; }
 
     /// <summary>Whether the segment has been removed from all future snapshots.</summary>
     public bool IsReleased => Volatile.Read(ref _isReleased);
@@ -167,30 +169,23 @@ internal sealed class GrowingSegment : Segment
         }
     }
 
-    /// <summary>Charges the budget for graph growth since the last call.</summary>
-    public void ChargeGraphs(GrowingBudget budget)
-    {
-        lock (_chargeGate)
-        {
-            var bytes = GraphBytes;
-            if (!_isReleased && bytes > _graphBytesCharged)
-            {
-                budget.Charge(bytes - _graphBytesCharged);
-                _graphBytesCharged = bytes;
-            }
-        }
+    /// <summary>Charges a quota for the segment's rows and graphs until <see cref="Retire"/>.</summary>
+    public void ChargeTo(MemoryQuota quota) => (RowMemory, _graphMemory) = (quota.Charge(), quota.Charge());
 
+    /// <summary>Charges for the largest size that the graphs have had.</summary>
+    public void ChargeGraphs()
+    {
+        _graphMemory?.Resize(Math.Max(_graphMemory.Bytes, GraphBytes));
         Interim?.ChargeGraphs();
     }
 
-    /// <summary>Marks the segment as released and returns the bytes charged for it. The caller must release them exactly once.</summary>
-    public long Retire()
+    /// <summary>Marks the segment as released and frees its reservations.</summary>
+    public void Retire()
     {
-        lock (_chargeGate)
-        {
-            _isReleased = true;
-            return Bytes + _graphBytesCharged + Postings.Release();
-        }
+        Volatile.Write(ref _isReleased, true);
+        RowMemory?.Dispose();
+        _graphMemory?.Dispose();
+        Postings.Release();
     }
 
     public override int RowsAt(Timestamp at)

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
@@ -13,7 +12,6 @@ using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Segments;
 using MiniMilvus.Segments;
-using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.QueryNode.Growing;
 
@@ -268,7 +266,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     {
         try
         {
-            return saved.Rows <= _rows.Count && ChecksumOf(saved.Rows, isUrgent: true) == saved.Checksum
+            return saved.Rows <= _rows.Count && _rows.ChecksumOf(saved.Rows) == saved.Checksum
                 && GrowingIndex.Continue(saved.Links.Span, _rows, search.Graph!) is var graph && (graph is HnswGraph || !search.IsWhole)
                     ? graph
                     : null;
@@ -308,26 +306,6 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
 
         var bytes = new ArrayBufferWriter<byte>((int)Math.Clamp((long)graph.Count * LinkBytesPerRow, 1, Array.MaxLength));
         graph.WriteTo(bytes);
-        return new GrowingGraph(graph.Count, ChecksumOf(graph.Count, isUrgent: false), bytes.WrittenMemory);
-    }
-
-    /// <param name="isUrgent">Else the processor is offered after each so many rows, for the reason above.</param>
-    private uint ChecksumOf(int count, bool isUrgent)
-    {
-        var most = Math.Max(1, ChecksumFloatsMax / space.Dimension);
-        var checksum = Crc32C.Start;
-        for (var row = 0; row < count;)
-        {
-            var run = _rows.Run(row);
-            var rows = Math.Min(Math.Min(run.Length / space.Dimension, count - row), most);
-            checksum = Crc32C.Append(checksum, MemoryMarshal.AsBytes(run[..(rows * space.Dimension)]));
-            row += rows;
-            if (!isUrgent)
-            {
-                Thread.Yield();
-            }
-        }
-
-        return Crc32C.Finish(checksum);
+        return new GrowingGraph(graph.Count, _rows.ChecksumOf(graph.Count, ChecksumFloatsMax), bytes.WrittenMemory);
     }
 }

@@ -6,6 +6,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.QueryNode.Segments;
@@ -16,7 +17,7 @@ namespace MiniMilvus.QueryNode.Postings;
 /// Builds the inverted indexes of segments incrementally in the background. Searches scan the rows that are not indexed yet. Indexing runs
 /// at the same priority as searches, because those scans could otherwise starve it. It is skipped under memory pressure.
 /// </summary>
-internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, GrowingBudget growing, SealedLoader loader, TimeProvider time,
+internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, MemoryQuota growing, SealedBudget flushed, TimeProvider time,
     QueryNodeOptions options, ILogger logger)
 {
     private const int QueueMax = 4096;
@@ -56,7 +57,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Gro
     }
 
     /// <summary>Charges the segment's memory budget for its inverted indexes, including inherited ones.</summary>
-    public void Charge(Segment segment) => segment.Postings.Charge(segment.IsGrowing ? growing.Charge : loader.ChargePostings);
+    public void Charge(Segment segment) => segment.Postings.Charge(segment.IsGrowing ? growing : flushed.Postings);
 
     public Task RunAsync(CancellationToken ct) =>
         Task.WhenAll(Enumerable.Range(0, Math.Max(1, options.SearchThreads / 2)).Select(_ => WorkAsync(ct)));
@@ -148,5 +149,5 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Gro
 
     private bool ShouldIndex(Segment segment) =>
         options.SearchPath != SearchPath.Scan && segment is not GrowingSegment { IsReleased: true } && memory.Pressure == 0
-        && (segment.IsGrowing ? growing.Used < growing.BytesMax : loader.HasRoomForPostings);
+        && (segment.IsGrowing ? growing.Used < growing.BytesMax : flushed.Used < flushed.BytesMax);
 }

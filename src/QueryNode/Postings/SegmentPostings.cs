@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MiniMilvus.Analysis;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Texts;
@@ -22,7 +23,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 
     private readonly Lock _charging = new();
     private FieldIndex[] _fields = [.. fields];
-    private long _charged;
+    private Reservation? _memory;
     private bool _isReleased;
 
     /// <summary>1 while the segment waits in the builder's queue.</summary>
@@ -57,28 +58,30 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
     /// <summary>The same indexes for another form of the segment that has the same rows: it is charged for them from now on.</summary>
     public SegmentPostings HandOver() => new(Fields);
 
-    /// <summary>Tells of what they have grown by since the last time, or shrunk.</summary>
-    public void Charge(Action<long> charge)
+    /// <summary>Charges the quota for their current size, unless they have been released.</summary>
+    public void Charge(MemoryQuota quota)
     {
         lock (_charging)
         {
-            if (!_isReleased)
-            {
-                var bytes = Fields.Sum(f => f.Bytes);
-                charge(bytes - _charged);
-                _charged = bytes;
-            }
+            _memory ??= _isReleased ? null : quota.Charge();
+            _memory?.Resize(Fields.Sum(f => f.Bytes));
         }
     }
 
-    /// <summary>Ends the charging; returns what is to be given back.</summary>
-    public long Release()
+    public void Release()
     {
         lock (_charging)
         {
             _isReleased = true;
-            return Interlocked.Exchange(ref _charged, 0);
+            _memory?.Dispose();
         }
+    }
+
+    /// <summary>Frees the indexes. They can be built again.</summary>
+    public void Clear()
+    {
+        Array.ForEach(_fields, f => f.Clear());
+        _memory?.Resize(Fields.Sum(f => f.Bytes));
     }
 
     private static FieldIndex? TryCreate(FieldSchema field)

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Sealed;
@@ -11,45 +14,40 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// The graphs of a segment's growing form, which continue to serve its flushed rows until their index is loaded (Milvus: interim index).
 /// Without them, every search between the flush and the end of the index build would scan the segment.
 /// </summary>
-internal sealed class InterimIndex
+/// <param name="fields">The fields whose index is not loaded yet.</param>
+/// <param name="memory">Covers rows and graphs. Rows stay charged after they move, as a reserve for graph growth.</param>
+internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldId> fields, QueryNodeMetrics metrics, Reservation memory)
 {
-    private readonly GrowingSegment _growing;
-    private readonly ImmutableArray<FieldId> _fields;
-    private readonly QueryNodeMetrics _metrics;
-    private readonly Action<long> _charge;
-    private readonly Lock _chargeGate = new();
-    private readonly long _graphBytes;
-    private long _graphBytesSince;
-    private bool _hasEnded;
     private volatile bool _hasMovedRows;
 
-    /// <param name="fields">The fields whose index is not loaded yet.</param>
-    /// <param name="charge">Called with graph growth beyond <see cref="Bytes"/>, and with the negated total by <see cref="End"/>.</param>
-    public InterimIndex(GrowingSegment growing, ImmutableArray<FieldId> fields, QueryNodeMetrics metrics, Action<long> charge)
+    public GrowingSegment Growing => growing;
+
+    /// <summary>Null if the segment needs none, or if there is no space. Both forms must have the same rows.</summary>
+    public static InterimIndex? TryCreate(
+        SealedSegment segment, GrowingSegment growing, CollectionRecord collection, SealedBudget budget, QueryNodeMetrics metrics)
     {
-        (_growing, _fields, _metrics, _charge) = (growing, fields, metrics, charge);
-        _graphBytes = growing.GraphBytes;
-        Bytes = growing.Bytes + _graphBytes;
-        growing.Interim = this;
+        var fields = collection.Indexes.Where(i => !segment.HasIndex(i.Field, i.Id)).Select(i => i.Field)
+            .Where(f => segment.HasField(f) && growing.Vectors.Any(v => v.Field == f && v.IndexBytes > 0)).ToImmutableArray();
+        return fields.IsEmpty || IsMostlyDeleted(growing) || budget.TryReserveInterim(growing.Bytes + growing.GraphBytes) is not { } memory
+            ? null
+            : growing.Interim = new InterimIndex(growing, fields, metrics, memory);
     }
 
-    public GrowingSegment Growing => _growing;
+    /// <summary>Whether scanning the remaining rows costs less than keeping an interim graph.</summary>
+    public static bool IsMostlyDeleted(Segment segment) => 2 * segment.Deletes.Count >= segment.Rows;
 
-    /// <summary>The size of rows and graphs at the handoff. Rows stay charged after they move, as a reserve for graph growth.</summary>
-    public long Bytes { get; }
+    public bool Has(FieldId field) => fields.Contains(field);
 
-    public bool Has(FieldId field) => _fields.Contains(field);
-
-    public bool IsReplacedBy(IEnumerable<FieldId> indexed) => !_fields.Except(indexed).Any();
+    public bool IsReplacedBy(IEnumerable<FieldId> indexed) => !fields.Except(indexed).Any();
 
     public bool TryAddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to)
     {
-        if (!Has(field) || !_growing.Vectors.Any(v => v.Field == field && v.Space.Metric == metric))
+        if (!Has(field) || !growing.Vectors.Any(v => v.Field == field && v.Space.Metric == metric))
         {
             return false;
         }
 
-        _growing.AddVectors(field, metric, rows, to);
+        growing.AddVectors(field, metric, rows, to);
         return true;
     }
 
@@ -57,42 +55,25 @@ internal sealed class InterimIndex
     public void MoveRowsTo(RowBatch flushed, Action release)
     {
         _hasMovedRows = true;
-        _growing.MoveTo(flushed, release);
+        growing.MoveTo(flushed, release);
     }
 
     /// <summary>Charges for graph growth: rows that were unindexed at the flush are still being inserted.</summary>
-    public void ChargeGraphs()
-    {
-        lock (_chargeGate)
-        {
-            var more = _growing.GraphBytes - _graphBytes - _graphBytesSince;
-            if (!_hasEnded && more > 0)
-            {
-                _graphBytesSince += more;
-                _charge(more);
-            }
-        }
-    }
+    public void ChargeGraphs() => memory.Resize(Math.Max(memory.Bytes, growing.Bytes + growing.GraphBytes));
 
     /// <summary>Retires the interim index. New searches no longer use it.</summary>
     public void End()
     {
-        _growing.Interim = null;
-        lock (_chargeGate)
+        growing.Interim = null;
+        memory.Dispose();
+        if (growing.IsReleased)
         {
-            _hasEnded = true;
-            _charge(-_graphBytesSince);
-            _graphBytesSince = 0;
-        }
-
-        if (_growing.IsReleased)
-        {
-            _metrics.AddWaitingRows(-_growing.SubtractWaiting(int.MaxValue));
+            metrics.AddWaitingRows(-growing.SubtractWaiting(int.MaxValue));
         }
 
         if (_hasMovedRows)
         {
-            _growing.Release();
+            growing.Release();
         }
     }
 }

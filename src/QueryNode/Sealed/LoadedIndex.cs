@@ -1,64 +1,33 @@
-using MiniMilvus.Index;
-using MiniMilvus.Index.Hnsw;
-using MiniMilvus.Index.Ivf;
-using MiniMilvus.Index.Quantized;
-using MiniMilvus.Index.Sealed;
-using MiniMilvus.Index.Vectors;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.QueryNode.Sealed;
 
-/// <summary>
-/// An index of a sealed segment, and the view of its file that it is searched in. Disposed with the segment, when no search runs on it.
-/// </summary>
-internal sealed class LoadedIndex : IDisposable
+/// <summary>An index of a sealed segment, and the view of its file. It is disposed with the segment, after the last search.</summary>
+/// <param name="View">Null if the index is borrowed from a segment that outlives this one.</param>
+internal sealed record LoadedIndex(long IndexId, OpenedIndex Index, long Bytes, FileView? View) : IDisposable
 {
-    private readonly FileView? _view; // Null if the index is borrowed.
+    /// <summary>The bytes that are neither mapped nor borrowed.</summary>
+    public long MemoryBytes => View is { IsMapped: false } ? Bytes : 0;
 
-    private LoadedIndex(long indexId, VectorIndex index, FileView? view) => (IndexId, Index, _view) = (indexId, index, view);
-
-    public long IndexId { get; }
-
-    public VectorIndex Index { get; }
-
-    /// <summary>Bytes of this process's own memory.</summary>
-    public long MemoryBytes => _view is null || _view.IsMapped ? 0 : Index.MemoryBytes;
-
-    /// <summary>
-    /// Opens the content of an index file: a graph or lists where they lie; a graph of the older form is read, and the view disposed.
-    /// Throws <see cref="InvalidDataException"/> when the bytes are none of these, or not over these rows; the view is the caller's then.
-    /// </summary>
-    public static LoadedIndex Open(long indexId, ReadOnlyMemory<byte> content, FileView view, VectorSource source)
+    /// <summary>Takes ownership of the view.</summary>
+    public static LoadedIndex Of(long indexId, OpenedIndex index, FileView view)
     {
-        if (QuantizedGraph.IsQuantizedGraph(content.Span))
+        if (!index.IsInPlace)
         {
-            return new LoadedIndex(indexId, QuantizedGraph.Open(content, source), view);
+            view.Dispose();
+            view = FileView.Of(ReadOnlyMemory<byte>.Empty);
         }
 
-        if (SealedGraph.IsSealedGraph(content.Span))
-        {
-            return new LoadedIndex(indexId, SealedGraph.Open(content, source), view);
-        }
-
-        if (InvertedLists.IsInvertedLists(content.Span))
-        {
-            return new LoadedIndex(indexId, InvertedLists.Open(content, source), view);
-        }
-
-        var index = new LoadedIndex(indexId, HnswGraph.Read(content.Span, source), FileView.Of(ReadOnlyMemory<byte>.Empty));
-        view.Dispose();
-        return index;
+        return new LoadedIndex(indexId, index, index.Dense?.MemoryBytes ?? view.Bytes.Length, view);
     }
-
-    /// <summary>The same index for another segment. It owns nothing, so this one must outlive it.</summary>
-    public LoadedIndex Borrow() => new(IndexId, Index, null);
 
     public void Dispose()
     {
-        if (_view is not null)
+        if (View is not null)
         {
-            (Index as IDisposable)?.Dispose();
-            _view.Dispose();
+            Index.Dispose();
+            View.Dispose();
         }
     }
 }

@@ -7,16 +7,16 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Vectors;
-using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Segments;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
-/// A segment from its files: one column a field, the commit tick of each row, and graphs that may arrive later, each in one step. Vectors
-/// and graphs may be mapped files; they are unmapped when the shard has let the segment go and no read holds it any more (Q4).
+/// A flushed segment in memory: its columns, the commit tick of each row, and indexes that may be added later. Vectors and indexes may be
+/// mapped files, which are unmapped when neither the shard nor a read holds the segment (Q4).
 /// </summary>
 internal sealed class SealedSegment : Segment
 {
@@ -27,25 +27,23 @@ internal sealed class SealedSegment : Segment
     private readonly Timestamp _maxTick;
     private readonly ConcurrentDictionary<(FieldId, MetricType), ContiguousVectors> _vectors = [];
     private readonly ConcurrentDictionary<FieldId, LoadedIndex> _indexes = [];
-    private readonly ConcurrentDictionary<FieldId, (ImmutableArray<PackedPostings> Blocks, FileView View, TextPostings? Text)>
-        _postings = [];
     private readonly IReadOnlyList<FileView> _views;
     private readonly ReferenceCount _viewReferences;
     private readonly ConcurrentBag<LoadedIndex> _replaced = [];
     private volatile InterimIndex? _interim;
-    private readonly Action<SealedSegment>? _onReleased;
+    private readonly IDisposable? _space;
     private readonly ReferenceCount _references;
     private readonly SealedSegment? _lender;
 
-    /// <param name="views">What the vectors lie in; the segment's own from here on.</param>
-    /// <param name="onReleased">Called once, when nothing reads the segment any more and its views are gone.</param>
+    /// <param name="views">The files of the vectors. The segment takes ownership of them.</param>
+    /// <param name="space">Its reservation, which is disposed after the last read.</param>
     public SealedSegment(SegmentId id, PartitionId partition, RowBatch rows, ReadOnlyMemory<long> ticks,
-        IReadOnlyList<FileView>? views = null, Action<SealedSegment>? onReleased = null)
+        IReadOnlyList<FileView>? views = null, IDisposable? space = null)
         : base(id, partition)
     {
         _views = views ?? [];
         _viewReferences = new ReferenceCount(DisposeViews);
-        _onReleased = onReleased;
+        _space = space;
         _references = new ReferenceCount(FreeResources);
         _rows = rows;
         _ticks = ticks;
@@ -64,10 +62,10 @@ internal sealed class SealedSegment : Segment
 
     /// <summary>A fork's segment that uses the memory of a loaded segment with the same files. It has its own deletes.</summary>
     /// <param name="lender">Acquired by the caller, and released with this segment.</param>
-    public SealedSegment(SegmentId id, PartitionId partition, SealedSegment lender, Action<SealedSegment> onReleased)
+    public SealedSegment(SegmentId id, PartitionId partition, SealedSegment lender, IDisposable? space = null)
         : base(id, partition)
     {
-        (_lender, _views, _onReleased, _references) = (lender, [], onReleased, new ReferenceCount(FreeResources));
+        (_lender, _views, _space, _references) = (lender, [], space, new ReferenceCount(FreeResources));
         _viewReferences = new ReferenceCount(DisposeViews);
         (_rows, _ticks, _keys, _vectors) = (lender._rows, lender._ticks, lender._keys, lender._vectors);
         (_isTickOrdered, _maxTick, DataBytes) = (lender._isTickOrdered, lender._maxTick, lender.DataBytes);
@@ -76,24 +74,26 @@ internal sealed class SealedSegment : Segment
     /// <summary>Rows above this timestamp belong to the source of a fork. No read or delete finds them (F1).</summary>
     public Timestamp RowsUntil { get; init; } = Timestamp.Max;
 
-    /// <summary>Null unless this is the resident copy of a segment in a bucket.</summary>
-    public Residency? Residency { get; init; }
+    /// <summary>Null for the private copy of a cold read.</summary>
+    public Residency? Residency => _space as Residency;
 
     /// <summary>If false, its rows and postings must not be shared with a segment whose reads expect every field.</summary>
     public bool HasAllFields => Residency is null or { Skipped.IsEmpty: true };
 
+    /// <summary>A segment with an interim index is not lent, because the borrower would keep its graphs in memory.</summary>
+    public bool CanLend => _lender is null && _interim is null && HasAllFields;
+
     public override bool IsGrowing => false;
-    public override bool IsIndexed => !_indexes.IsEmpty;
+    public override bool IsIndexed => _indexes.Values.Any(i => i.Index.Dense is not null);
     public override int Rows => _rows.Count;
 
     /// <summary>Bytes without indexes.</summary>
     public long DataBytes { get; }
 
-    /// <summary>Bytes of this process's own memory, indexes included; mapped files are the system's. Changed by the loader alone.</summary>
+    /// <summary>The bytes of rows and indexes, excluding mapped files and the interim index.</summary>
     public long MemoryBytes { get; private set; }
 
-    public override long Bytes =>
-        DataBytes + _indexes.Values.Sum(i => i.Index.MemoryBytes) + _postings.Values.Sum(p => (long)p.View.Bytes.Length);
+    public override long Bytes => DataBytes + _indexes.Values.Sum(i => i.Bytes);
 
     public override bool TryAcquire() => _references.TryAcquire();
 
@@ -107,12 +107,15 @@ internal sealed class SealedSegment : Segment
             ? _vectors.GetOrAdd((field, metric), static (key, c) => ContiguousVectors.Of(key.Item2, c), column)
             : null;
 
+    public bool HasField(FieldId field) => _rows.Find(field) is not null;
+
     public bool HasIndex(FieldId field, long indexId) => _indexes.TryGetValue(field, out var index) && index.IndexId == indexId;
 
-    /// <summary>Whether a search of the field walks a graph, that of its index or one that stands in for it.</summary>
-    public bool HasGraph(FieldId field, long indexId) => HasIndex(field, indexId) || _interim?.Has(field) == true;
+    /// <summary>Whether a search of the field uses its index or an interim graph.</summary>
+    public bool HasGraph(FieldId field, long indexId) =>
+        (HasIndex(field, indexId) && _indexes[field].Index.Dense is not null) || _interim?.Has(field) == true;
 
-    /// <summary>Whether row by row these are the rows of the growing form, so that its graphs lead to them.</summary>
+    /// <summary>Whether the growing form has the same rows in the same order, so that its graphs are valid here.</summary>
     public bool HasRowsOf(GrowingSegment growing)
     {
         if (growing.Rows != Rows)
@@ -136,18 +139,11 @@ internal sealed class SealedSegment : Segment
         return true;
     }
 
-    /// <summary>Before the segment is shown: goes on with the deletes of its growing form, which has the same rows.</summary>
+    /// <summary>Takes over the delete mask of the growing form, which has the same rows, before publication.</summary>
     public void ContinueDeletesOf(GrowingSegment growing) => Deletes = growing.Deletes;
 
-    /// <summary>What answers until its indexes are here; null when they are, or nothing does.</summary>
-    public InterimIndex? Interim => _interim;
-
-    /// <summary>Before the segment is shown, by the loader.</summary>
-    public void SetInterim(InterimIndex interim)
-    {
-        MemoryBytes += interim.Bytes;
-        _interim = interim;
-    }
+    /// <summary>Serves searches until the indexes are loaded. It is set before the segment is published.</summary>
+    public InterimIndex? Interim { get => _interim; set => _interim = value; }
 
     /// <summary>After the handoff, makes the interim index read the rows of this segment. The caller holds the segment.</summary>
     public void ShareRowsWithInterim()
@@ -158,50 +154,28 @@ internal sealed class SealedSegment : Segment
         }
     }
 
-    /// <summary>Gives up the graphs that stand in for indexes, for the loader; returns the bytes that go with them.</summary>
-    public long ReleaseInterim()
-    {
-        var before = MemoryBytes;
-        if (_interim is { } interim)
-        {
-            EndInterim(interim);
-        }
+    public void ReleaseInterim() => Interlocked.Exchange(ref _interim, null)?.End();
 
-        return before - MemoryBytes;
-    }
-
-    /// <summary>
-    /// From the next search on the field is searched by its index; running searches go on as they are. The caller holds the segment.
-    /// </summary>
+    /// <summary>New searches of the field use this index; running ones are unaffected. The caller holds the segment.</summary>
     public void SetIndex(FieldId field, LoadedIndex index)
     {
         MemoryBytes += index.MemoryBytes;
         if (_indexes.TryGetValue(field, out var replaced))
         {
-            _replaced.Add(replaced); // Searches may be running on it: it goes with the segment.
+            _replaced.Add(replaced); // Searches may still use it, so it is disposed with the segment.
         }
 
         _indexes[field] = index;
         if (_interim is { } interim && interim.IsReplacedBy(_indexes.Keys))
         {
-            EndInterim(interim);
+            ReleaseInterim();
         }
     }
 
     public override ImmutableArray<PackedPostings>? StoredPostings(FieldId field) =>
-        _postings.TryGetValue(field, out var stored) ? stored.Blocks : _lender?.StoredPostings(field);
+        _indexes.GetValueOrDefault(field)?.Index.Sparse ?? _lender?.StoredPostings(field);
 
-    public override TextPostings? StoredText(FieldId field) => _postings.GetValueOrDefault(field).Text ?? _lender?.StoredText(field);
-
-    /// <summary>Whether the field has sparse vectors or text without stored postings, which depend on no index parameter.</summary>
-    public bool LacksPostings(FieldId field) => _rows.Find(field) is SparseVectorColumn or StringColumn && StoredPostings(field) is null;
-
-    /// <summary>Takes ownership of the view that contains the blocks. The caller holds the segment.</summary>
-    public void SetPostings(FieldId field, ImmutableArray<PackedPostings> blocks, FileView view, TextPostings? text = null)
-    {
-        MemoryBytes += view.IsMapped ? 0 : view.Bytes.Length;
-        _postings[field] = (blocks, view, text);
-    }
+    public override TextPostings? StoredText(FieldId field) => _indexes.GetValueOrDefault(field)?.Index.Text ?? _lender?.StoredText(field);
 
     /// <summary>Uses the lender's copy of an index, if it has one.</summary>
     public bool TryBorrowIndex(FieldId field, long indexId)
@@ -211,7 +185,7 @@ internal sealed class SealedSegment : Segment
             return false;
         }
 
-        SetIndex(field, index.Borrow());
+        SetIndex(field, index with { View = null });
         return true;
     }
 
@@ -286,19 +260,12 @@ internal sealed class SealedSegment : Segment
             return;
         }
 
-        var interim = _interim; // Before the index is looked for: it goes when that is there.
-        var index = _indexes.TryGetValue(field, out var loaded) && loaded.Index.Source.Space.Metric == metric ? loaded.Index : null;
+        var interim = _interim; // Read first, because it is released once the index is set.
+        var index = _indexes.GetValueOrDefault(field)?.Index.Dense is { } dense && dense.Source.Space.Metric == metric ? dense : null;
         if (index is not null || interim?.TryAddVectors(field, metric, rows, to) != true)
         {
             to.Add(new VectorPart(source, index, 0, rows));
         }
-    }
-
-    private void EndInterim(InterimIndex interim)
-    {
-        _interim = null;
-        MemoryBytes -= interim.Bytes;
-        interim.End();
     }
 
     private void FreeResources()
@@ -308,17 +275,10 @@ internal sealed class SealedSegment : Segment
             index.Dispose();
         }
 
-        foreach (var stored in _postings.Values)
-        {
-            stored.View.Dispose();
-        }
-
         _viewReferences.Release();
-
-        // Its bytes go with the segment's.
-        _interim?.End();
-        Residency?.Dispose();
-        _onReleased?.Invoke(this);
+        ReleaseInterim();
+        Postings.Release();
+        _space?.Dispose();
         _lender?.Release();
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
@@ -6,7 +7,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.QueryNode.Channels;
-using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
@@ -15,14 +16,14 @@ namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
 /// Station 19: loads the flushed segments of a shard: first the initial target, then each new segment as it appears in the catalog.
-/// <see cref="LoadedShard.HandOff"/> publishes each one atomically (Q2, Q3). New segments are loaded sequentially, so the delete files and
-/// the buffered deletes together never leave a gap.
+/// <see cref="SegmentPublisher"/> publishes each one atomically (Q2, Q3). New segments are loaded sequentially, so the delete files and the
+/// buffered deletes together never leave a gap.
 /// </summary>
-internal sealed partial class SegmentHandoff(
-    VChannel channel, CollectionId collection, LoadedShard shard, ShardParts parts, TimeProvider time, ILogger logger)
+internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, LoadedShard shard, LazyLoader lazy,
+    SegmentPublisher publisher, ShardParts parts, TimeProvider time, ILogger logger)
 {
     /// <summary>Delete files found damaged when the target was loaded. The log is retained for them until they are repaired.</summary>
-    private readonly List<DamagedDeletes> _damagedDeletes = [];
+    private List<DamagedDeletes> _damagedDeletes = [];
 
     /// <summary>
     /// Compaction outputs, including intermediate ones that have left the catalog but link a loaded segment to its successor.
@@ -30,8 +31,8 @@ internal sealed partial class SegmentHandoff(
     private readonly Dictionary<SegmentId, SegmentRecord> _outputs = [];
 
     /// <summary>
-    /// Loads all flushed segments concurrently and applies their delete files. Damaged or missing files are skipped and returned, so that
-    /// the caller can recover their contents from the log. Any other error fails the whole load.
+    /// Publishes all flushed segments: local ones resident, those of a bucket cold. Damaged or missing files are skipped and returned, so
+    /// that the caller can recover their contents from the log. Any other error fails the whole load.
     /// </summary>
     public async Task<TargetDamage> LoadTargetAsync(CatalogSnapshot view, Action<int> total, Action loaded, CancellationToken ct)
     {
@@ -41,82 +42,52 @@ internal sealed partial class SegmentHandoff(
         }
 
         shard.IndexValues(ValueIndexes.Of(record));
-        if (Lazy is not null)
-        {
-            return await PublishColdTargetAsync(Lazy, view, record, ct);
-        }
-
-        var wanted = Flushed(view, record).ToList();
+        var wanted = Flushed(view, record).OrderBy(s => s.Id.Value).ToList();
         total(wanted.Count);
-        var segments = new ConcurrentBag<SealedSegment>();
-        var damaged = new ConcurrentBag<DamagedSegment>();
+        var verified = wanted.FindAll(s => parts.Store.IsLocal || parts.Damage.IsSuspect(s));
+        _damagedDeletes = await parts.Damage.FindAsync(
+            view.DeleteFilesOf(channel).Values.Where(f => verified.Exists(s => CompactionPlanner.Concerns(f, s))), ct);
+        var (lineage, filesOf) = (LineageOf(view), FilesIn(view));
+        var (segments, damaged) = (new ConcurrentQueue<SealedSegment>(), new ConcurrentQueue<DamagedSegment>());
         try
         {
             await Concurrently.ForEachAsync(wanted, parts.Options.LoadConcurrency, async (next, token) =>
             {
-                if (await TryLoadAsync(next, damaged, token) is { } segment)
+                try
                 {
-                    segments.Add(segment);
+                    if (await LoadOrPublishColdAsync(NewStored(filesOf(next), lineage), record, token) is { } segment)
+                    {
+                        segments.Enqueue(segment);
+                    }
                 }
-                else
+                catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
                 {
-                    loaded();
+                    damaged.Enqueue(new DamagedSegment(next, e));
+                    Log.SegmentDamaged(logger, channel, next.Id, next.Start, e.Message);
                 }
-            }, ct);
-            // Load indexes after all rows, so that they cannot take memory that the rows need. Rows can be searched without an index.
-            var records = wanted.ToDictionary(r => r.Id);
-            await Concurrently.ForEachAsync(segments, parts.Options.LoadConcurrency, async (segment, token) =>
-            {
-                await TryLoadIndexesAsync(segment, records[segment.Id], record, parts.Options.RetryDelay, token);
+
                 loaded();
             }, ct);
-            await parts.Loader.ApplyDeletesAsync(
-                [.. segments], view.DeleteFilesOf(channel).Values.Where(f => wanted.Exists(s => CompactionPlanner.Concerns(f, s))), ct,
-                _damagedDeletes.Add);
+            // Indexes come after all rows, so that they cannot take memory that the rows need. Rows can be searched without an index.
+            await publisher.PublishAsync([.. segments.OrderBy(s => s.Id.Value)], record, parts.Options.RetryDelay, ct);
         }
-        catch
+        finally
         {
-            foreach (var segment in segments)
-            {
-                segment.Release();
-            }
-
-            throw;
+            segments.ToList().ForEach(s => s.Release());
         }
 
-        var lineage = LineageOf(view);
-        foreach (var (segment, of) in segments.Join(wanted, s => s.Id, r => r.Id, (s, r) => (s, r)).OrderBy(p => p.r.Id.Value))
-        {
-            shard.HandOff(segment, 0, lineage.AncestorsOf(of), of.PurgedUntil);
-        }
-
-        return FinishTarget(view, record, lineage, damaged);
-    }
-
-    private TargetDamage FinishTarget(CatalogSnapshot view, CollectionRecord record, Lineage lineage, IEnumerable<DamagedSegment> damaged)
-    {
         foreach (var empty in Outputs(view, record).Where(s => s.State == SegmentState.Dropped))
         {
-            shard.Purge(empty.Id, lineage.AncestorsOf(empty), empty.PurgedUntil);
+            shard.PublishCold(NewStored(filesOf(empty), lineage));
+        }
+
+        if (damaged.IsEmpty && _damagedDeletes.Count == 0)
+        {
+            verified.ForEach(s => parts.Damage.Suspects.TryRemove(s.Id, out _));
         }
 
         ReleaseGone(view, record, lineage);
-        return new TargetDamage([.. damaged], [.. _damagedDeletes]);
-    }
-
-    private async ValueTask<SealedSegment?> TryLoadAsync(
-        SegmentRecord record, ConcurrentBag<DamagedSegment> damaged, CancellationToken ct)
-    {
-        try
-        {
-            return await parts.Loader.LoadAsync(record, ct);
-        }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
-        {
-            damaged.Add(new DamagedSegment(record, e));
-            Log.SegmentDamaged(logger, channel, record.Id, record.Start, e.Message);
-            return null;
-        }
+        return new TargetDamage([.. damaged], _damagedDeletes);
     }
 
     /// <summary>
@@ -135,7 +106,7 @@ internal sealed partial class SegmentHandoff(
                 checkpointed(checkpoint.Position);
             }
 
-            Lazy?.Changed.Pulse();
+            lazy.Changed.Pulse();
             if (hasRows && hasIndexes)
             {
                 backoff.Reset();
@@ -160,24 +131,12 @@ internal sealed partial class SegmentHandoff(
         shard.IndexValues(ValueIndexes.Of(record));
         var lineage = LineageOf(view);
         ReleaseGone(view, record, lineage);
-        var (hasRows, hasIndexes) = (true, true);
-        foreach (var file in _damagedDeletes.ToArray())
-        {
-            // The record may now name a repaired file.
-            if (view.DeleteFilesOf(channel).TryGetValue(file.Record.Id, out var named) && !await parts.Loader.VerifiesAsync(named, ct))
-            {
-                hasRows = false; // These deletes exist only in the log.
-                continue;
-            }
-
-            _damagedDeletes.Remove(file);
-        }
-
-        if (Lazy is not null)
-        {
-            UpdateStored(Lazy, view, lineage);
-        }
-
+        // A record may now name a repaired file. Until then, its deletes exist only in the log.
+        _damagedDeletes = await parts.Damage.FindAsync(view.DeleteFilesOf(channel).Values.Where(IsDamaged), ct);
+        await parts.Damage.ReportAsync(_damagedDeletes, ct);
+        var (hasRows, hasIndexes) = (_damagedDeletes.Count == 0, true);
+        var filesOf = FilesIn(view);
+        UpdateStored(view, filesOf, lineage);
         foreach (var segment in Flushed(view, record).Concat(Outputs(view, record).Where(s => s.State == SegmentState.Dropped)))
         {
             try
@@ -192,11 +151,11 @@ internal sealed partial class SegmentHandoff(
                         continue;
                     }
 
-                    hasIndexes &= await HandOffAsync(segment, record, view, lineage, delay, ct);
+                    hasIndexes &= await HandOffAsync(NewStored(filesOf(segment), lineage), record, delay, ct);
                 }
                 else if (shard.Snapshot.Sealed.FirstOrDefault(s => s.Id == segment.Id) is { } present && present.TryAcquire())
                 {
-                    hasIndexes &= await LoadIndexesAsync(present, segment, record, delay, ct);
+                    hasIndexes &= await LoadIndexesAsync(present, record, delay, ct);
                 }
             }
             catch (Exception e) when (e is not OperationCanceledException)
@@ -217,9 +176,9 @@ internal sealed partial class SegmentHandoff(
     {
         // Wait until tSafe passes the purge, unless replay is itself waiting for the memory that the replacement frees. In that case
         // replace now, and reads fail with a retriable error until tSafe catches up.
-        isLate = shard.SafeTime.Value < output.PurgedUntil && !parts.Budget.IsWaitedFor;
-        // Stored inputs hold back the delete buffer (Q10), so they cannot wait for an index while replay waits for memory.
-        if (isLate || output.State == SegmentState.Dropped || (Lazy is not null && parts.Budget.IsWaitedFor))
+        isLate = shard.SafeTime.Value < output.PurgedUntil && !parts.Growing.IsWaitedFor;
+        // The inputs hold back the delete buffer (Q10), so they cannot wait for an index while replay waits for memory.
+        if (isLate || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor)
         {
             return !isLate;
         }
@@ -237,109 +196,110 @@ internal sealed partial class SegmentHandoff(
             && (shown.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(has => has.IndexId == i.Id)));
     }
 
-    private async ValueTask<bool> HandOffAsync(SegmentRecord record, CollectionRecord collectionRecord, CatalogSnapshot view,
-        Lineage lineage, TimeSpan delay, CancellationToken ct)
+    /// <returns>Whether the segment has all its indexes.</returns>
+    private async ValueTask<bool> HandOffAsync(StoredSegment stored, CollectionRecord owner, TimeSpan delay, CancellationToken ct)
     {
-        GrowingSegment? growing;
-        if (record.State == SegmentState.Dropped)
+        var (record, hasIndexes) = (stored.Record, true);
+        stored.UsedAt = shard.Snapshot.Stored.Select(s => s.UsedAt).Append(TimeSpan.MinValue).Max();
+        if (await LoadOrPublishColdAsync(stored, owner, ct) is { } segment)
         {
-            shard.Purge(record.Id, lineage.AncestorsOf(record), record.PurgedUntil);
-            Log.HandedOff(logger, channel, record.Id, 0);
-            return true;
-        }
-
-        var segment = Lazy is null
-            ? await parts.Loader.LoadAsync(record, ct)
-            : await LoadOrPublishColdAsync(Lazy, record, collectionRecord, view, lineage, ct);
-        if (segment is null)
-        {
-            ReportHandoff(record, (int)record.Rows);
-            return true;
-        }
-
-        bool hasIndexes;
-        try
-        {
-            hasIndexes = await TryLoadIndexesAsync(segment, record, collectionRecord, delay, ct) is not null;
-            if (!record.CompactedFrom.IsEmpty)
+            try
             {
-                await parts.Postings.CompleteAsync(segment, SegmentPostings.Of(collectionRecord.Schema, shard.IndexedValues), ct);
+                var growingBytes = shard.Snapshot.GrowingFormOf(record.Id)?.Bytes ?? 0;
+                hasIndexes = await publisher.PublishAsync([segment], owner, delay, ct);
+                segment.ShareRowsWithInterim();
+                parts.Memory.Released(growingBytes);
             }
-
-            growing = shard.Snapshot.Growing.FirstOrDefault(g => g.Id == record.Id);
-            var hasSameRows = growing is not null && await parts.Loader.HasRowsOfAsync(segment, growing, ct);
-            if (hasSameRows)
+            catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
             {
-                parts.Loader.KeepGraphs(segment, growing!, collectionRecord, parts.Metrics);
+                await parts.Damage.ReportAsync(await parts.Damage.FindAsync(stored.Files.Deletes, ct), ct);
+                throw;
             }
-
-            var deletes = view.DeleteFilesOf(channel).Values.Where(f => CompactionPlanner.Concerns(f, record)).ToList();
-            var hasAllDeletes = hasSameRows && segment.HasAllFields && deletes.TrueForAll(f => f.From >= shard.ReadsFrom);
-            if (!hasAllDeletes || !shard.TryHandOff(segment, growing!, lineage.AncestorsOf(record), record.PurgedUntil))
+            finally
             {
-                await parts.Loader.ApplyDeletesAsync([segment], deletes.Where(f => !_damagedDeletes.Exists(d => d.Record.Id == f.Id)), ct);
-                // Apply most buffered deletes outside the lock. HandOff applies the rest when it publishes the segment.
-                var buffered = shard.DeletesFrom(0);
-                await parts.Loader.ApplyDeletesAsync(segment, buffered, ct);
-                shard.HandOff(segment, buffered.Length, lineage.AncestorsOf(record), record.PurgedUntil);
+                segment.Release();
             }
         }
-        catch
+
+        Log.HandedOff(logger, channel, record.Id, (int)record.Rows);
+        if (parts.Stations.IsEnabled && record.State == SegmentState.Flushed)
         {
-            segment.Release();
-            throw;
+            parts.Stations.Emit(
+                new StationEvent(Station.Handoff, channel.Name, record.MaxTick, record.End, (int)record.Rows) { Segment = record.Id });
         }
 
-        if (growing is not null)
-        {
-            parts.Loader.ReleaseRows(segment, growing);
-        }
-
-        ReportHandoff(record, segment.Rows);
         return hasIndexes;
     }
 
-    private void ReportHandoff(SegmentRecord record, int rows)
+    /// <summary>
+    /// Loads a new segment if its rows were in memory before, so that a flush or compaction does not slow searches, or if they are local
+    /// and have not been evicted. Otherwise publishes it cold and returns null.
+    /// </summary>
+    private async Task<SealedSegment?> LoadOrPublishColdAsync(StoredSegment stored, CollectionRecord owner, CancellationToken ct)
     {
-        Log.HandedOff(logger, channel, record.Id, rows);
-        if (parts.Stations.IsEnabled)
+        var (record, snapshot) = (stored.Record, shard.Snapshot);
+        if (record.State == SegmentState.Flushed)
         {
-            parts.Stations.Emit(
-                new StationEvent(Station.Handoff, channel.Name, record.MaxTick, record.End, rows) { Segment = record.Id });
-        }
-    }
-
-    /// <returns>The number of indexes loaded, or null on failure. The rows are then scanned, and the load is retried later.</returns>
-    private async ValueTask<int?> TryLoadIndexesAsync(
-        SealedSegment segment, SegmentRecord record, CollectionRecord collectionRecord, TimeSpan delay, CancellationToken ct)
-    {
-        try
-        {
-            if (segment.Residency is { } residency && !await parts.Residents!.TryAddIndexesAsync(residency, record, ct))
+            if (!parts.Store.IsLocal && parts.Damage.IsSuspect(record))
             {
-                shard.Evict(residency); // Its cold index serves searches until there is space.
-                return 0;
+                await parts.Cold.VerifyAsync(record, ct);
             }
 
-            return await parts.Loader.LoadIndexesAsync(segment, record, collectionRecord, ct);
+            var isWanted = snapshot.Segments.Any(s => s.Id == record.Id || stored.Replaced.Contains(s.Id))
+                || (parts.Store.IsLocal && !snapshot.Cold.Any(s => stored.Replaced.Contains(s.Id)));
+            if (isWanted && await parts.Store.RefetchingAsync(record, () => lazy.TryLoadAsync(stored, owner, ct)) is { } segment)
+            {
+                return segment;
+            }
         }
-        catch (MiniMilvusException e)
+
+        shard.PublishCold(stored);
+        return null;
+    }
+
+    /// <summary>Gives the stored segments that are still flushed their current index and delete files (Q10).</summary>
+    private void UpdateStored(CatalogSnapshot view, Func<SegmentRecord, StoredFiles> filesOf, Lineage lineage)
+    {
+        foreach (var stored in shard.Snapshot.Stored)
         {
-            Log.LoadFailed(logger, e, channel, record.Id, delay);
-            return null;
+            if (view.FindSegment(collection, stored.Id) is not { State: SegmentState.Flushed } record)
+            {
+                continue;
+            }
+
+            if (record.ManifestPath == stored.Record.ManifestPath)
+            {
+                shard.Update(stored, filesOf(record));
+            }
+            else
+            {
+                shard.PublishCold(NewStored(filesOf(record), lineage)); // Repaired files may number the rows differently.
+            }
         }
     }
 
-    private async ValueTask<bool> LoadIndexesAsync(
-        SealedSegment held, SegmentRecord record, CollectionRecord collectionRecord, TimeSpan delay, CancellationToken ct)
+    private StoredSegment NewStored(StoredFiles files, Lineage lineage) => new(files, lineage.AncestorsOf(files.Record), lazy.Changed);
+
+    /// <summary>Damaged delete files are left out, because their deletes were replayed into the buffer.</summary>
+    private Func<SegmentRecord, StoredFiles> FilesIn(CatalogSnapshot view)
+    {
+        var deletes = view.DeleteFilesOf(channel).Values.Where(f => !IsDamaged(f)).ToImmutableArray();
+        var checkpoint = _damagedDeletes.Select(d => d.Record.From)
+            .Aggregate(view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning, LogPosition.Min);
+        return record => new StoredFiles(record, deletes, checkpoint);
+    }
+
+    private bool IsDamaged(DeleteFileRecord file) => _damagedDeletes.Exists(d => d.Record.Id == file.Id);
+
+    private async ValueTask<bool> LoadIndexesAsync(SealedSegment held, CollectionRecord owner, TimeSpan delay, CancellationToken ct)
     {
         try
         {
-            var loaded = await TryLoadIndexesAsync(held, record, collectionRecord, delay, ct);
+            var loaded = await publisher.TryLoadIndexesAsync(held, owner, delay, ct);
             if (loaded > 0)
             {
                 parts.Postings.Offer(held); // Frees the postings that were built in memory.
-                Log.IndexLoaded(logger, channel, record.Id);
+                Log.IndexLoaded(logger, channel, held.Id);
             }
 
             return loaded is not null;
@@ -399,9 +359,7 @@ internal sealed partial class SegmentHandoff(
         }
 
         var replaced = Outputs(view, record).SelectMany(lineage.AncestorsOf).ToHashSet();
-        var snapshot = shard.Snapshot;
-        var flushed = snapshot.Sealed.Select(s => (s.Id, s.Partition)).Concat(snapshot.Cold.Select(s => (s.Id, s.Partition)));
-        foreach (var segment in flushed.Where(
+        foreach (var segment in shard.Snapshot.Stored.Where(
             s => !known.TryGetValue(s.Id, out var r) || r.State != SegmentState.Flushed || !IsPresent(record, s.Partition)))
         {
             if (!IsPresent(record, segment.Partition) || (known.TryGetValue(segment.Id, out var now) && now.State == SegmentState.Dropped))

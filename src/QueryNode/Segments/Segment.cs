@@ -10,6 +10,7 @@ using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Vectors;
+using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Postings;
 using MiniMilvus.Segments;
 
@@ -28,11 +29,12 @@ internal readonly record struct RowRun(ImmutableArray<Column> Columns, int First
 /// A segment in memory as reads see it, growing or sealed: rows in tick order with a delete mask. A row is visible at T iff
 /// insert tick ≤ T &lt; delete tick. Reads never block; changes come from the shard, under its lock.
 /// </summary>
-internal abstract class Segment(SegmentId id, PartitionId partition) : SegmentRows(id)
+internal abstract class Segment(SegmentId id, PartitionId partition)
 {
     private const int DeletesPerCheck = 4096;
     private readonly ConcurrentDictionary<FieldId, PresentRows> _present = [];
 
+    public SegmentId Id { get; } = id;
     public PartitionId Partition { get; } = partition;
     public DeleteMask Deletes { get; private protected set; } = new();
 
@@ -48,11 +50,15 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : SegmentRo
     /// Takes a reference for a read that found the segment in a snapshot; false when the segment has been freed meanwhile. The read calls
     /// <see cref="Release"/> once.
     /// </summary>
-    public virtual bool TryAcquire() => true;
+    public abstract bool TryAcquire();
 
-    public virtual void Release()
-    {
-    }
+    public abstract void Release();
+
+    public abstract Timestamp TickOf(int row);
+
+    public abstract PrimaryKey KeyOf(int row);
+
+    public abstract RowRun RunOf(int row);
 
     /// <summary>Rows 0..n−1 that contain every row inserted at or before T.</summary>
     public abstract int RowsAt(Timestamp at);
@@ -101,6 +107,19 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : SegmentRo
         }
 
         Deletes.Publish();
+    }
+
+    /// <summary>Applies the delete messages that concern this segment's partition.</summary>
+    public void Delete(ReadOnlySpan<LoggedDelete> deletes, CancellationToken ct)
+    {
+        foreach (var delete in deletes)
+        {
+            ct.ThrowIfCancellationRequested();
+            if (delete.Partition.Covers(Partition))
+            {
+                Delete(delete.Keys, delete.Tick, delete.Before);
+            }
+        }
     }
 
     /// <summary>Applies the deletes of a file that concern this segment, in one step.</summary>

@@ -123,10 +123,10 @@ public sealed class ColdReadTests
     [Fact]
     public async Task Small_read_does_not_wait_for_all_segments_of_a_scan()
     {
-        var quota = new Quota(10);
+        var quota = BareShard.PartsOf(new QueryNodeOptions { SealedBytesMax = 80 }).Cold;
         var scan = quota.NewQueue();
-        var segments = Enumerable.Range(0, 5).Select(_ => quota.TakeAsync(10, scan, default).AsTask()).ToList();
-        var lookup = quota.TakeAsync(1, quota.NewQueue(), default).AsTask();
+        var segments = Enumerable.Range(0, 5).Select(_ => quota.ReserveAsync(10, scan, default)).ToList();
+        var lookup = quota.ReserveAsync(1, quota.NewQueue(), default);
         (await segments[0]).Dispose();
         (await segments[1]).Dispose();
         Assert.Same(lookup, await Task.WhenAny(lookup, segments[2]));

@@ -3,7 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
-using MiniMilvus.QueryNode.Cold;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
@@ -246,7 +246,7 @@ public sealed class ResidencyTests
 
     private static Task AdvanceUntilAsync(World world, Func<bool> condition) => LazyNode.UntilAsync(() =>
     {
-        world.Time.Advance(2 * ResidentSet.Hysteresis);
+        world.Time.Advance(2 * EvictionPolicy.Hysteresis);
         return condition();
     });
 

@@ -3,7 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.QueryNode.Sealed;
+namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>A flushed segment whose files cannot be used, and why.</summary>
 internal sealed record DamagedSegment(SegmentRecord Record, MiniMilvusException Problem);
@@ -11,7 +11,7 @@ internal sealed record DamagedSegment(SegmentRecord Record, MiniMilvusException 
 /// <summary>A delete file that cannot be used, and why.</summary>
 internal sealed record DamagedDeletes(DeleteFileRecord Record, MiniMilvusException Problem);
 
-/// <summary>What of a target the log has to bring back.</summary>
+/// <summary>The parts of a target that must be replayed from the log.</summary>
 internal sealed record TargetDamage(IReadOnlyList<DamagedSegment> Segments, IReadOnlyList<DamagedDeletes> Deletes)
 {
     public bool IsNone => Segments.Count == 0 && Deletes.Count == 0;
@@ -19,7 +19,7 @@ internal sealed record TargetDamage(IReadOnlyList<DamagedSegment> Segments, IRea
     /// <summary>Whether the rows or deletes of a damaged file were written by another collection, so that no replay finds them.</summary>
     public bool IsInherited => Segments.Any(s => s.Record.Inherited is not null) || Deletes.Any(d => d.Record.Inherited is not null);
 
-    /// <summary>From where on; Max when nothing is damaged.</summary>
+    /// <summary>Where the replay starts, or Max if nothing is damaged.</summary>
     public LogPosition Start =>
         Segments.Select(s => s.Record.Start).Concat(Deletes.Select(d => d.Record.From)).Aggregate(LogPosition.Max, LogPosition.Min);
 
@@ -27,7 +27,7 @@ internal sealed record TargetDamage(IReadOnlyList<DamagedSegment> Segments, IRea
 
     public string Name => Segments.Count > 0 ? $"segment {Segments[0].Record.Id}" : $"delete file {Deletes[0].Record.Id}";
 
-    /// <summary>Whether the catalog names the files no more: somebody else's work, not damage.</summary>
+    /// <summary>Whether the catalog no longer lists a file, which was then garbage-collected, not damaged.</summary>
     public bool IsStale(CatalogSnapshot now, VChannel channel, CollectionId collection) =>
         Segments.Any(
             d => now.SegmentsOf(collection).GetValueOrDefault(d.Record.Id) is not { State: SegmentState.Flushed } known

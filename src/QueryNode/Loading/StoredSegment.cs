@@ -6,7 +6,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Segments.Compaction;
 
-namespace MiniMilvus.QueryNode.Cold;
+namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>A segment's files at one revision of the catalog.</summary>
 /// <param name="ShardDeletes">The delete files of the whole shard.</param>
@@ -19,10 +19,10 @@ internal sealed record StoredFiles(SegmentRecord Record, ImmutableArray<DeleteFi
 internal sealed record DamagedIndex(SegmentIndexRecord File, string Problem);
 
 /// <summary>
-/// The metadata of a flushed segment in a bucket, which is all that a node holds while the segment is cold. Its manifest never changes, so
-/// row numbers are stable. Reads leave requests here for the shard's <see cref="LazyLoader"/>.
+/// The metadata of a flushed segment, which is all that a node holds while the segment is cold. Its manifest never changes, so row
+/// numbers are stable. Reads leave requests here for the shard's <see cref="LazyLoader"/>.
 /// </summary>
-internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
+internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> replaced, AsyncSignal requested)
 {
     private volatile StoredFiles _files = files;
 
@@ -34,7 +34,10 @@ internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
 
     public PartitionId Partition => Record.Partition;
 
-    /// <summary>When the last read began, on the clock of <see cref="ResidentSet"/>.</summary>
+    /// <summary>The segments that it was compacted from.</summary>
+    public IReadOnlySet<SegmentId> Replaced => replaced;
+
+    /// <summary>When the last read began, on the clock of <see cref="EvictionPolicy"/>.</summary>
     public TimeSpan UsedAt { get; set; } = TimeSpan.MinValue;
 
     /// <summary>The earliest time for another attempt to load it.</summary>
@@ -45,7 +48,9 @@ internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
 
     public bool IsRequested { get; set; }
 
-    /// <summary>Why its column or delete files could not be read from the bucket.</summary>
+    public bool WasEvicted { get; set; }
+
+    /// <summary>Why its column or delete files could not be read.</summary>
     public MiniMilvusException? Damage { get; private set; }
 
     /// <summary>An index whose cold index is unusable and has not been reported yet.</summary>
@@ -69,6 +74,6 @@ internal sealed class StoredSegment(StoredFiles files, AsyncSignal requested)
         requested.Pulse();
     }
 
-    public LoadedSegment Describe() =>
-        new(Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, Record.Indexes.Any(i => !MatchIndexes.IsMatchIndex(i.IndexId)));
+    public LoadedSegment Describe(CollectionRecord collection) => new(
+        Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, Record.Indexes.Any(i => collection.Indexes.Any(c => c.Id == i.IndexId)));
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
@@ -8,17 +9,16 @@ using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.QueryNode.Cold;
+namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>
 /// Moves the stored segments of one shard between cold and resident, in the background. It loads those that were read or prewarmed, and
-/// evicts those that are idle or released. Reads never wait for it.
+/// evicts those that are idle or released.
 /// </summary>
-/// <param name="suspects">Segments to verify before they are published again. The set outlives a reload of the shard.</param>
-internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, CatalogView catalog, ResidentSet residents, ShardParts parts,
-    HashSet<SegmentId> suspects, TimeProvider time, ILogger logger)
+internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, CatalogView catalog, SegmentPublisher publisher,
+    ShardParts parts, TimeProvider time, ILogger logger)
 {
-    /// <summary>Interim indexes, and evicted segments that are still being read, occupy reserved memory for a while.</summary>
+    /// <summary>How often a prewarm tries to load a segment while memory is in transient use.</summary>
     private const int ShortagesMax = 3;
 
     /// <summary>A prewarm request stays in the catalog. A node that loads the shard later than this does not repeat it.</summary>
@@ -34,7 +34,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
 
     private bool IsPrewarming => _prewarm is { Percent: < 100, Failure: null };
 
-    private TimeSpan IdleTimeout => parts.Options.SegmentIdleTimeout;
+    private EvictionPolicy Eviction => parts.Eviction;
 
     /// <summary>Runs until cancelled. Throws if a file is damaged, because only a reload of the shard can replay its rows.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -52,9 +52,9 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
                     continue;
                 }
 
-                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || residents.IsPinned(record))
+                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record))
                 {
-                    timer.Change(ResidentSet.Hysteresis, Timeout.InfiniteTimeSpan); // A cold shard needs no timer.
+                    timer.Change(EvictionPolicy.Hysteresis, Timeout.InfiniteTimeSpan); // A cold shard needs no timer.
                 }
             }
 
@@ -62,67 +62,52 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         }
     }
 
-    public bool IsSuspect(SegmentRecord record)
-    {
-        lock (suspects)
-        {
-            return record.IsDamaged || suspects.Contains(record.Id);
-        }
-    }
-
-    public void ClearSuspects()
-    {
-        lock (suspects)
-        {
-            suspects.Clear();
-        }
-    }
-
-    /// <summary>Loads a segment's rows if there is space for them and its indexes. The caller publishes or releases it.</summary>
+    /// <summary>Loads a segment's rows, or returns null if it must stay cold. The caller publishes and releases it.</summary>
     public async Task<SealedSegment?> TryLoadAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
     {
-        if (IdleTimeout <= TimeSpan.Zero || IsReleased(stored, record)
-            || await residents.TryAdmitAsync(shard, stored, record, IsPrewarming || residents.IsPinned(record), ct) is not { } residency)
+        try
+        {
+            return IsReleased(stored, record) || (!parts.Store.IsLocal && parts.Options.SegmentIdleTimeout <= TimeSpan.Zero)
+                ? null
+                : await parts.Loader.LoadAsync(stored, SkippedOf(record), IsPrewarming || Eviction.IsPinned(record), ct);
+        }
+        catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && !parts.Store.IsLocal)
         {
             return null;
         }
-
-        try
-        {
-            return await parts.Loader.LoadAsync(stored.Record, residency, ct);
-        }
-        catch
-        {
-            residency.Dispose();
-            throw;
-        }
     }
 
-    private static bool IsReleased(StoredSegment stored, CollectionRecord record) =>
-        record.Partitions.Any(p => p.IsReleased && p.Id == stored.Partition);
+    // A local load includes every partition and every field.
+    private bool IsReleased(StoredSegment stored, CollectionRecord record) =>
+        !parts.Store.IsLocal && record.Partitions.Any(p => p.IsReleased && p.Id == stored.Partition);
+
+    private ImmutableArray<FieldId> SkippedOf(CollectionRecord record) => parts.Store.IsLocal ? [] : record.SkippedFields ?? [];
 
     /// <summary>Evicts what is no longer wanted, and returns the next segments to load.</summary>
     private List<StoredSegment> Plan(CollectionRecord record)
     {
-        var now = residents.Now;
+        var now = Eviction.Now;
         if (record.Prewarm is { } prewarm && prewarm.At != _prewarm.At)
         {
-            var isCurrent = prewarm != _prewarmAtLoad || residents.IsPinned(record) || residents.AgeOf(prewarm) < s_prewarmLife;
+            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < s_prewarmLife
+                || parts.Store.IsLocal;
             _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} was reloaded later; prewarm it again");
             shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));
         }
 
-        var wantsAll = IsPrewarming || residents.IsPinned(record);
+        var (wantsAll, freed) = (IsPrewarming || Eviction.IsPinned(record), 0L);
         foreach (var residency in shard.Snapshot.Sealed.Select(s => s.Residency!))
         {
             residency.Stored.UsedAt = IsPrewarming ? now : residency.Stored.UsedAt;
-            var isIdle = !wantsAll && residency.Since <= now - IdleTimeout && residency.Stored.UsedAt <= now - IdleTimeout;
-            if (isIdle || IsReleased(residency.Stored, record) || !residency.Skipped.SequenceEqual(record.SkippedFields ?? []))
+            var isIdle = !wantsAll && Eviction.IsIdle(residency);
+            if (isIdle || IsReleased(residency.Stored, record) || !residency.Skipped.SequenceEqual(SkippedOf(record)))
             {
+                freed += residency.Heap.Bytes;
                 shard.Evict(residency);
             }
         }
 
+        parts.Memory.Released(freed); // An idle process would not collect this garbage.
         var snapshot = shard.Snapshot;
         var cold = snapshot.Cold.Where(s => !IsReleased(s, record)).ToList();
         if (IsPrewarming)
@@ -131,37 +116,41 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             _prewarm = _prewarm with { Percent = cold.Count == 0 ? 100 : 100 * resident / (resident + cold.Count) };
         }
 
-        return [.. cold.Where(s => s.RetryAt <= now && (wantsAll || (s.IsRequested && s.UsedAt > now - IdleTimeout)))
-            .Take(parts.Options.LoadConcurrency)];
+        return [.. cold.Where(s => s.RetryAt <= now && (wantsAll || IsRequested(s))).Take(parts.Options.LoadConcurrency)];
+
+        // A read waits for a local segment, so that request never expires.
+        bool IsRequested(StoredSegment stored) => stored.IsRequested && (parts.Store.IsLocal || !Eviction.HasExpired(stored.UsedAt));
     }
 
     private async Task PromoteAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
     {
-        using var slot = await residents.Loads.TakeAsync(1, ct);
+        using var slot = await parts.Loads.ReserveAsync(1, ct);
         var isTooLarge = true;
         try
         {
-            if (await residents.Files.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct)))
+            if (await parts.Store.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct)))
             {
+                Log.Promoted(logger, shard.Channel, stored.Id);
                 return;
             }
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            Log.LoadFailed(logger, e, shard.Channel, stored.Id, ResidentSet.Hysteresis);
-            isTooLarge = e is MiniMilvusException { Reason: ErrorReason.CapacityExceeded } && ++stored.Shortages >= ShortagesMax;
+            Log.LoadFailed(logger, e, shard.Channel, stored.Id, EvictionPolicy.Hysteresis);
+            isTooLarge = SealedBudget.IsShortage(e);
         }
 
-        if (isTooLarge && IsPrewarming)
+        if (isTooLarge && IsPrewarming && (!parts.Sealed.HasTransientUse || ++stored.Shortages >= ShortagesMax))
         {
             _prewarm = _prewarm with
             {
                 Failure = $"segment {stored.Id} cannot be held within Cache:DiskBytesMax, QueryNode:SealedBytesMax and "
-                    + "QueryNode:SegmentIdleTimeout; it is read from the bucket on demand",
+                    + "QueryNode:SegmentIdleTimeout; it is read on demand",
             };
         }
 
-        (stored.IsRequested, stored.RetryAt) = (false, residents.Now + ResidentSet.Hysteresis);
+        (stored.IsRequested, stored.RetryAt) = (false, Eviction.Now + EvictionPolicy.Hysteresis);
+        parts.ResidencyChanged.Pulse();
     }
 
     /// <returns>False if the segment does not fit.</returns>
@@ -174,29 +163,12 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
 
         try
         {
-            // Repeats if the catalog changes meanwhile, because deletes may then have moved from the buffer to new files.
-            for (var applied = new HashSet<string>(); shard.Snapshot.Cold.Contains(stored);)
-            {
-                var (buffered, files) = (shard.Buffered, stored.Files); // In this order (Q10).
-                if (!await residents.TryAddIndexesAsync(segment.Residency!, files.Record, ct))
-                {
-                    return false;
-                }
-
-                await parts.Loader.LoadIndexesAsync(segment, files.Record, catalog.Current.FindCollection(collection) ?? record, ct);
-                await residents.Files.ApplyDeletesAsync(segment, files.Deletes.Where(f => applied.Add(f.Path)), buffered, ct);
-                if (shard.TryPromote(segment, files, buffered))
-                {
-                    Log.Promoted(logger, shard.Channel, stored.Id);
-                    break;
-                }
-            }
-
+            await publisher.PublishAsync([segment], record, EvictionPolicy.Hysteresis, ct);
             return true;
         }
         finally
         {
-            (segment.Residency!.IsPublished ? null : segment)?.Release();
+            segment.Release();
         }
     }
 
@@ -206,11 +178,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         {
             if (stored.Damage is { } damage)
             {
-                lock (suspects)
-                {
-                    suspects.Add(stored.Id);
-                }
-
+                parts.Damage.Suspects.TryAdd(stored.Id, true);
                 throw MiniMilvusException.Unavailable($"{shard.Channel}: segment {stored.Id} cannot be read: {damage.Message}", damage);
             }
 
@@ -219,7 +187,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
                 stored.DamagedIndex = null;
                 try
                 {
-                    await parts.Loader.DiscardIndexAsync(stored.Record, index.File, index.Problem, ct);
+                    await parts.Damage.ReportAsync(stored.Record, index.File, index.Problem, ct);
                 }
                 catch (MiniMilvusException e)
                 {

@@ -1,0 +1,86 @@
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.QueryNode.Search;
+using MiniMilvus.Storage.Catalog;
+
+namespace MiniMilvus.QueryNode.Loading;
+
+/// <summary>Decides which resident segments become cold: the idle ones, and the least recently used when space is needed.</summary>
+internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, QueryNodeOptions options, TimeProvider time)
+{
+    /// <summary>
+    /// A segment displaces only those that were last used this much earlier. With plain LRU, repeated searches of a collection larger than
+    /// the cache would evict every segment just before its next use.
+    /// </summary>
+    public static readonly TimeSpan Hysteresis = TimeSpan.FromSeconds(10);
+
+    private readonly long _started = time.GetTimestamp();
+
+    public TimeSpan Now => time.GetElapsedTime(_started);
+
+    public void Touch(ReadView view)
+    {
+        var now = Now;
+        foreach (var segment in view.Segments)
+        {
+            (segment as SealedSegment)?.Residency?.Stored.UsedAt = now;
+        }
+
+        foreach (var part in view.Cold)
+        {
+            part.Stored.UsedAt = now;
+        }
+    }
+
+    /// <summary>
+    /// Asks for evicted local segments to be loaded, and returns whether the read should wait for them. They have no cold index, so a cold
+    /// read would cost as much as the load. Segments that recently failed to load are read cold.
+    /// </summary>
+    public bool RequestReload(IEnumerable<StoredSegment> cold, TimeSpan readBegan)
+    {
+        var now = Now;
+        var due = store.IsLocal && now - readBegan < options.LoadWait ? cold.Where(s => s.RetryAt <= now).ToList() : [];
+        due.ForEach(s => s.RequestLoad());
+        return due.Count > 0;
+    }
+
+    public TimeSpan AgeOf(PrewarmRecord prewarm) => time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(prewarm.At.UnixMilliseconds);
+
+    public bool IsPinned(CollectionRecord? collection) =>
+        collection?.Prewarm is { TimeToLive.Ticks: > 0 } prewarm && AgeOf(prewarm) < prewarm.TimeToLive;
+
+    /// <summary>Whether the idle timeout has passed since then. A timeout of zero disables the eviction of local segments.</summary>
+    public bool HasExpired(TimeSpan since) =>
+        since <= Now - options.SegmentIdleTimeout && !(store.IsLocal && options.SegmentIdleTimeout <= TimeSpan.Zero);
+
+    public bool IsIdle(Residency residency) =>
+        HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && (!store.IsLocal || CanBeRestored(residency));
+
+    /// <summary>The segments to evict so that another one fits. Empty if all candidates together would not free enough.</summary>
+    /// <param name="isPrewarm">If so, it also displaces other collections that are in use, unless they were prewarmed later.</param>
+    public List<Residency> FindVictims(IEnumerable<Residency> residents, Residency arriving, long heap, long disk, bool isPrewarm)
+    {
+        var victims = new List<Residency>();
+        foreach (var victim in residents.Where(IsEvictable).OrderBy(r => r.Stored.UsedAt))
+        {
+            if (heap > 0 || (disk > 0 && victim.Disk.Bytes > 0))
+            {
+                victims.Add(victim);
+                (heap, disk) = (heap - victim.Heap.Bytes, disk - victim.Disk.Bytes);
+            }
+        }
+
+        return heap > 0 || disk > 0 ? [] : victims;
+
+        // A local collection that does not fit is an error, and must not slow down the others.
+        bool IsEvictable(Residency other) => !store.IsLocal && other.Shard is not null && !IsPinned(OwnerOf(other)) && (isPrewarm
+            ? (OwnerOf(other)?.Prewarm?.At ?? default) < OwnerOf(arriving)?.Prewarm?.At
+            : other.Stored.UsedAt + Hysteresis < arriving.Stored.UsedAt);
+
+        CollectionRecord? OwnerOf(Residency of) => catalog.Current.FindCollection(of.Stored.Record.Collection);
+    }
+
+    /// <summary>An interim index is in no file, and the files of a compacted or damaged segment may be gone.</summary>
+    private bool CanBeRestored(Residency residency) => residency is { Segment.Interim: null, Stored.Record: var record }
+        && catalog.Current.FindSegment(record.Collection, record.Id) is { State: SegmentState.Flushed, IsDamaged: false };
+}

@@ -1,0 +1,53 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
+using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.Storage.Disk;
+
+namespace MiniMilvus.QueryNode.Loading;
+
+/// <summary>The heap and cache space reserved for one resident copy of a stored segment. It is disposed with that copy.</summary>
+internal sealed class Residency(SealedBudget budget, StoredSegment stored, ImmutableArray<FieldId> skipped, bool isMapped) : IDisposable
+{
+    public StoredSegment Stored => stored;
+
+    /// <summary>The fields that load_fields leaves out.</summary>
+    public ImmutableArray<FieldId> Skipped => skipped;
+
+    /// <summary>Whether vectors and indexes are mapped files. Otherwise they are on the heap and bypass the cache.</summary>
+    public bool IsMapped => isMapped;
+
+    public Reservation Heap { get; } = budget.Heap.Charge();
+
+    public Reservation Disk { get; } = budget.Disk.Charge();
+
+    /// <summary>Null until the rows are loaded.</summary>
+    public SealedSegment? Segment { get; set; }
+
+    /// <summary>The shard that has published the copy. Only then can it be evicted.</summary>
+    public LoadedShard? Shard { get; set; }
+
+    /// <summary>When the copy was published.</summary>
+    public TimeSpan Since { get; set; }
+
+    /// <summary>The index files for which space is reserved.</summary>
+    public HashSet<SegmentIndexRecord> Indexes { get; } = [];
+
+    /// <summary>Views that keep its files in the cache.</summary>
+    public ConcurrentQueue<FileView> Pins { get; } = [];
+
+    public void Dispose()
+    {
+        while (Pins.TryDequeue(out var pin))
+        {
+            pin.Dispose();
+        }
+
+        Heap.Dispose();
+        Disk.Dispose();
+        budget.Remove(this);
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
+
+namespace MiniMilvus.QueryNode.Loading;
+
+/// <summary>
+/// Accounts for the heap and the disk cache that the resident segments of a node use. Space is reserved before a file is read (Q8). If
+/// there is too little, it evicts other segments and drops inverted indexes that were built in memory.
+/// </summary>
+internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, MemoryBudget memory, QueryNodeOptions options)
+{
+    /// <summary>Taken before a shard's lock, so the release of a segment must not take it.</summary>
+    private readonly Lock _reserving = new();
+    private readonly AsyncSignal _settled = new();
+    private readonly HashSet<Residency> _loading = [];
+    private ImmutableList<Residency> _residents = [];
+
+    /// <summary>Rows, index files and interim indexes.</summary>
+    public MemoryQuota Heap { get; } = memory.NewQuota();
+
+    public MemoryQuota Postings { get; } = memory.NewQuota();
+
+    public MemoryQuota Disk { get; } = new(long.MaxValue);
+
+    /// <summary>With a bucket, a quarter of the memory and of the disk cache remains for cold reads.</summary>
+    public long BytesMax => store.IsLocal ? options.SealedBytesMax : options.SealedBytesMax / 4 * 3;
+
+    public long Used => Heap.Used + Postings.Used;
+
+    public ImmutableList<Residency> Residents => _residents;
+
+    /// <summary>Whether interim indexes, or evicted segments that are still being read, will free memory soon.</summary>
+    public bool HasTransientUse =>
+        _residents.Exists(r => r.Segment is { } s && (s.Interim is not null || r.Shard?.Snapshot.Sealed.Contains(s) == false));
+
+    public static bool IsShortage(Exception e) => e is MiniMilvusException { Reason: ErrorReason.CapacityExceeded };
+
+    public void Add(Residency residency) => ImmutableInterlocked.Update(ref _residents, all => all.Add(residency));
+
+    public void Remove(Residency residency) => ImmutableInterlocked.Update(ref _residents, all => all.Remove(residency));
+
+    /// <summary>Extends a reservation, or throws if there is no space. Call <see cref="Settle"/> when the load has ended.</summary>
+    public async Task ReserveAsync(Residency residency, long heap, long disk, bool isPrewarm, CancellationToken ct)
+    {
+        while (true)
+        {
+            var settled = _settled.Next;
+            lock (_reserving)
+            {
+                if (HeapShort() > 0 || DiskShort() > 0)
+                {
+                    eviction.FindVictims(_residents, residency, HeapShort(), DiskShort(), isPrewarm).ForEach(v => v.Shard!.Evict(v));
+                }
+
+                if (HeapShort() <= 0 && DiskShort() <= 0)
+                {
+                    residency.Heap.Add(heap);
+                    residency.Disk.Add(disk);
+                    _loading.Add(residency);
+                    TrimPostings();
+                    return;
+                }
+
+                if (!store.IsLocal || _loading.Count == 0)
+                {
+                    throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,
+                        $"segment {residency.Stored.Id}: expected capacity for {heap} bytes, found {Used} of {BytesMax} in use");
+                }
+            }
+
+            await settled.WaitAsync(ct); // A local load in progress may need less than it reserved.
+        }
+
+        long HeapShort() => Heap.Used + heap - BytesMax;
+        long DiskShort() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
+    }
+
+    /// <summary>Adjusts a reservation to what was loaded. A bucket's segment keeps its estimate, which covers later deletes.</summary>
+    public void Settle(Residency residency)
+    {
+        lock (_reserving)
+        {
+            residency.Heap.Resize(Math.Max(residency.Segment?.MemoryBytes ?? 0, store.IsLocal ? 0 : residency.Heap.Bytes));
+            _loading.Remove(residency);
+        }
+
+        _settled.Pulse();
+    }
+
+    /// <summary>Interim indexes may fill half of the budget, so that the indexes that replace them fit in the other half.</summary>
+    public Reservation? TryReserveInterim(long bytes)
+    {
+        lock (_reserving)
+        {
+            var reservation = memory.Pressure == 0 && Heap.Used + bytes <= BytesMax / 2 ? Heap.Charge(bytes) : null;
+            TrimPostings();
+            return reservation;
+        }
+    }
+
+    /// <summary>Drops as few inverted indexes as necessary. They are rebuilt when there is space again.</summary>
+    private void TrimPostings()
+    {
+        foreach (var resident in _residents.TakeWhile(_ => Used > BytesMax))
+        {
+            resident.Segment?.Postings.Clear();
+        }
+    }
+}

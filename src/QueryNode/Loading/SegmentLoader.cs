@@ -1,0 +1,196 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Index;
+using MiniMilvus.Index.Formats;
+using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.Segments;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.QueryNode.Loading;
+
+/// <summary>Makes resident copies of stored segments: reserves space, fetches the files, and loads rows and indexes.</summary>
+internal sealed class SegmentLoader(
+    SegmentStore store, SealedBudget budget, DamageReports damage, IComputePool pool, QueryNodeOptions options)
+{
+    /// <summary>Loads a segment's rows, or throws if they do not fit. The caller releases the segment.</summary>
+    public async Task<SealedSegment> LoadAsync(StoredSegment stored, ImmutableArray<FieldId> skipped, bool isPrewarm, CancellationToken ct)
+    {
+        var record = stored.Record;
+        if (TryAcquireLender(stored, skipped) is { } lender)
+        {
+            var shared = new Residency(budget, stored, skipped, lender.Residency!.IsMapped);
+            budget.Add(shared);
+            return shared.Segment = new SealedSegment(record.Id, record.Partition, lender, shared) { RowsUntil = record.RowsUntil };
+        }
+
+        var reader = await store.OpenAsync(record, ct);
+        var columns = SegmentStore.ColumnsOf(reader.Manifest, field => !skipped.Contains(field));
+        var canMap = store.MappedBytesMax > 0;
+        try
+        {
+            return await LoadRowsAsync(canMap);
+        }
+        catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && canMap && !store.IsLocal)
+        {
+            return await LoadRowsAsync(isMapped: false);
+        }
+
+        async Task<SealedSegment> LoadRowsAsync(bool isMapped)
+        {
+            var residency = new Residency(budget, stored, skipped, isMapped);
+            try
+            {
+                // Without its indexes, a local segment is scanned. A bucket's segment is better off cold, with its cold index.
+                residency.Indexes.UnionWith(record.Indexes.Where(i => !store.IsLocal && !skipped.Contains(i.Field)));
+                var files = columns.Select(f => new NeededFile(f.Path, f.Bytes, SegmentStore.IsMappable(f)));
+                var heap = store.HeapBytes(columns, reader.Manifest.Rows);
+                await FetchAsync(residency, heap, [.. files, .. residency.Indexes.SelectMany(FilesOf)], isPrewarm, ct);
+                var source = SourceOf(residency) == store.Objects ? reader : await SegmentStore.OpenAsync(store.Origin, record, ct);
+                residency.Segment = await store.LoadColumnsAsync(record, source, columns, mappedBytesMin: 0, residency, ct);
+                budget.Add(residency);
+                return residency.Segment;
+            }
+            catch
+            {
+                residency.Dispose();
+                throw;
+            }
+            finally
+            {
+                budget.Settle(residency);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Loads the record's index files that the segment lacks, and returns their number. A damaged file is reported for rebuilding, and its
+    /// rows are scanned meanwhile. The caller holds the segment.
+    /// </summary>
+    public async Task<int> LoadIndexesAsync(SealedSegment segment, SegmentRecord record, CollectionRecord collection, CancellationToken ct)
+    {
+        if (InterimIndex.IsMostlyDeleted(segment))
+        {
+            segment.ReleaseInterim(); // Its index may never be built, so the graph would stay and grow.
+        }
+
+        var missing =
+            from file in record.Indexes
+            where segment.HasField(file.Field) && !segment.HasIndex(file.Field, file.IndexId) && !damage.IsReported(file.Path)
+            join index in collection.AllIndexes() on file.IndexId equals index.Id
+            join field in collection.Schema.Fields on file.Field equals field.Id
+            let format = IndexFormat.Of(field, index)
+            where format is not null && (field.IsVector || options.SearchPath != SearchPath.Scan)
+            orderby field.IsVector descending // Vector indexes get memory first.
+            select (file, index, format);
+        var loaded = 0;
+        foreach (var (file, index, format) in missing)
+        {
+            if (segment.TryBorrowIndex(file.Field, file.IndexId) || await TryLoadIndexAsync(segment, record, file, index, format, ct))
+            {
+                loaded++;
+            }
+        }
+
+        return loaded;
+    }
+
+    /// <summary>A fork shares the memory of a resident segment with the same files, and so does a source that was evicted.</summary>
+    private SealedSegment? TryAcquireLender(StoredSegment stored, ImmutableArray<FieldId> skipped) =>
+        stored.Record.Inherited is not null || (stored.WasEvicted && skipped.IsEmpty)
+            ? budget.Residents.Where(r => r.Stored.Record.ManifestPath == stored.Record.ManifestPath)
+                .Select(r => r.Segment).FirstOrDefault(s => s is { CanLend: true } && s.TryAcquire())
+            : null;
+
+    private async Task<bool> TryLoadIndexAsync(
+        SealedSegment segment, SegmentRecord record, SegmentIndexRecord file, IndexRecord index, IndexFormat format, CancellationToken ct)
+    {
+        var residency = segment.Residency!;
+        var manifest = await SegmentStore.OpenAsync(SourceOf(residency), record, ct); // Its loss is not damage to the index.
+        try
+        {
+            await FetchIndexAsync(residency, file, ct);
+            var (content, view) = await IndexFile.ViewAsync(SourceOf(residency), file.Path, file.IndexId, manifest.Indexed(file.Field), ct);
+            try
+            {
+                var opened = await pool.RunAsync(() => format.Open(content, segment.Rows, segment.VectorsOf(file.Field, index.Metric)), ct);
+                segment.SetIndex(file.Field, LoadedIndex.Of(file.IndexId, opened, view));
+                return true;
+            }
+            catch
+            {
+                view.Dispose();
+                throw;
+            }
+        }
+        catch (Exception e) when (e is InvalidDataException || (e is MiniMilvusException failure && SegmentStore.IsDamage(failure)))
+        {
+            await damage.ReportAsync(record, file, e is InvalidDataException ? $"{file.Path}: {e.Message}" : e.Message, ct);
+            return false;
+        }
+        finally
+        {
+            budget.Settle(residency);
+        }
+    }
+
+    private async Task FetchIndexAsync(Residency residency, SegmentIndexRecord file, CancellationToken ct)
+    {
+        try
+        {
+            // A bucket's segment keeps the reservation after a failure, so a retry must not repeat it.
+            if (store.IsLocal || residency.Indexes.Add(file))
+            {
+                await FetchAsync(residency, 0, FilesOf(file), isPrewarm: false, ct);
+            }
+        }
+        catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && residency.Segment!.Interim is not null)
+        {
+            residency.Segment.ReleaseInterim(); // It must not keep out the index that replaces it.
+            await FetchAsync(residency, 0, FilesOf(file), isPrewarm: false, ct);
+        }
+    }
+
+    /// <summary>Reserves space for files and, if they will be mapped from the disk cache, downloads and pins them.</summary>
+    private async Task FetchAsync(Residency residency, long heap, NeededFile[] files, bool isPrewarm, CancellationToken ct)
+    {
+        var cached = residency.IsMapped && !store.IsLocal ? files : [];
+        heap += files.Where(f => f.IsMappable && !residency.IsMapped).Sum(f => f.Bytes);
+        await budget.ReserveAsync(residency, heap, cached.Sum(f => f.Bytes), isPrewarm, ct);
+        if ((await Task.WhenAll(cached.Select(f => TryCacheAsync(residency, f, ct)))).Contains(false))
+        {
+            throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded, $"segment {residency.Stored.Id}: the disk cache is full");
+        }
+    }
+
+    private async Task<bool> TryCacheAsync(Residency residency, NeededFile file, CancellationToken ct)
+    {
+        try
+        {
+            var view = await store.Cache!.TryMapAsync(file.Path, ct);
+            if (file.IsMappable && view is { IsMapped: true })
+            {
+                residency.Pins.Enqueue(view);
+                return true;
+            }
+
+            view?.Dispose();
+            return !file.IsMappable;
+        }
+        catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
+        {
+            return true; // The load meets the same error, and knows whether the segment can do without the file.
+        }
+    }
+
+    private IObjectStore SourceOf(Residency residency) => residency.IsMapped ? store.Objects : store.Origin;
+
+    /// <summary>The cold index is cached too, for the searches after an eviction or a restart.</summary>
+    private static NeededFile[] FilesOf(SegmentIndexRecord index) => index.ColdBytes > 0
+        ? [new(index.Path, index.Bytes, IsMappable: true), new(ObjectPaths.ColdIndexOf(index.Path), index.ColdBytes, IsMappable: false)]
+        : [new(index.Path, index.Bytes, IsMappable: true)];
+
+    private readonly record struct NeededFile(string Path, long Bytes, bool IsMappable);
+}

@@ -1,0 +1,89 @@
+using Microsoft.Extensions.Logging;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Postings;
+using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.Storage.Catalog;
+
+namespace MiniMilvus.QueryNode.Loading;
+
+/// <summary>
+/// Gives loaded rows their indexes and deletes, and publishes them in place of their earlier form (Q2, Q3). The initial target, a flush, a
+/// compaction output and a cold segment that becomes resident all take this path.
+/// </summary>
+internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, ShardParts parts, ILogger logger)
+{
+    /// <summary>The shard takes its own references, so the caller still releases the segments.</summary>
+    /// <returns>False if an index could not be loaded. The caller retries it after <paramref name="delay"/>.</returns>
+    public async Task<bool> PublishAsync(List<SealedSegment> segments, CollectionRecord collection, TimeSpan delay, CancellationToken ct)
+    {
+        var (hasIndexes, applied) = (true, new HashSet<string>());
+        // Repeats if the catalog changes meanwhile, because deletes may then have moved from the buffer to new files.
+        while (segments.Count > 0)
+        {
+            var buffered = shard.Buffered; // Before the files (Q10).
+            var pending = segments.ConvertAll(s => (Segment: s, s.Residency!.Stored.Files));
+            collection = catalog.Current.FindCollection(collection.Id) ?? collection;
+            await Concurrently.ForEachAsync(segments, parts.Options.LoadConcurrency, async (segment, token) =>
+            {
+                if (await TryLoadIndexesAsync(segment, collection, delay, token) is null)
+                {
+                    hasIndexes = false;
+                }
+
+                await InheritAsync(segment, collection, token);
+            }, ct);
+            pending.RemoveAll(p => p.Segment.Residency!.Shard is not null);
+            var files = pending.SelectMany(p => p.Files.Deletes).Where(f => applied.Add(f.Path)).OrderBy(f => f.Id);
+            // Apply most buffered deletes outside the lock. TryPublish applies the rest.
+            await parts.Store.ApplyDeletesAsync([.. pending.Select(p => Task.FromResult(p.Segment))], files, buffered, ct);
+            segments = [.. pending.Where(p => !shard.TryPublish(p.Segment, p.Files, buffered)).Select(p => p.Segment)];
+        }
+
+        return hasIndexes;
+    }
+
+    /// <returns>The number of indexes loaded, or null on failure. The rows are then scanned.</returns>
+    public async Task<int?> TryLoadIndexesAsync(SealedSegment segment, CollectionRecord collection, TimeSpan delay, CancellationToken ct)
+    {
+        var residency = segment.Residency!;
+        try
+        {
+            return await parts.Loader.LoadIndexesAsync(segment, residency.Stored.Record, collection, ct);
+        }
+        catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && !parts.Store.IsLocal && residency.Shard is not null)
+        {
+            shard.Evict(residency); // Its cold index serves searches until there is space.
+            return 0;
+        }
+        catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) ? parts.Store.IsLocal : !IsCold())
+        {
+            // Otherwise the whole load fails and is retried, and the earlier form continues to serve reads.
+            Log.LoadFailed(logger, e, shard.Channel, segment.Id, delay);
+            return null;
+        }
+
+        bool IsCold() => shard.Snapshot.Cold.Contains(residency.Stored);
+    }
+
+    /// <summary>Keeps searches as fast as on the earlier form. If the growing form has every delete, this publishes the segment.</summary>
+    private async Task InheritAsync(SealedSegment segment, CollectionRecord collection, CancellationToken ct)
+    {
+        var (stored, snapshot) = (segment.Residency!.Stored, shard.Snapshot);
+        if (snapshot.Segments.Any(s => stored.Replaced.Contains(s.Id)))
+        {
+            await parts.Postings.CompleteAsync(segment, SegmentPostings.Of(collection.Schema, shard.IndexedValues), ct);
+        }
+
+        if (snapshot.Growing.FirstOrDefault(g => g.Id == segment.Id) is { } growing
+            && await parts.Pool.RunAsync(() => segment.HasRowsOf(growing), ct))
+        {
+            segment.Interim = InterimIndex.TryCreate(segment, growing, collection, parts.Sealed, parts.Metrics);
+            if (segment.HasAllFields && stored.Files.Deletes.Select(f => f.From).Append(stored.Files.Checkpoint).Min() >= shard.ReadsFrom)
+            {
+                shard.PublishWithDeletesOf(growing, segment);
+            }
+        }
+    }
+}

@@ -1,0 +1,182 @@
+using System.Collections.Concurrent;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Sealed;
+using MiniMilvus.Segments;
+using MiniMilvus.Storage.Cache;
+using MiniMilvus.Storage.Disk;
+using MiniMilvus.Storage.Objects;
+
+namespace MiniMilvus.QueryNode.Loading;
+
+/// <summary>
+/// Reads and verifies the files of flushed segments, for resident copies and cold reads alike. A bucket is read through its cache. Any
+/// other store is local, and acts as a cache that always hits.
+/// </summary>
+internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
+{
+    /// <summary>The key index and the delete mask.</summary>
+    private const int IndexBytesPerRow = 16;
+
+    public IObjectStore Objects => objects;
+
+    public CachingObjectStore? Cache { get; } = objects as CachingObjectStore;
+
+    /// <summary>The store without its cache.</summary>
+    public IObjectStore Origin => Cache?.Bucket ?? objects;
+
+    public bool IsLocal => Cache is null;
+
+    public long MappedBytesMax => Cache?.MappedBytesMax ?? (objects.MapsViews ? long.MaxValue : 0);
+
+    private int DeleteFilesAtOnce => IsLocal ? 1 : 8;
+
+    public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
+
+    /// <summary>Whether the column is used in place instead of being decoded to the heap.</summary>
+    public static bool IsMappable(SegmentFile file) => ColumnTypes.KeptAs(file.Type) == DataType.FloatVector;
+
+    /// <summary>The files of the keys, the ticks and the wanted fields.</summary>
+    public static List<SegmentFile> ColumnsOf(SegmentManifest manifest, Func<FieldId, bool> wanted) =>
+        [.. manifest.Files.Where(f => f.Field == manifest.PrimaryKey || f.Field == FieldId.Timestamp || wanted(f.Field))];
+
+    /// <summary>Estimates the heap of these columns, excluding the mappable ones. Local limits apply to the size of the files.</summary>
+    public long HeapBytes(IEnumerable<SegmentFile> files, long rows) => IsLocal
+        ? files.Where(f => !IsMappable(f)).Sum(f => f.Bytes)
+        : (IndexBytesPerRow * rows) + files.Where(f => !IsMappable(f)).Sum(f => f.Type switch
+        {
+            DataType.VarChar => (2 * f.Bytes) + (24 * rows),
+            DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector => f.Bytes + (16 * rows),
+            _ => f.Bytes,
+        });
+
+    /// <summary>Runs a read, and repeats it from the bucket if the cached files do not verify.</summary>
+    public async Task<T> RefetchingAsync<T>(SegmentRecord record, Func<Task<T>> read)
+    {
+        try
+        {
+            return await read();
+        }
+        catch (MiniMilvusException e) when (IsDamage(e) && Cache is not null)
+        {
+            foreach (var path in record.Indexes.Select(i => i.Path).Prepend(record.ManifestPath)) // A fork's own indexes are elsewhere.
+            {
+                Cache.Invalidate(path[..(path.LastIndexOf('/') + 1)]);
+            }
+
+            return await read();
+        }
+    }
+
+    /// <summary>Like <see cref="RefetchingAsync"/>, but damage in the store starts the shard's recovery and is retriable (Q6).</summary>
+    public async Task<T> ReadAsync<T>(StoredSegment stored, Func<Task<T>> read)
+    {
+        try
+        {
+            return await RefetchingAsync(stored.Record, read);
+        }
+        catch (MiniMilvusException e) when (IsDamage(e))
+        {
+            stored.ReportDamage(e);
+            throw MiniMilvusException.Unavailable(
+                ErrorReason.CollectionNotFullyLoaded, $"segment {stored.Id} was replaced or is damaged; retry the read: {e.Message}", e);
+        }
+    }
+
+    public Task<SegmentReader> OpenAsync(SegmentRecord record, CancellationToken ct) => OpenAsync(objects, record, ct);
+
+    public static async Task<SegmentReader> OpenAsync(IObjectStore source, SegmentRecord record, CancellationToken ct)
+    {
+        var reader = await SegmentReader.OpenAsync(source, record.ManifestPath, ct);
+        if (source is CachingObjectStore cache && (reader.Manifest.MaxTick, reader.Manifest.Rows) != (record.MaxTick, record.Rows))
+        {
+            // A deployment that was restored to an earlier state reuses paths. The manifest identifies the other files.
+            cache.Invalidate(record.ManifestPath);
+            reader = await SegmentReader.OpenAsync(cache, record.ManifestPath, ct);
+        }
+
+        return reader.Manifest.Segment == record.StoredId ? reader : throw MiniMilvusException.Corrupted(
+            $"{record.ManifestPath}: expected the manifest of segment {record.Id}, found {reader.Manifest.Segment}");
+    }
+
+    /// <summary>Loads columns as a segment without deletes or indexes. The caller releases it.</summary>
+    /// <param name="mappedBytesMin">Smaller vector files are read to the heap.</param>
+    /// <param name="space">What was reserved for the segment. It is disposed with the segment, or if the load fails.</param>
+    public async Task<SealedSegment> LoadColumnsAsync(
+        SegmentRecord record, SegmentReader reader, List<SegmentFile> files, int mappedBytesMin, IDisposable space, CancellationToken ct)
+    {
+        var (views, key) = (new ConcurrentQueue<FileView>(), reader.Manifest.PrimaryKey);
+        try
+        {
+            var readingTicks = reader.ReadTicksAsync(ct).AsTask();
+            var columns = Task.WhenAll(files.Where(f => f.Field != FieldId.Timestamp).Select(ReadColumnAsync));
+            await Task.WhenAll(readingTicks, columns);
+            var ticks = await readingTicks;
+            var rows = files.Exists(f => f.Field == key)
+                ? new RowBatch(key, [.. await columns])
+                : throw MiniMilvusException.Corrupted($"{reader.Path}: no column of the primary key {key}");
+            // The constructor sorts the keys.
+            return await pool.RunAsync(
+                () => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], space) { RowsUntil = record.RowsUntil }, ct);
+        }
+        catch
+        {
+            views.ToList().ForEach(v => v.Dispose());
+            space.Dispose();
+            throw;
+        }
+
+        async Task<Column> ReadColumnAsync(SegmentFile file)
+        {
+            if (!IsMappable(file) || file.Bytes < mappedBytesMin)
+            {
+                return await reader.ReadColumnAsync(file.Field, ct);
+            }
+
+            var (vectors, view) = await reader.ViewColumnAsync(file.Field, ct);
+            views.Enqueue(view);
+            return vectors;
+        }
+    }
+
+    /// <summary>Applies delete files and then buffered deletes to unpublished segments (S7).</summary>
+    /// <param name="loading">The segments may still be loading, so that the first files are read in the same round trip.</param>
+    public async Task ApplyDeletesAsync(
+        Task<SealedSegment>[] loading, IEnumerable<DeleteFileRecord> files, ReadOnlyMemory<LoggedDelete> buffered, CancellationToken ct)
+    {
+        foreach (var some in files.Chunk(DeleteFilesAtOnce))
+        {
+            var batches = await Task.WhenAll(some.Select(file => ReadDeletesAsync(file, ct)));
+            await RunAsync(await Task.WhenAll(loading), segment => Array.ForEach(batches, batch => segment.Delete(batch, ct)));
+        }
+
+        if (!buffered.IsEmpty)
+        {
+            await RunAsync(await Task.WhenAll(loading), segment => segment.Delete(buffered.Span, ct));
+        }
+
+        Task RunAsync(SealedSegment[] all, Action<SealedSegment> apply) => pool.RunAsync(() =>
+        {
+            Array.ForEach(all, apply);
+            return true;
+        }, ct);
+    }
+
+    private async Task<DeleteBatch> ReadDeletesAsync(DeleteFileRecord file, CancellationToken ct)
+    {
+        try
+        {
+            return await DeleteFile.ReadAsync(objects, file, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+        {
+            Cache?.Invalidate(file.Path);
+            throw;
+        }
+    }
+}
