@@ -6,10 +6,13 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index;
 
 /// <summary>
-/// What finds the nearest rows of a <see cref="VectorSource"/> faster than looking at all of them. Safe for any number of threads.
+/// Finds the nearest rows of a <see cref="VectorSource"/> faster than a scan. Safe for any number of threads.
 /// </summary>
 public abstract class VectorIndex
 {
+    /// <summary>A distance costs this much more in an HNSW walk than in a scan, because of random access and the beam.</summary>
+    private protected const double WalkCostPerScanCost = 1.5;
+
     private protected VectorIndex(VectorSource source) => Source = source;
 
     /// <summary>The rows that are found. Their distances are those of an exact scan, bit for bit.</summary>
@@ -32,10 +35,17 @@ public abstract class VectorIndex
 
     /// <summary>
     /// Writes the nearest allowed rows, best first (by distance, then row), and returns how many: min(k, allowed rows), always; fewer only
-    /// where <see cref="IndexSearch.Farthest"/> leaves some out. <paramref name="results"/> needs room for min(k, rows).
+    /// where a range or <see cref="IndexSearch.PruneBeyond"/> leaves some out. <paramref name="results"/> must hold min(k, rows).
     /// </summary>
     public abstract int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats);
+
+    /// <summary>
+    /// An unfiltered walk costs as much as scanning <paramref name="walkRows"/> rows, and a filter multiplies that by count/allowed. For
+    /// HNSW at ef 64 and M 16, a scan therefore wins below a pass rate of 4% of a million rows, or 12% of 100,000.
+    /// </summary>
+    internal static bool ChoosesScan(SearchPath path, int allowed, int count, double walkRows) =>
+        path == SearchPath.Auto ? allowed <= walkRows * count / allowed : path == SearchPath.Scan;
 
     /// <summary>Checks a search.</summary>
     /// <param name="count">Rows that it sees.</param>

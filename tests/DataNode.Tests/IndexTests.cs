@@ -12,6 +12,7 @@ using MiniMilvus.DataNode.Indexing;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Quantized;
@@ -311,7 +312,7 @@ public sealed class IndexTests
         {
             Id = default, Collection = default, Partition = default, Channel = default, State = SegmentState.Flushed, SchemaVersion = 2,
         };
-        bool IsMissing(IndexRecord index, int since = 0) => IndexPlan.IsMissing(
+        bool IsMissing(IndexRecord index, int since = 0) => MissingIndex.IsMissing(
             World.Schema with { Fields = [.. World.Schema.Fields.Select(f => f with { Since = since })] }, segment, index);
         Assert.True(IsMissing(Hnsw));
         Assert.True(IsMissing(Hnsw with { IndexType = "AUTOINDEX" }, since: 2));
@@ -335,12 +336,15 @@ public sealed class IndexTests
     [InlineData("AUTOINDEX", "", "graph 16 200")]
     public void Index_type_and_parameters_decide_what_is_built(string type, string json, string expected)
     {
-        var plan = IndexPlan.Of(
-            World.Schema, Hnsw with { IndexType = type, Params = ImmutableSortedDictionary<string, string>.Empty.Add("params", json) });
-        Assert.Equal(expected, plan switch
+        var index = Hnsw with { IndexType = type, Params = ImmutableSortedDictionary<string, string>.Empty.Add("params", json) };
+        var field = World.Schema.Find(index.Field)!;
+        var kind = IndexKind.Of(field, index);
+        var graph = HnswOptions.Of(kind);
+        Assert.Equal(expected, IndexFormat.Of(field, index) switch
         {
-            IndexPlan.Graph graph => $"{(graph.IsQuantized ? "int8" : "graph")} {graph.Options.M} {graph.Options.EfConstruction}",
-            IndexPlan.Lists lists => $"lists {lists.Options.Lists}",
+            var format when format == IndexFormat.Graph => $"graph {graph.M} {graph.EfConstruction}",
+            var format when format == IndexFormat.Int8Graph => $"int8 {graph.M} {graph.EfConstruction}",
+            var format when format == IndexFormat.Lists => $"lists {IvfOptions.Of(kind).Lists}",
             _ => "",
         });
     }

@@ -25,7 +25,7 @@ public sealed class SparseIndexTests
             Channel = VChannel.Of(World.PChannel, collection.Id, 0), Rows = 100, Bytes = 80_000,
         };
 
-        Assert.True(IndexPlan.IsMissing(collection.Schema, segment, index));
+        Assert.True(MissingIndex.IsMissing(collection.Schema, segment, index));
         Assert.InRange(new MissingIndex(null!, collection, segment, index).Values, 10_000, 11_000);
     }
 }

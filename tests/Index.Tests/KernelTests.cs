@@ -25,27 +25,27 @@ public sealed class KernelTests
             Data.Uniform(n, 1, n).CopyTo(a, 16 + offset);
             Data.Uniform(n + 1000, 1, n).CopyTo(b, 20 - offset);
             ref float x = ref a[16 + offset], y = ref b[20 - offset];
-            float ip = InnerProduct.ComputeScalar(in x, in y, n), l2 = L2Squared.ComputeScalar(in x, in y, n);
+            float ip = FloatSums<InnerProductMetric>.ComputeScalar(in x, in y, n), l2 = FloatSums<L2Metric>.ComputeScalar(in x, in y, n);
             float tolerance = 1e-5f * (n + 1);
 
             Assert.Equal(ip, InnerProduct.Compute(a.AsSpan(16 + offset, n), b.AsSpan(20 - offset, n)), tolerance);
             Assert.Equal(l2, L2Squared.Compute(a.AsSpan(16 + offset, n), b.AsSpan(20 - offset, n)), tolerance);
             if (n >= 4)
             {
-                Assert.Equal(ip, InnerProduct.Compute128(in x, in y, n), tolerance);
-                Assert.Equal(l2, L2Squared.Compute128(in x, in y, n), tolerance);
+                Assert.Equal(ip, FloatSums<InnerProductMetric>.Compute128(in x, in y, n), tolerance);
+                Assert.Equal(l2, FloatSums<L2Metric>.Compute128(in x, in y, n), tolerance);
             }
 
             if (n >= 8)
             {
-                Assert.Equal(ip, InnerProduct.Compute256(in x, in y, n), tolerance);
-                Assert.Equal(l2, L2Squared.Compute256(in x, in y, n), tolerance);
+                Assert.Equal(ip, FloatSums<InnerProductMetric>.Compute256(in x, in y, n), tolerance);
+                Assert.Equal(l2, FloatSums<L2Metric>.Compute256(in x, in y, n), tolerance);
             }
 
             if (n >= 16)
             {
-                Assert.Equal(ip, InnerProduct.Compute512(in x, in y, n), tolerance);
-                Assert.Equal(l2, L2Squared.Compute512(in x, in y, n), tolerance);
+                Assert.Equal(ip, FloatSums<InnerProductMetric>.Compute512(in x, in y, n), tolerance);
+                Assert.Equal(l2, FloatSums<L2Metric>.Compute512(in x, in y, n), tolerance);
             }
         }
     }

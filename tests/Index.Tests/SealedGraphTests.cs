@@ -284,13 +284,18 @@ public sealed class SealedGraphTests
         float[] v = Data.Uniform(dimension, 5, dimension);
         ref float q = ref v[0];
         ref float a = ref v[dimension], b = ref v[2 * dimension], c = ref v[3 * dimension], d = ref v[4 * dimension];
-        Vector128<float> l2 = FourRows.L2(in q, in a, in b, in c, in d, dimension),
-            ip = FourRows.Ip(in q, in a, in b, in c, in d, dimension);
+        Vector128<float> l2 = FourRows<L2Metric>.Distances(in q, in a, in b, in c, in d, dimension),
+            ip = -FourRows<InnerProductMetric>.Distances(in q, in a, in b, in c, in d, dimension);
         for (int i = 0; i < 4; i++)
         {
             ReadOnlySpan<float> query = v.AsSpan(0, dimension), row = v.AsSpan((i + 1) * dimension, dimension);
             Assert.Equal(BitConverter.SingleToInt32Bits(L2Squared.Compute(query, row)), BitConverter.SingleToInt32Bits(l2[i]));
             Assert.Equal(BitConverter.SingleToInt32Bits(InnerProduct.Compute(query, row)), BitConverter.SingleToInt32Bits(ip[i]));
+            if (dimension % 64 != 0 || !System.Runtime.Intrinsics.X86.Sse.IsSupported) continue;
+            // Without AVX-512 the runtime emulates these kernels, so they are checked on every x86 machine.
+            Assert.Equal(
+                FloatSums<L2Metric>.Compute512(in q, in row[0], dimension),
+                FourRows<L2Metric>.SumBlocks(in q, in a, in b, in c, in d, (nuint)dimension)[i]);
         }
     }
 
@@ -312,12 +317,11 @@ public sealed class SealedGraphTests
             {
                 fixed (sbyte* c = code)
                 {
-                    Assert.Equal(CodeSums.SquaresScalar(q, c, padded), CodeSums.Squares(q, c, padded));
-                    Assert.Equal(CodeSums.ProductsScalar(q, c, padded), CodeSums.Products(q, c, padded));
-                    if (!CodeSums.HasFour) continue;
-                    Assert.Equal(
-                        Vector128.Create(CodeSums.SquaresScalar(q, c, padded)), CodeSums.Squares4(q, c, c, c, c, padded).AsUInt32());
-                    Assert.Equal(Vector128.Create(CodeSums.ProductsScalar(q, c, padded)), CodeSums.Products4(q, c, c, c, c, padded));
+                    int squares = CodeSums.Scalar<L2Metric>(q, c, padded), products = CodeSums.Scalar<InnerProductMetric>(q, c, padded);
+                    Assert.Equal(squares, CodeSums.One<L2Metric>(q, c, padded));
+                    Assert.Equal(products, CodeSums.One<InnerProductMetric>(q, c, padded));
+                    Assert.Equal(Vector128.Create(squares), CodeSums.Four<L2Metric>(q, c, c, c, c, padded));
+                    Assert.Equal(Vector128.Create(products), CodeSums.Four<InnerProductMetric>(q, c, c, c, c, padded));
                 }
             }
         }

@@ -238,7 +238,7 @@ internal sealed class CompactionWatcher(
     private bool AwaitsIndex(CollectionRecord collection, SegmentRecord segment, Timestamp horizon) =>
         collection.IsLoaded && !segment.CompactedFrom.IsEmpty
         && segment.CompactedAt > horizon.Plus(_retention.PeriodOf(collection)).Minus(s_indexWaitMax)
-        && collection.Indexes.Any(i => IndexPlan.IsMissing(collection.Schema, segment, i));
+        && collection.Indexes.Any(i => MissingIndex.IsMissing(collection.Schema, segment, i));
 
     private async ValueTask<HashSet<SegmentId>> WornAsync(
         ChannelLease lease, List<SegmentRecord> segments, List<DeleteFileRecord> files, List<DeleteFileRecord> young, CancellationToken ct)

@@ -178,7 +178,7 @@ internal sealed class GarbageCollector(
         ObjectPaths.ParseSegment(savedGraph) is { } path && collection.Partitions.Any(p => p.Id == path.Partition)
         && snapshot.FindSegment(path.Collection, path.Segment) is { } segment
         && (segment.State == SegmentState.Growing || (segment.State == SegmentState.Flushed
-            && collection.Indexes.Any(i => IndexPlan.IsMissing(collection.Schema, segment, i))));
+            && collection.Indexes.Any(i => MissingIndex.IsMissing(collection.Schema, segment, i))));
 
     /// <summary>
     /// Removes obsolete records: intents of ended compactions, compacted segments whose files are gone, delete files that no segment needs,

@@ -1,31 +1,33 @@
-using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized;
 using MiniMilvus.Index.Quantized.Building;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Catalog;
-using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
-/// The links that a segment's rows have before its index is built: from while it grew, or from the segments that it was compacted from.
-/// They only save work, so what cannot be read is left out, with a line in the log.
+/// Finds links that a graph build can reuse: those of the segment's growing graph, or of the segments that it was compacted from. They only
+/// save work, so an unreadable graph is logged and skipped.
 /// </summary>
 internal sealed class EarlierLinks(
     CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute, ILogger log, IndexRecord index,
     HnswOptions wanted)
 {
-    /// <summary>Where codes did not serve the rows while they came, their graph is over whole vectors.</summary>
-    public async ValueTask<(HnswGraph? Whole, LinkedRows? ByCodes)> OfFlushedAsync(
-        SegmentRecord segment, ContiguousVectors source, CancellationToken ct)
+    public async ValueTask<ReusableLinks> FindAsync(SegmentRecord segment, ContiguousVectors source, bool canMerge, CancellationToken ct) =>
+        segment.CompactedFrom.IsEmpty
+            ? await OfFlushedAsync(segment, source, ct)
+            : new(Merged: canMerge ? await OfCompactedAsync(segment, source, ct) : null);
+
+    private async ValueTask<ReusableLinks> OfFlushedAsync(SegmentRecord segment, ContiguousVectors source, CancellationToken ct)
     {
         try
         {
@@ -40,7 +42,7 @@ internal sealed class EarlierLinks(
         }
     }
 
-    public async ValueTask<MergedLinks> OfCompactedAsync(SegmentRecord output, ContiguousVectors source, CancellationToken ct)
+    private async ValueTask<MergedLinks> OfCompactedAsync(SegmentRecord output, ContiguousVectors source, CancellationToken ct)
     {
         var merged = await compute.RunAsync(() => new MergedLinks(source, wanted), ct);
         var inputs = new Queue<SegmentId>(output.CompactedFrom);
@@ -81,7 +83,7 @@ internal sealed class EarlierLinks(
             var source = await compute.RunAsync(() => ContiguousVectors.Of(output.Space.Metric, vectors), ct);
             if (file is null)
             {
-                if ((await OfFlushedAsync(input, source, ct)).ByCodes is { } grown)
+                if ((await OfFlushedAsync(input, source, ct)).Quantized is { } grown)
                 {
                     await compute.RunAsync(() => merged.Add(grown, source), ct);
                 }
@@ -101,7 +103,7 @@ internal sealed class EarlierLinks(
         }
     }
 
-    /// <summary>What a query node saved while the segment grew, where none has the graph any more, or none is in this process.</summary>
+    /// <summary>The graph that a query node saved while the segment grew. Used if no query node in this process still has it.</summary>
     private async ValueTask<GrowingGraph?> ReadSavedAsync(SegmentRecord segment, CancellationToken ct)
     {
         var path = ObjectPaths.GrowingGraph(segment.Collection, segment.Partition, segment.Id, index.Field);
@@ -114,30 +116,15 @@ internal sealed class EarlierLinks(
         return kind.Metric == index.Metric && kind.M == wanted.M && kind.EfConstruction >= wanted.EfConstruction ? graph : null;
     }
 
-    private (HnswGraph? Whole, LinkedRows? ByCodes) Read(GrowingGraph taken, ContiguousVectors source)
+    private ReusableLinks Read(GrowingGraph taken, ContiguousVectors source)
     {
-        if (ChecksumOf(source, Math.Min(source.Count, taken.Rows)) != taken.Checksum)
+        if (source.ChecksumOf(Math.Min(source.Count, taken.Rows)) != taken.Checksum)
         {
             throw new InvalidDataException($"expected the first {taken.Rows} of {source.Count} rows, found others");
         }
 
         return LinkedRows.IsLinkedRows(taken.Links.Span)
-            ? (null, LinkedRows.Read(taken.Links.Span, source, wanted))
-            : (HnswGraph.ReadBegun(taken.Links.Span, source), null);
-    }
-
-    /// <summary>Covers the rows as floats, so that it does not depend on their stored width.</summary>
-    private static uint ChecksumOf(ContiguousVectors source, int rows)
-    {
-        var checksum = Crc32C.Start;
-        for (var row = 0; row < rows;)
-        {
-            var run = source.Run(row);
-            var count = Math.Min(run.Length / source.Space.Dimension, rows - row);
-            checksum = Crc32C.Append(checksum, MemoryMarshal.AsBytes(run[..(count * source.Space.Dimension)]));
-            row += count;
-        }
-
-        return Crc32C.Finish(checksum);
+            ? new(Quantized: LinkedRows.Read(taken.Links.Span, source, wanted))
+            : new(FullPrecision: HnswGraph.ReadBegun(taken.Links.Span, source));
     }
 }

@@ -14,10 +14,8 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.Index.Cold;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Hnsw;
-using MiniMilvus.Index.Ivf;
-using MiniMilvus.Index.Postings;
-using MiniMilvus.Index.Quantized.Building;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Catalog;
@@ -36,14 +34,12 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
     /// <summary>Returns when the index is committed or is no longer needed.</summary>
     public async Task BuildAsync(MissingIndex missing, CancellationToken ct)
     {
-        var (lease, owner, segment, index) = missing;
+        var (lease, _, segment, index) = missing;
         var began = time.GetTimestamp();
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            var (content, reusedRows, cold) = MatchIndexes.IsMatchIndex(index.Id)
-                ? (await IndexTextAsync(reader, owner.Schema.Find(index.Field)!, ct), 0, default)
-                : await IndexVectorsAsync(reader, missing, ct);
+            var ((content, reusedRows), cold) = await BuildFilesAsync(reader, missing, ct);
             var rows = (int)segment.Rows;
 
             using var underway = live.Begin();
@@ -86,73 +82,44 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> IndexTextAsync(SegmentReader reader, FieldSchema field, CancellationToken ct)
+    private async Task<(BuiltIndex Index, (ReadOnlyMemory<byte> File, int HeadBytes) Cold)> BuildFilesAsync(
+        SegmentReader reader, MissingIndex missing, CancellationToken ct)
     {
-        TextAnalyzer analyzer;
+        var (field, index) = (missing.Field, missing.Index);
+        var kind = IndexKind.Of(field, index);
+        var analyzer = field.IsMatched ? AnalyzerOf(field) : null;
+        (Column column, IDisposable? view) = field.IsVector
+            ? await reader.ViewColumnAsync(field.Id, ct)
+            : (await reader.ReadColumnAsync(field.Id, ct), default(IDisposable));
+        using (view) // A started pool job always finishes before its task completes, so none outlives the view.
+        {
+            var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer };
+            if (field.Type != DataType.FloatVector)
+            {
+                return (await missing.Format.BuildAsync(build, ct), default);
+            }
+
+            var source = ContiguousVectors.Of(index.Metric, column);
+            // The cold index comes first, so that its training sample is not in memory together with the graph.
+            var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
+                ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
+                : default;
+            var earlier = new EarlierLinks(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
+            build = build with { Vectors = source, FindLinksAsync = canMerge => earlier.FindAsync(missing.Segment, source, canMerge, ct) };
+            return (await missing.Format.BuildAsync(build, ct), cold);
+        }
+    }
+
+    private static TextAnalyzer AnalyzerOf(FieldSchema field)
+    {
         try
         {
-            analyzer = FieldAnalyzers.DefaultOf(field);
+            return FieldAnalyzers.DefaultOf(field);
         }
         catch (MiniMilvusException e)
         {
             // Older releases stored parameters that they did not support. That must fail this build, not the node.
             throw new NotSupportedException(e.Message, e);
-        }
-
-        return await TextPostingsWriter.BuildAsync((StringColumn)await reader.ReadColumnAsync(field.Id, ct), analyzer, compute, ct);
-    }
-
-    private async Task<(ReadOnlyMemory<byte> Content, int ReusedRows, (ReadOnlyMemory<byte> File, int HeadBytes) Cold)> IndexVectorsAsync(
-        SegmentReader reader, MissingIndex missing, CancellationToken ct)
-    {
-        var (_, owner, segment, index) = missing;
-        var (vectors, view) = await reader.ViewColumnAsync(index.Field, ct);
-        using (view) // A started pool job always finishes before its task completes, so none outlives the view.
-        {
-            if (vectors is SparseVectorColumn sparse)
-            {
-                return (await PostingFile.BuildAsync(sparse.Values, compute, ct), 0, default);
-            }
-
-            var source = ContiguousVectors.Of(index.Metric, vectors);
-            // The cold index comes first, so that its training sample is not in memory together with the graph.
-            var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
-                ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
-                : default;
-            var (content, reusedRows) = await BuildAsync(source, segment, index, IndexPlan.Of(owner.Schema, index), ct);
-            return (content, reusedRows, cold);
-        }
-    }
-
-    /// <returns>The serialized index and the number of rows reused from an existing graph.</returns>
-    private async Task<(ReadOnlyMemory<byte> Content, int ReusedRows)> BuildAsync(
-        ContiguousVectors source, SegmentRecord segment, IndexRecord index, IndexPlan plan, CancellationToken ct)
-    {
-        switch (plan)
-        {
-            case IndexPlan.Lists lists:
-                return (await ListsBuilder.BuildAsync(source, lists.Options, compute, options.IndexThreads, ct), 0);
-            case IndexPlan.Graph { Options: var wanted, IsQuantized: var isQuantized }:
-                var earlier = new EarlierLinks(catalog, objects, growing, compute, log, index, wanted);
-                var (whole, quantized) = segment.CompactedFrom.IsEmpty ? await earlier.OfFlushedAsync(segment, source, ct) : default;
-                if (!isQuantized && whole is null && QuantizedGraphBuilder.Serves(source, wanted))
-                {
-                    var merged = segment.CompactedFrom.IsEmpty ? null : await earlier.OfCompactedAsync(segment, source, ct);
-                    var building = merged is null
-                        ? QuantizedGraphBuilder.BuildAsync(source, wanted, quantized, compute, options.IndexThreads, ct)
-                        : QuantizedGraphBuilder.MergeAsync(merged, compute, options.IndexThreads, ct);
-                    if (await building is { } coded)
-                    {
-                        return (coded, merged?.Rows ?? quantized?.Rows ?? 0);
-                    }
-                }
-
-                var graph = whole ?? new HnswGraph(source, wanted);
-                var linked = graph.Count;
-                await graph.AddUpToAsync(source.Count, compute, options.IndexThreads, ct);
-                return (await compute.RunAsync(() => graph.Seal(isQuantized), ct), linked);
-            default:
-                throw new InvalidOperationException($"expected a graph or lists, found {plan}");
         }
     }
 }

@@ -6,20 +6,11 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Compaction;
+using MiniMilvus.Index.Formats;
 using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Indexing;
-
-/// <summary>An index that a flushed segment lacks.</summary>
-internal sealed record MissingIndex(ChannelLease Lease, CollectionRecord Collection, SegmentRecord Segment, IndexRecord Index)
-{
-    /// <summary>
-    /// Rows times dimensions, as an estimate of the build's time and memory. Sparse vectors and text have no dimension, so the segment's
-    /// size is used, at 8 bytes per element.
-    /// </summary>
-    public long Values => Collection.Schema.Find(Index.Field)!.Dim is > 0 and var dim ? Segment.Rows * dim : 1 + (Segment.Bytes / 8);
-}
 
 /// <summary>
 /// Follows the catalog and builds the missing indexes of this node's flushed segments, lowest segment first. A segment with damaged or
@@ -59,7 +50,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 }
 
                 // Text postings come last, because query nodes can build them in memory.
-                var missing = Missing(catalog.Current).OrderBy(m => MatchIndexes.IsMatchIndex(m.Index.Id)).ToList();
+                var missing = Missing(catalog.Current).OrderBy(m => m.Format == IndexFormat.Text).ToList();
                 var untilDue = _postponed.TakeOutOf(missing);
                 foreach (var one in missing)
                 {
@@ -189,7 +180,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 var lease = leases.Find(segment.Channel.PChannel);
                 foreach (var index in indexes)
                 {
-                    if (lease is not null && IndexPlan.IsMissing(collection.Schema, segment, index)
+                    if (lease is not null && MissingIndex.IsMissing(collection.Schema, segment, index)
                         && !_refused.ContainsKey((segment.ManifestPath, index.Id))
                             && !(options.Compaction.IsAutomatic && !IsAwaited(collection, segment)
                                 && _dying.Contains(segment, snapshot.DeleteFilesOf(segment.Channel).Values)))

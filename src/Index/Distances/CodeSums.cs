@@ -6,53 +6,20 @@ namespace MiniMilvus.Index.Distances;
 
 /// <summary>
 /// Sums over a query of 16-bit and a row of 8-bit integers, exact whatever the width of the registers. Both are padded with zeros to a
-/// multiple of <see cref="Padding"/>; whoever codes them keeps the sum within 32 bits.
+/// multiple of <see cref="Padding"/>; the encoder keeps the sum within 32 bits.
 /// </summary>
-internal static class CodeSums
+internal static unsafe class CodeSums
 {
     public const int Padding = 32;
 
-    /// <summary>Σ (q−c)², without a sign; both padded with zeros to a multiple of 32.</summary>
+    /// <summary>Σ (q−c)² for L2, which must be read as unsigned, and Σ q·c otherwise.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static unsafe uint Squares(short* query, sbyte* code, int padded)
+    public static int One<TMetric>(short* query, sbyte* code, int padded) where TMetric : struct, IMetric
     {
         if (Avx512BW.IsSupported)
         {
             Vector512<int> sum = default;
-            for (int i = 0; i < padded; i += 32)
-            {
-                Vector512<short> d = Avx512BW.Subtract(
-                    Vector512.Load(query + i), Avx512BW.ConvertToVector512Int16(Vector256.Load(code + i)));
-                sum += Avx512BW.MultiplyAddAdjacent(d, d);
-            }
-
-            return (uint)Vector512.Sum(sum);
-        }
-
-        if (Avx2.IsSupported)
-        {
-            Vector256<int> sum = default;
-            for (int i = 0; i < padded; i += 16)
-            {
-                Vector256<short> d = Avx2.Subtract(Vector256.Load(query + i), Avx2.ConvertToVector256Int16(Vector128.Load(code + i)));
-                sum += Avx2.MultiplyAddAdjacent(d, d);
-            }
-
-            return (uint)Vector256.Sum(sum);
-        }
-
-        return SquaresScalar(query, code, padded);
-    }
-
-    /// <summary>Σ q·c.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static unsafe int Products(short* query, sbyte* code, int padded)
-    {
-        if (Avx512BW.IsSupported)
-        {
-            Vector512<int> sum = default;
-            for (int i = 0; i < padded; i += 32)
-                sum += Avx512BW.MultiplyAddAdjacent(Vector512.Load(query + i), Avx512BW.ConvertToVector512Int16(Vector256.Load(code + i)));
+            for (int i = 0; i < padded; i += 32) sum += Terms<TMetric>(Vector512.Load(query + i), code + i);
             return Vector512.Sum(sum);
         }
 
@@ -60,65 +27,50 @@ internal static class CodeSums
         {
             Vector256<int> sum = default;
             for (int i = 0; i < padded; i += 16)
-                sum += Avx2.MultiplyAddAdjacent(Vector256.Load(query + i), Avx2.ConvertToVector256Int16(Vector128.Load(code + i)));
+            {
+                Vector256<short> q = Vector256.Load(query + i), c = Avx2.ConvertToVector256Int16(Vector128.Load(code + i));
+                sum += TMetric.IsL2 ? Avx2.MultiplyAddAdjacent(q - c, q - c) : Avx2.MultiplyAddAdjacent(q, c);
+            }
+
             return Vector256.Sum(sum);
         }
 
-        return ProductsScalar(query, code, padded);
+        return Scalar<TMetric>(query, code, padded);
     }
 
-    /// <summary>Four sums at once; false where the registers are missing.</summary>
-    public static bool HasFour => Avx512BW.IsSupported;
-
-    /// <summary>As <see cref="Squares"/>, for four codes; each lane is to be read without a sign.</summary>
+    /// <summary>As <see cref="One"/>, for four codes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static unsafe Vector128<int> Squares4(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
+    public static Vector128<int> Four<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
+        where TMetric : struct, IMetric
     {
+        if (!Avx512BW.IsSupported)
+            return Vector128.Create(
+                One<TMetric>(query, a, padded), One<TMetric>(query, b, padded),
+                One<TMetric>(query, c, padded), One<TMetric>(query, d, padded));
         Vector512<int> sa = default, sb = default, sc = default, sd = default;
         for (int i = 0; i < padded; i += 32)
         {
             Vector512<short> q = Vector512.Load(query + i);
-            Vector512<short> x = Avx512BW.Subtract(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(a + i)));
-            sa += Avx512BW.MultiplyAddAdjacent(x, x);
-            x = Avx512BW.Subtract(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(b + i)));
-            sb += Avx512BW.MultiplyAddAdjacent(x, x);
-            x = Avx512BW.Subtract(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(c + i)));
-            sc += Avx512BW.MultiplyAddAdjacent(x, x);
-            x = Avx512BW.Subtract(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(d + i)));
-            sd += Avx512BW.MultiplyAddAdjacent(x, x);
+            sa += Terms<TMetric>(q, a + i);
+            sb += Terms<TMetric>(q, b + i);
+            sc += Terms<TMetric>(q, c + i);
+            sd += Terms<TMetric>(q, d + i);
         }
 
         return Lanes.Sum4(sa, sb, sc, sd);
     }
 
-    /// <summary>As <see cref="Products"/>, for four codes.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static unsafe Vector128<int> Products4(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
-    {
-        Vector512<int> sa = default, sb = default, sc = default, sd = default;
-        for (int i = 0; i < padded; i += 32)
-        {
-            Vector512<short> q = Vector512.Load(query + i);
-            sa += Avx512BW.MultiplyAddAdjacent(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(a + i)));
-            sb += Avx512BW.MultiplyAddAdjacent(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(b + i)));
-            sc += Avx512BW.MultiplyAddAdjacent(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(c + i)));
-            sd += Avx512BW.MultiplyAddAdjacent(q, Avx512BW.ConvertToVector512Int16(Vector256.Load(d + i)));
-        }
-
-        return Lanes.Sum4(sa, sb, sc, sd);
-    }
-
-    internal static unsafe uint SquaresScalar(short* query, sbyte* code, int padded)
-    {
-        uint sum = 0;
-        for (int i = 0; i < padded; i++) sum += (uint)((query[i] - code[i]) * (query[i] - code[i]));
-        return sum;
-    }
-
-    internal static unsafe int ProductsScalar(short* query, sbyte* code, int padded)
+    internal static int Scalar<TMetric>(short* query, sbyte* code, int padded) where TMetric : struct, IMetric
     {
         int sum = 0;
-        for (int i = 0; i < padded; i++) sum += query[i] * code[i];
+        for (int i = 0; i < padded; i++) sum += TMetric.IsL2 ? (query[i] - code[i]) * (query[i] - code[i]) : query[i] * code[i];
         return sum;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector512<int> Terms<TMetric>(Vector512<short> q, sbyte* code) where TMetric : struct, IMetric
+    {
+        Vector512<short> c = Avx512BW.ConvertToVector512Int16(Vector256.Load(code));
+        return TMetric.IsL2 ? Avx512BW.MultiplyAddAdjacent(q - c, q - c) : Avx512BW.MultiplyAddAdjacent(q, c);
     }
 }

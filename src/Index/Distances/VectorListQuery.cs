@@ -60,7 +60,7 @@ public sealed class VectorListQuery
                 : Vector128<float>.One;
             for (int i = 0; i < nearest.Length; i++)
             {
-                Vector128<float> distances = TMetric.Raw4(
+                Vector128<float> distances = FourRows<TMetric>.Distances(
                     in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in a[0], in b[0], in c[0], in d[0], dimension);
                 nearest[i] = Vector128.Min(nearest[i], distances * norms);
             }
@@ -72,7 +72,7 @@ public sealed class VectorListQuery
             float norm = TMetric.UsesNorms ? InnerProduct.InverseNorm(vector) : 1;
             for (int i = 0; i < nearest.Length; i++)
             {
-                float distance = TMetric.Raw(in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in vector[0], dimension);
+                float distance = FloatSums<TMetric>.Distance(in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in vector[0], dimension);
                 nearest[i] = Vector128.Min(nearest[i], Vector128.Create(distance * norm));
             }
         }

@@ -2,7 +2,6 @@ using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Ranking;
-using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Hnsw;
@@ -10,9 +9,6 @@ namespace MiniMilvus.Index.Hnsw;
 // Searching: choose between walk and scan, walk, and make sure that the answer is complete.
 public sealed partial class HnswGraph
 {
-    // A walk meets rows at random and keeps a beam, which makes a distance in it about this much dearer than one in a scan.
-    private const double WalkCostPerScanCost = 1.5;
-
     /// <summary>Returns the k nearest allowed rows, best first; fewer only when fewer are allowed.</summary>
     public Neighbor[] Search(ReadOnlySpan<float> query, int k, int ef, BitSet? allowed, HnswScratchPool pool, ref SearchStats stats)
     {
@@ -22,27 +18,19 @@ public sealed partial class HnswGraph
         return found == results.Length ? results : results[..found];
     }
 
-    /// <summary>
-    /// Writes the nearest allowed rows, best first, and returns how many: min(k, allowed rows), always. The keys are row numbers.
-    /// <paramref name="results"/> needs room for min(k, rows). Safe beside the writer and beside other searches.
-    /// </summary>
+    /// <inheritdoc/>
     public override int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
-        // The entry is read before the count: it lies below it then. See Add. Where there was none yet, it is the first row, from which
-        // those that have come since can be reached. The links are read last: they have room for all that is counted.
-        int entry = Math.Max(0, Volatile.Read(ref _entry)), count = Count, limit = Math.Min(count, Math.Max(0, search.RowLimit));
-        int allowed = search.Allowed is null ? limit : search.Allowed.Count(0, Math.Min(limit, search.Allowed.Length));
+        // The entry is read before the count, so that it is below the count (see Add). If there was none yet, the first row reaches all
+        // that were added since. The links are read last, so that they cover every counted row.
+        int entry = Math.Max(0, Volatile.Read(ref _entry)), count = Count;
         GraphLinks links = Volatile.Read(ref _links);
-        // Rows that were linked since the caller looked do not make a filtered walk of it.
+        if (Wanted(query, search, count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        // Rows inserted after the caller's snapshot must not turn this into a filtered search.
         if (search.Allowed is null && entry < limit) count = limit;
-        int k = Math.Min(search.K, allowed);
-        ArgumentOutOfRangeException.ThrowIfNotEqual(query.Length, Source.Space.Dimension, nameof(query));
-        if (k == 0) return 0;
-        if (results.Length < k) throw new ArgumentException($"expected capacity for {k} results, found {results.Length}", nameof(results));
         int ef = Math.Min(Math.Max(search.Ef, k), count);
-        bool scan = search.Path == SearchPath.Auto ? ScanIsCheaper(allowed, count, ef) : search.Path == SearchPath.Scan;
-        if (!scan)
+        if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * Options.M))
         {
             HnswScratch scratch = pool.Rent();
             try
@@ -69,16 +57,9 @@ public sealed partial class HnswGraph
             }
         }
 
-        // Also the way out for a walk that cost too much or could not reach k rows: the answer is complete in any case.
+        // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         return Scan(query, search, k, limit, allowed, results, ref stats);
     }
-
-    /// <summary>
-    /// A walk for ef allowed rows looks at about ef · rows/allowed rows and, for each, at about M new neighbors; a scan looks at every
-    /// allowed row. So the threshold is a pass rate of √(1.5 · ef · M / rows): 4 % for a million rows, 12 % for 100,000, at ef 64 and M 16.
-    /// </summary>
-    private bool ScanIsCheaper(int allowed, int count, int ef) =>
-        allowed <= WalkCostPerScanCost * ef * Options.M * count / allowed;
 
     private bool Run<TMetric>(in Walk walk, ref SearchStats stats) where TMetric : struct, IMetric
     {
@@ -103,21 +84,8 @@ public sealed partial class HnswGraph
         ulong best = OrderedKey.Pack(measure.ToRow(walk.Entry), walk.Entry);
         for (int level = links.Levels[walk.Entry]; level > 0; level--)
             best = GraphWalk.Descend(measure, links, level, walk.Count, best, ref stats);
-        if (walk.Allowed == walk.Count)
-        {
-            scratch.TryMark(OrderedKey.Row(best));
-            scratch.Insert(best, walk.Ef);
-            GraphWalk.Beam(measure, links, 0, walk.Count, walk.Ef, scratch, ref stats);
-            GraphWalk.AddTwins(links, walk.Count, walk.Ef, default(AllRows), scratch);
-            return true;
-        }
-
-        // What a scan would have cost: past that, walking on can only lose.
-        long budget = walk.Search.Path == SearchPath.Walk ? long.MaxValue : walk.Allowed;
-        return walk.Search.Allowed is null
-            ? GraphWalk.Filtered(measure, links, walk.Count, walk.Ef, new RowsBelow(walk.Limit), best, budget, scratch, ref stats)
-            : GraphWalk.Filtered(
-                measure, links, walk.Count, walk.Ef, new RowsInBelow(walk.Search.Allowed, walk.Limit), best, budget, scratch, ref stats);
+        return new BeamSearch<GrowingLevel<TRows, TMetric>>(new(measure, links, 0, walk.Count, scratch), walk.Ef, scratch)
+            .Run(best, walk.Search, walk.Count, walk.Limit, walk.Allowed, ref stats);
     }
 
     private readonly record struct Walk(

@@ -34,9 +34,8 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         var unused = default(SearchStats);
         _scratch.Reset();
         _scratch.TryMark(row);
-        _scratch.TryMark(OrderedKey.Row(best));
-        _scratch.Insert(best, efConstruction);
-        GraphWalk.Beam(measure, links, level, int.MaxValue, efConstruction, _scratch, ref unused);
+        var graph = new GrowingLevel<TRows, TMetric>(measure, links, level, int.MaxValue, _scratch);
+        new BeamSearch<GrowingLevel<TRows, TMetric>>(graph, efConstruction, _scratch).Explore(best, ref unused);
         Span<ulong> beam = _scratch.Beam.AsSpan(0, _scratch.BeamCount);
         foreach (ref ulong key in beam) key &= ~OrderedKey.Mark;
         return beam;

@@ -79,7 +79,7 @@ internal sealed unsafe class QuantizedSnapshot
         where TKernels : struct, IGraphKernels
     {
         int ef = Math.Min(Math.Max(search.Ef, k), Count), width = (ef + 7) / 8 * 8;
-        bool isScan = search.Path == SearchPath.Auto ? allowed <= RowsPerHop * width * Count / allowed : search.Path == SearchPath.Scan;
+        bool isScan = VectorIndex.ChoosesScan(search.Path, allowed, Count, RowsPerHop * width);
         // Codes save three quarters of each row's bytes, and their sorted beam takes some k² steps.
         bool codesPay = allowed >= Math.Max(CodedRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
         if (isScan && (search.Path == SearchPath.Scan || !codesPay)) return 0;
@@ -185,7 +185,7 @@ internal sealed unsafe class QuantizedSnapshot
             for (; asked < Math.Min(i + RowsAhead, beam.Length) && beam[asked] < likely; asked++)
                 Prefetch.Bytes(_source.Stored(BeamKey.Node(beam[asked])));
             int node = BeamKey.Node(key), copies = 0;
-            float distance = TMetric.Raw(in prepared[0], in _source.Row(node, widened)[0], prepared.Length);
+            float distance = FloatSums<TMetric>.Distance(in prepared[0], in _source.Row(node, widened)[0], prepared.Length);
             if (TMetric.UsesNorms) distance *= _source.InverseNorms[node];
             stats.DistanceComputations++;
             // Not beyond the snapshot, see QuantizedWalk.IsAllowed.

@@ -88,10 +88,8 @@ internal readonly ref struct CodedQuery
             for (int row = 0; row < 64; row += 4)
             {
                 sbyte* code = codes + ((long)row * padded);
-                Vector128<int> sums = CodeSums.HasFour
-                    ? CodeSums.Products4(query, code, code + padded, code + (2 * padded), code + (3 * padded), padded)
-                    : Vector128.Create(CodeSums.Products(query, code, padded), CodeSums.Products(query, code + padded, padded),
-                        CodeSums.Products(query, code + (2 * padded), padded), CodeSums.Products(query, code + (3 * padded), padded));
+                Vector128<int> sums =
+                    CodeSums.Four<InnerProductMetric>(query, code, code + padded, code + (2 * padded), code + (3 * padded), padded);
                 Vector128<float> distances =
                     (Vector128.ConvertToSingle(sums) * _factor) + Vector128.Load(squares + row) + Vector128.Create(_base);
                 near |= (ulong)(~Vector128.GreaterThan(distances, Vector128.Create(limit)).ExtractMostSignificantBits() & 15) << row;

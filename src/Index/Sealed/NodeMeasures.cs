@@ -27,14 +27,14 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float One(int node)
     {
-        float distance = TMetric.Raw(in *query, in *At(node), dimension);
+        float distance = FloatSums<TMetric>.Distance(in *query, in *At(node), dimension);
         return TMetric.UsesNorms ? distance * norms[node] : distance;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Vector128<float> Four(int a, int b, int c, int d)
     {
-        Vector128<float> distances = TMetric.Raw4(in *query, in *At(a), in *At(b), in *At(c), in *At(d), dimension);
+        Vector128<float> distances = FourRows<TMetric>.Distances(in *query, in *At(a), in *At(b), in *At(c), in *At(d), dimension);
         return TMetric.UsesNorms ? distances * Vector128.Create(norms[a], norms[b], norms[c], norms[d]) : distances;
     }
 
@@ -54,15 +54,22 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
 /// <summary>Nodes that hold a code of one byte a value: distances that are near the true ones.</summary>
 internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, short* query, int padded, float start, float factor)
     : INodeMeasure
-    where TMetric : struct, IInt8Metric
+    where TMetric : struct, IMetric
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float One(int node) => start + (factor * TMetric.Sum(query, At(node), padded));
+    public float One(int node)
+    {
+        int sum = CodeSums.One<TMetric>(query, At(node), padded);
+        return start + (factor * (TMetric.IsL2 ? (float)(uint)sum : sum));
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> Four(int a, int b, int c, int d) => CodeSums.HasFour
-        ? Vector128.Create(start) + (Vector128.Create(factor) * TMetric.Sum4(query, At(a), At(b), At(c), At(d), padded))
-        : Vector128.Create(One(a), One(b), One(c), One(d));
+    public Vector128<float> Four(int a, int b, int c, int d)
+    {
+        Vector128<int> sums = CodeSums.Four<TMetric>(query, At(a), At(b), At(c), At(d), padded);
+        Vector128<float> floats = TMetric.IsL2 ? Vector128.ConvertToSingle(sums.AsUInt32()) : Vector128.ConvertToSingle(sums);
+        return Vector128.Create(start) + (factor * floats);
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Prefetch(int node)
@@ -73,32 +80,4 @@ internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, s
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private sbyte* At(int node) => (sbyte*)(records + (node * stride));
-}
-
-/// <summary>The integer sum behind a metric.</summary>
-internal unsafe interface IInt8Metric
-{
-    static abstract float Sum(short* query, sbyte* code, int padded);
-
-    static abstract Vector128<float> Sum4(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded);
-}
-
-internal readonly unsafe struct Int8Squares : IInt8Metric
-{
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static float Sum(short* query, sbyte* code, int padded) => CodeSums.Squares(query, code, padded);
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector128<float> Sum4(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded) =>
-        Vector128.ConvertToSingle(CodeSums.Squares4(query, a, b, c, d, padded).AsUInt32());
-}
-
-internal readonly unsafe struct Int8Products : IInt8Metric
-{
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static float Sum(short* query, sbyte* code, int padded) => CodeSums.Products(query, code, padded);
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector128<float> Sum4(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded) =>
-        Vector128.ConvertToSingle(CodeSums.Products4(query, a, b, c, d, padded));
 }

@@ -16,8 +16,6 @@ namespace MiniMilvus.Index.Sealed;
 /// </summary>
 public sealed unsafe class SealedGraph : VectorIndex, IDisposable
 {
-    // A walk meets rows at random and keeps a beam, which makes a distance in it about this much dearer than one in a scan.
-    private const double WalkCostPerScanCost = 1.5;
     private readonly GraphLayout _layout;
     private readonly PinnedBytes _bytes;
     private readonly GraphView _view;
@@ -101,10 +99,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         int count = Count;
         int refined = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.RefineK))) : k;
         int ef = Math.Min(Math.Max(search.Ef, refined), count);
-        bool scan = search.Path == SearchPath.Auto
-            ? allowed <= WalkCostPerScanCost * ef * M * count / allowed
-            : search.Path == SearchPath.Scan;
-        if (!scan)
+        if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * M))
         {
             HnswScratch scratch = pool.Rent();
             try
@@ -124,7 +119,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             }
         }
 
-        // Also the way out for a walk that cost too much or could not reach k rows: the answer is complete in any case.
+        // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         return Scan(query, search, k, limit, allowed, results, ref stats);
     }
 
@@ -160,10 +155,10 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
                 {
                     return _layout.Metric == MetricType.L2
                         ? Walk(
-                            new Int8Nodes<Int8Squares>(_view.Records, _view.RecordBytes, coded, _layout.VectorBytes, start, factor),
+                            new Int8Nodes<L2Metric>(_view.Records, _view.RecordBytes, coded, _layout.VectorBytes, start, factor),
                             search, allowed, limit, ef, scratch, ref stats)
                         : Walk(
-                            new Int8Nodes<Int8Products>(_view.Records, _view.RecordBytes, coded, _layout.VectorBytes, start, factor),
+                            new Int8Nodes<InnerProductMetric>(_view.Records, _view.RecordBytes, coded, _layout.VectorBytes, start, factor),
                             search, allowed, limit, ef, scratch, ref stats);
                 }
             }
@@ -180,17 +175,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     {
         var walk = new NodeWalk<TMeasure>(measure, _view, scratch);
         ulong best = walk.Descend(ref stats);
-        if (allowed == Count)
-        {
-            walk.Beam(best, ef, ref stats);
-            return true;
-        }
-
-        // What a scan would have cost: past that, walking on can only lose.
-        long budget = search.Path == SearchPath.Walk ? long.MaxValue : allowed;
-        return search.Allowed is null
-            ? walk.Filtered(best, ef, new RowsBelow(limit), budget, ref stats)
-            : walk.Filtered(best, ef, new RowsInBelow(search.Allowed, limit), budget, ref stats);
+        return new BeamSearch<NodeWalk<TMeasure>>(walk, ef, scratch).Run(best, search, Count, limit, allowed, ref stats);
     }
 
     private void Collect(ReadOnlySpan<float> query, HnswScratch scratch, int k, int refined, Span<Neighbor> results, ref SearchStats stats)

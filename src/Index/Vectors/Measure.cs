@@ -32,7 +32,7 @@ internal readonly ref struct Measure<TRows, TMetric>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float ToRow(int row)
     {
-        float distance = TMetric.Raw(in _query, in _rows.At(row, 0), _dimension);
+        float distance = FloatSums<TMetric>.Distance(in _query, in _rows.At(row, 0), _dimension);
         return TMetric.UsesNorms ? distance * _inverseNorms[row] : distance;
     }
 
@@ -41,7 +41,7 @@ internal readonly ref struct Measure<TRows, TMetric>
     public Vector128<float> ToRows(int a, int b, int c, int d)
     {
         Vector128<float> distances =
-            TMetric.Raw4(in _query, in _rows.At(a, 0), in _rows.At(b, 1), in _rows.At(c, 2), in _rows.At(d, 3), _dimension);
+            FourRows<TMetric>.Distances(in _query, in _rows.At(a, 0), in _rows.At(b, 1), in _rows.At(c, 2), in _rows.At(d, 3), _dimension);
         return TMetric.UsesNorms
             ? distances * Vector128.Create(_inverseNorms[a], _inverseNorms[b], _inverseNorms[c], _inverseNorms[d])
             : distances;
@@ -50,7 +50,7 @@ internal readonly ref struct Measure<TRows, TMetric>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float Between(int a, int b)
     {
-        float distance = TMetric.Raw(in _rows.At(a, 0), in _rows.At(b, 1), _dimension);
+        float distance = FloatSums<TMetric>.Distance(in _rows.At(a, 0), in _rows.At(b, 1), _dimension);
         return TMetric.UsesNorms ? distance * _inverseNorms[a] * _inverseNorms[b] : distance;
     }
 

@@ -1,72 +1,40 @@
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Values;
-using MiniMilvus.QueryNode.Search;
-using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <summary>The rows of a scalar field by their values: the rows of one tenant are found without a look at the others.</summary>
-internal sealed class FieldValues(IndexedValue value) : FieldIndex(value.Field.Id)
+/// <summary>Indexes a scalar field by value, so that a filter finds the rows of one tenant without reading the others.</summary>
+internal sealed class FieldValues(IndexedValue value)
+    : FieldIndex(value.Field.Id, value.Field.Type == DataType.Json ? DocumentsPerStep : ValueBlock.RowsMax, ValueBlockBuilder.ValuesMax)
 {
-    /// <summary>Of a step at most: some hundredths of a second. Documents have to be read.</summary>
-    private const int DocumentsOfStep = 16_384;
-
-    private ValueBlock[] _blocks = [];
+    /// <summary>Fewer than for other types, because documents must be parsed.</summary>
+    private const int DocumentsPerStep = 16_384;
 
     public IndexedValue Value => value;
 
-    public override int Rows => EndOf(Volatile.Read(ref _blocks));
-
-    public override long Bytes => Volatile.Read(ref _blocks).Sum(b => b.Bytes);
-
-    public override void Clear() => Volatile.Write(ref _blocks, []);
-
     public FoundRows Find(ValueRange range)
     {
-        var blocks = Volatile.Read(ref _blocks);
-        return new FoundRows(EndOf(blocks), [.. blocks.Select(b => (b.FirstRow, b.Find(range)))]);
+        var blocks = Blocks;
+        return new FoundRows(EndOf(blocks), [.. blocks.Select(b => (b.FirstRow, ((ScalarBlock)b).Values.Find(range)))]);
     }
 
-    private protected override void AddNext(Segment segment, CancellationToken ct)
+    protected override Block Build(Block[] before, IEnumerable<Cell> rows)
     {
-        var before = _blocks;
-        var first = EndOf(before);
-        var builder = new ValueBlockBuilder(first);
-        var rowsMax = value.Field.Type == DataType.Json ? DocumentsOfStep : ValueBlock.RowsMax;
-        var end = (int)Math.Min(segment.Rows, first + (long)rowsMax);
-        for (var row = first; row < end && !builder.IsFull;)
+        var builder = new ValueBlockBuilder(EndOf(before));
+        foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
-            ct.ThrowIfCancellationRequested();
-            var run = segment.RunOf(row);
-            var column = HitColumnGather.Find(run.Columns, Field);
-            for (var runEnd = Math.Min(end, run.FirstRow + run.Rows); row < runEnd && !builder.IsFull; row++)
-            {
-                builder.Add(value, column, row - run.FirstRow);
-            }
+            builder.Add(value, column, row);
         }
 
-        if (builder.Rows > 0)
-        {
-            Interlocked.CompareExchange(ref _blocks, Merge([.. before, builder.Build()]), before);
-        }
+        return new ScalarBlock(builder.Build());
     }
 
-    private static int EndOf(ValueBlock[] blocks) => blocks is [.., var last] ? last.End : 0;
-
-    private static ValueBlock[] Merge(ValueBlock[] blocks)
+    protected override Block Merge(Block[] blocks, IEnumerable<Cell> rows)
     {
-        while (blocks.Length >= Merged && blocks[^Merged..] is var last && AreMerged([.. last.Select(b => b.Rows)], ValueBlock.RowsMax)
-            && last.Sum(b => (long)b.Count) <= ValueBlockBuilder.ValuesMax)
-        {
-            var builder = new ValueBlockBuilder(last[0].FirstRow);
-            foreach (var block in last)
-            {
-                builder.Add(block);
-            }
-
-            blocks = [.. blocks[..^Merged], builder.Build()];
-        }
-
-        return blocks;
+        var builder = new ValueBlockBuilder(blocks[0].FirstRow);
+        Array.ForEach(blocks, b => builder.Add(((ScalarBlock)b).Values));
+        return new ScalarBlock(builder.Build());
     }
+
+    private sealed record ScalarBlock(ValueBlock Values) : Block(Values.FirstRow, Values.Rows, Values.Count, Values.Bytes);
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Index.Postings;
-using MiniMilvus.QueryNode.Search;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Postings;
@@ -10,72 +9,35 @@ namespace MiniMilvus.QueryNode.Postings;
 /// <summary>
 /// The inverted index of a sparse vector field, built in memory. It serves a segment until the postings of its index file are loaded.
 /// </summary>
-internal sealed class SparsePostings(FieldId indexedField) : FieldIndex(indexedField)
+internal sealed class SparsePostings(FieldId indexedField)
+    : FieldIndex(indexedField, rowsPerStep: 16_384, PostingBlockBuilder.PostingsMax - 1) // A merge must not fill the builder.
 {
-    /// <summary>Limits a step to some hundredths of a second.</summary>
-    private const int RowsPerStep = 16_384;
-
-    private PackedPostings[] _blocks = [];
-
-    public override int Rows => EndOf(Volatile.Read(ref _blocks));
-
-    public override long Bytes => Volatile.Read(ref _blocks).Sum(b => (long)b.Bytes.Length);
-
     /// <summary>The blocks that cover the first rows of a segment. They are valid while the caller holds the segment.</summary>
     public static ImmutableArray<PackedPostings> BlocksOf(Segment segment, FieldId field)
     {
         // Read first: the blocks in memory are dropped once the stored ones are there.
-        var built = segment.Postings.Find(field) is SparsePostings postings ? Volatile.Read(ref postings._blocks) : [];
-        return segment.StoredPostings(field) ?? [.. built];
+        var built = segment.Postings.Find(field) is SparsePostings postings ? postings.Blocks : [];
+        return segment.StoredPostings(field) ?? [.. built.Select(b => ((SparseBlock)b).Postings)];
     }
 
-    public override void Clear() => Volatile.Write(ref _blocks, []);
+    protected override bool IsStored(Segment segment) => segment.StoredPostings(Field) is not null;
 
-    /// <summary>If the segment has stored postings, the only remaining work is to free the blocks in memory.</summary>
-    public override bool HasWork(Segment segment) => segment.StoredPostings(Field) is null ? base.HasWork(segment) : Rows > 0;
+    protected override Block Build(Block[] before, IEnumerable<Cell> rows) => Pack(EndOf(before), rows);
 
-    private protected override void AddNext(Segment segment, CancellationToken ct)
-    {
-        if (segment.StoredPostings(Field) is not null)
-        {
-            Clear();
-            return;
-        }
+    /// <summary>Merges from the rows, because quantizing the weights a second time would loosen the bounds.</summary>
+    protected override Block Merge(Block[] blocks, IEnumerable<Cell> rows) => Pack(blocks[0].FirstRow, rows);
 
-        var before = _blocks;
-        var first = EndOf(before);
-        if (first == segment.Rows)
-        {
-            return;
-        }
-
-        PackedPostings[] blocks = [.. before, Build(segment, first, (int)Math.Min(segment.Rows, (long)first + RowsPerStep), ct)];
-        while (blocks.Length >= Merged && blocks[^Merged..] is var last && AreMerged([.. last.Select(b => b.Rows)], PostingBlock.RowsMax)
-            && last.Sum(b => (long)b.Count) < PostingBlockBuilder.PostingsMax)
-        {
-            // Merge from the rows, because quantizing the weights a second time would loosen the bounds.
-            blocks = [.. blocks[..^Merged], Build(segment, last[0].FirstRow, last[^1].End, ct)];
-        }
-
-        Interlocked.CompareExchange(ref _blocks, blocks, before);
-    }
-
-    private static int EndOf(PackedPostings[] blocks) => blocks is [.., var last] ? last.End : 0;
-
-    private PackedPostings Build(Segment segment, int first, int end, CancellationToken ct)
+    private static SparseBlock Pack(int first, IEnumerable<Cell> rows)
     {
         using var builder = new PostingBlockBuilder(first, hasSums: true);
-        for (var row = first; row < end && !builder.IsFull;)
+        foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
-            ct.ThrowIfCancellationRequested();
-            var run = segment.RunOf(row);
-            var vectors = HitColumnGather.Find(run.Columns, Field) as BytesColumn; // Null for rows that are older than the field.
-            for (var runEnd = Math.Min(end, run.FirstRow + run.Rows); row < runEnd && !builder.IsFull; row++)
-            {
-                builder.Add(vectors is null ? [] : SparseVector.Elements(vectors.Values.Span[row - run.FirstRow].Span));
-            }
+            builder.Add(column is BytesColumn vectors ? SparseVector.Elements(vectors.Values.Span[row].Span) : []);
         }
 
-        return PackedPostings.Of(builder.Build());
+        return new SparseBlock(PackedPostings.Of(builder.Build()));
     }
+
+    private sealed record SparseBlock(PackedPostings Postings)
+        : Block(Postings.FirstRow, Postings.Rows, Postings.Count, Postings.Bytes.Length);
 }
