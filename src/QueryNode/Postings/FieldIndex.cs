@@ -1,6 +1,5 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.QueryNode.Search;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Postings;
@@ -104,7 +103,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
         {
             ct.ThrowIfCancellationRequested();
             var run = segment.RunOf(row);
-            var column = HitColumnGather.Find(run.Columns, Field);
+            var column = run.Find(Field);
             for (var runEnd = Math.Min(end, run.FirstRow + run.Rows); row < runEnd; row++)
             {
                 yield return new Cell(column, row - run.FirstRow);

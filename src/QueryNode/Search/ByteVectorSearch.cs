@@ -102,7 +102,7 @@ internal sealed class ByteVectorSearch
         for (var row = part.Visible.Next(part.First); row < part.End;)
         {
             var run = part.Visible.Segment.RunOf(row);
-            var column = HitColumnGather.Find(run.Columns, _request.VectorField) as BytesColumn;
+            var column = run.Find(_request.VectorField) as BytesColumn;
             for (var end = Math.Min(part.End, run.FirstRow + run.Rows); row < end; row = part.Visible.Next(row + 1))
             {
                 if (column is not null)
@@ -116,7 +116,7 @@ internal sealed class ByteVectorSearch
     private ReadOnlySpan<byte> VectorAt(Segment segment, int row)
     {
         var run = segment.RunOf(row);
-        return HitColumnGather.Find(run.Columns, _request.VectorField) is BytesColumn column ? column.Values.Span[row - run.FirstRow].Span : default;
+        return run.Find(_request.VectorField) is BytesColumn column ? column.Values.Span[row - run.FirstRow].Span : default;
     }
 
     /// <returns>NaN if the row is not a hit: an empty list, or a sparse vector without a common term.</returns>

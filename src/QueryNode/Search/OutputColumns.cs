@@ -89,7 +89,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         foreach (var (field, defaultBytes) in _variable)
         {
             bytes += field == _key.Id ? sizeof(int) + Encoding.UTF8.GetByteCount(row.Key.Text!)
-                : HitColumnGather.Find(run.Columns, field) is not { } column || (defaultBytes > 0 && column.IsNull(row.Row - run.FirstRow)) ? defaultBytes
+                : run.Find(field) is not { } column || (defaultBytes > 0 && column.IsNull(row.Row - run.FirstRow)) ? defaultBytes
                 : column.EncodedBytesAt(row.Row - run.FirstRow);
         }
 
@@ -112,7 +112,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         for (var i = 0; i < rows.Count; i++)
         {
             var run = runOf(rows[i]);
-            builder.Set(i, HitColumnGather.Find(run.Columns, id), rows[i].Row - run.FirstRow);
+            builder.Set(i, run.Find(id), rows[i].Row - run.FirstRow);
         }
 
         // A row without dynamic keys has an empty document, not a null one.

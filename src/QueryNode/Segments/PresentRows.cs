@@ -1,7 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Filters;
-using MiniMilvus.QueryNode.Search;
 
 namespace MiniMilvus.QueryNode.Segments;
 
@@ -38,7 +37,7 @@ internal sealed class PresentRows(FieldId field)
                 continue;
             }
 
-            var column = HitColumnGather.Find(run.Columns, field);
+            var column = run.Find(field);
             for (var row = Math.Max(run.FirstRow, known.Rows); column?.Valid is not null && row < run.FirstRow + run.Rows; row++)
             {
                 if (column.IsNull(row - run.FirstRow))

@@ -23,7 +23,22 @@ namespace MiniMilvus.QueryNode.Segments;
 internal readonly record struct VectorPart(VectorSource Source, VectorIndex? Index, int FirstRow, int Rows);
 
 /// <summary>Columns of consecutive rows of a segment.</summary>
-internal readonly record struct RowRun(ImmutableArray<Column> Columns, int FirstRow, int Rows);
+internal readonly record struct RowRun(ImmutableArray<Column> Columns, int FirstRow, int Rows)
+{
+    /// <summary>Null if the rows are older than the field.</summary>
+    public Column? Find(FieldId field)
+    {
+        foreach (var column in Columns)
+        {
+            if (column.Field == field)
+            {
+                return column;
+            }
+        }
+
+        return null;
+    }
+}
 
 /// <summary>
 /// A segment in memory as reads see it, growing or sealed: rows in tick order with a delete mask. A row is visible at T iff
