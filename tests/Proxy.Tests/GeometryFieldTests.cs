@@ -1,7 +1,7 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
-using MiniMilvus.Proxy.Values;
+using MiniMilvus.Import.Literals;
 using static MiniMilvus.Proxy.Tests.Wire;
 
 namespace MiniMilvus.Proxy.Tests;

@@ -6,7 +6,6 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
-using MiniMilvus.Proxy.Values;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Ddl;

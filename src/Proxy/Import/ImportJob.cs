@@ -5,7 +5,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
-using MiniMilvus.Proxy.Import.Formats;
+using MiniMilvus.Import.Formats;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Import;

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Storage.Catalog;
 

@@ -1,11 +1,10 @@
-using System.Text.RegularExpressions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Import.Formats;
+using MiniMilvus.Import.Formats;
 using MiniMilvus.Proxy.Insert;
 
 namespace MiniMilvus.Proxy.Import;
@@ -14,7 +13,7 @@ namespace MiniMilvus.Proxy.Import;
 /// Writes the rows of files as an insert does: checked, given keys, routed, appended. A shard that takes nothing at the moment is asked
 /// again; what others took stays.
 /// </summary>
-internal sealed partial class RowWriter(
+internal sealed class RowWriter(
     RowValidator validator, KeyGenerator generator, RowRouter router, ShardWriter writer, ProxyMetrics metrics, TimeProvider time)
 {
     private static readonly TimeSpan s_pauseFirst = TimeSpan.FromMilliseconds(100);
@@ -36,7 +35,7 @@ internal sealed partial class RowWriter(
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Invalid)
         {
-            throw InFile(e, firstRow);
+            throw RowSources.InFile(e, firstRow);
         }
     }
 
@@ -46,14 +45,4 @@ internal sealed partial class RowWriter(
             _retry.RunAsync("appending rows of a file", token => writer.AppendOneAsync(w, token), ct).AsTask()));
         metrics.Inserted(writes.Sum(w => (long)w.Rows));
     }
-
-    /// <summary>Messages count rows from 0 within what was checked together; people count them from 1 within their file.</summary>
-    public static MiniMilvusException InFile(MiniMilvusException error, long firstRow) => new(
-        error.Kind, error.Reason, RowNumber().Replace(
-            error.Message, m => FormattableString.Invariant($"row {long.Parse(m.Groups[1].Value, Invariant) + firstRow + 1}"), 1), error);
-
-    private static IFormatProvider Invariant => System.Globalization.CultureInfo.InvariantCulture;
-
-    [GeneratedRegex(@"\brow ([0-9]{1,9})\b")]
-    private static partial Regex RowNumber();
 }

@@ -64,20 +64,14 @@ internal sealed class JsonMembers
 
     public bool Has(string name) => !Raw(name).IsEmpty;
 
-    public string Text(string name, string absent = "")
-    {
-        if (Raw(name) is not { IsEmpty: false } json)
-        {
-            return absent;
-        }
-
-        var reader = JsonText.Begin(json.Span);
-        return reader.TokenType == JsonTokenType.String
-            ? reader.GetString()!
-            : throw Expected(Path(name), "a string", JsonText.Show(reader));
-    }
+    public string Text(string name, string absent = "") => Has(name) ? ParseText(Raw(name).Span, Path(name)) : absent;
 
     public string RequiredText(string name) => Text(name) is { Length: > 0 } text ? text : throw Missing(name);
+
+    public T RequiredEnum<T>(string name)
+        where T : struct, Enum => WireNames<T>.Values.TryGetValue(RequiredText(name), out var value)
+        ? value
+        : throw Unexpected(name, $"one of {string.Join(", ", WireNames<T>.Values.OrderBy(v => v.Value).Select(v => v.Key))}");
 
     public long Integer(string name, long absent = 0)
     {
@@ -115,13 +109,7 @@ internal sealed class JsonMembers
 
     public IReadOnlyList<JsonMembers> Objects(string name) => [.. Items(name).Select((json, i) => Of(json, $"{Path(name)}[{i}]"))];
 
-    public IReadOnlyList<string> Texts(string name) => [.. Items(name).Select((json, i) =>
-    {
-        var reader = JsonText.Begin(json.Span);
-        return reader.TokenType == JsonTokenType.String
-            ? reader.GetString()!
-            : throw Expected($"{Path(name)}[{i}]", "a string", JsonText.Show(reader));
-    })];
+    public IReadOnlyList<string> Texts(string name) => [.. Items(name).Select((json, i) => ParseText(json.Span, $"{Path(name)}[{i}]"))];
 
     public IReadOnlyList<string> RequiredTexts(string name) => Texts(name) is { Count: > 0 } texts ? texts : throw Missing(name);
 
@@ -157,6 +145,12 @@ internal sealed class JsonMembers
         }
 
         return items;
+    }
+
+    private static string ParseText(ReadOnlySpan<byte> json, string path)
+    {
+        var reader = JsonText.Begin(json);
+        return reader.TokenType == JsonTokenType.String ? reader.GetString()! : throw Expected(path, "a string", JsonText.Show(reader));
     }
 
     private static long ParseId(ReadOnlySpan<byte> json, string path) =>

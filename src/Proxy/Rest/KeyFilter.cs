@@ -1,6 +1,6 @@
 using System.Text.Json;
 using MiniMilvus.Contracts.Wire.Schema;
-using MiniMilvus.Proxy.Rest.Rows;
+using MiniMilvus.Import.Rows;
 
 namespace MiniMilvus.Proxy.Rest;
 

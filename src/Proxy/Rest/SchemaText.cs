@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Schema;
-using MiniMilvus.Proxy.Rest.Rows;
+using MiniMilvus.Import.Rows;
 
 namespace MiniMilvus.Proxy.Rest;
 
@@ -63,14 +63,14 @@ internal static class SchemaText
 
     public static FieldSchema Field(JsonMembers field)
     {
-        var type = WireNames<DataType>.Read(field, "dataType");
+        var type = field.RequiredEnum<DataType>("dataType");
         var wire = new FieldSchema
         {
             Name = field.RequiredText("fieldName"),
             Description = field.Text("description"),
             DataType = type,
             ElementType = type is DataType.Array or DataType.ArrayOfVector
-                ? WireNames<DataType>.Read(field, "elementDataType")
+                ? field.RequiredEnum<DataType>("elementDataType")
                 : DataType.None,
             IsPrimaryKey = field.Flag("isPrimary"),
             IsPartitionKey = field.Flag("isPartitionKey"),
@@ -92,7 +92,7 @@ internal static class SchemaText
         {
             Name = function.RequiredText("name"),
             Description = function.Text("description"),
-            Type = WireNames<FunctionType>.Read(function, "type"),
+            Type = function.RequiredEnum<FunctionType>("type"),
         };
         wire.InputFieldNames.AddRange(function.Texts("inputFieldNames"));
         wire.OutputFieldNames.AddRange(function.Texts("outputFieldNames"));

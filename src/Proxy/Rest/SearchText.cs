@@ -5,7 +5,7 @@ using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
-using MiniMilvus.Proxy.Rest.Rows;
+using MiniMilvus.Import.Rows;
 using MiniMilvus.Proxy.Search;
 using KeyValuePair = MiniMilvus.Contracts.Wire.Common.KeyValuePair;
 
@@ -78,7 +78,7 @@ internal static class SearchText
     /// <returns>The level, and whether it is the collection's own.</returns>
     public static (ConsistencyLevel Level, bool IsDefault) Consistency(JsonMembers request) =>
         request.Text("consistencyLevel").Length > 0
-            ? (WireNames<ConsistencyLevel>.Read(request, "consistencyLevel"), false)
+            ? (request.RequiredEnum<ConsistencyLevel>("consistencyLevel"), false)
             : (ConsistencyLevel.Bounded, true);
 
     private static FieldSchema Field(CollectionSchema schema, JsonMembers search)
@@ -104,7 +104,7 @@ internal static class SearchText
         var isText = schema.Functions.Any(f => f.OutputFieldNames.Contains(field.Name));
         var isList = field.DataType == DataType.ArrayOfVector;
         var type = isList ? field.ElementType : field.DataType;
-        var dim = VectorText.BitsOf(type) is null ? 0 : Dimension.Of(field);
+        var dim = VectorText.BitsOf(type) is null ? 0 : VectorText.DimOf(field);
         var value = new PlaceholderValue
         {
             Tag = "$0",

@@ -10,7 +10,6 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Subscriptions.Reading;
-using MiniMilvus.Proxy.Values;
 
 namespace MiniMilvus.Proxy.Subscriptions;
 

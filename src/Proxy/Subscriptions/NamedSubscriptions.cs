@@ -3,7 +3,6 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Proxy.Values;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;

@@ -7,7 +7,6 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Values;
 using MiniMilvus.Storage.Checksums;
 
 namespace MiniMilvus.Proxy.Subscriptions;

@@ -7,7 +7,6 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Rest;
 using MiniMilvus.Proxy.Rest.Rows;
-using MiniMilvus.Proxy.Values;
 using NodaTime;
 
 namespace MiniMilvus.Proxy.Subscriptions;

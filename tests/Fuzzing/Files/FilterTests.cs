@@ -7,6 +7,7 @@ using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Fuzzing.Harness;
+using MiniMilvus.Import.Literals;
 using MiniMilvus.Index.Filters;
 using MiniMilvus.Proxy.Values;
 using NodaTime;

@@ -6,8 +6,8 @@ using System.Text.Json;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Import;
-using MiniMilvus.Proxy.Import.Formats;
+using MiniMilvus.Import.Formats;
+using MiniMilvus.Import.Literals;
 using MiniMilvus.Proxy.Values;
 using NodaTime;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Proxy.Import.Formats;
+using MiniMilvus.Import.Formats;
 
 namespace MiniMilvus.Proxy.Tests.Import;
 

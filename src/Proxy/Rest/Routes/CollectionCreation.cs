@@ -32,7 +32,7 @@ internal static class CollectionCreation
             Schema = wire.ToByteString(),
             ShardsNum = Number(parameters, "shardsNum", 1),
             ConsistencyLevel = parameters?.Has("consistencyLevel") == true
-                ? WireNames<ConsistencyLevel>.Read(parameters, "consistencyLevel")
+                ? parameters.RequiredEnum<ConsistencyLevel>("consistencyLevel")
                 : ConsistencyLevel.Bounded,
             NumPartitions = wire.Fields.Any(f => f.IsPartitionKey) ? Number(parameters, "partitionsNum", Partitions) : 0,
         };

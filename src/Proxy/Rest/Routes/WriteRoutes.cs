@@ -51,7 +51,7 @@ internal static class WriteRoutes
     private static FieldPartialUpdateOp Operation(JsonMembers json)
     {
         json.SetText("op", json.Text("op").Trim().ToUpperInvariant() is { Length: > 0 } name ? name : "REPLACE");
-        var operation = WireNames<FieldPartialUpdateOp.Types.OpType>.Read(json, "op");
+        var operation = json.RequiredEnum<FieldPartialUpdateOp.Types.OpType>("op");
         return new FieldPartialUpdateOp { FieldName = json.Text("fieldName"), Op = operation };
     }
 

@@ -1,42 +1,25 @@
 using System.Buffers;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Schema;
-using MiniMilvus.Core.Rows;
+using MiniMilvus.Import.Rows;
 using CoreSchema = MiniMilvus.Core.Schema.CollectionSchema;
 
 namespace MiniMilvus.Proxy.Rest.Rows;
 
 /// <summary>
-/// The rows of an insert: objects → columns as Milvus's messages have them. Keys that are no fields go into the dynamic
-/// field as they came. What the schema demands of values is checked by whoever checks gRPC's inserts.
+/// Converts the JSON rows of an insert to wire columns. Keys that match no field go into the dynamic field unchanged. The values are
+/// checked against the schema later, like those of a gRPC insert.
 /// </summary>
-internal sealed class RowReader
+internal sealed class RowReader(CollectionSchema schema)
 {
-    private static readonly JsonWriterOptions s_asItCame = new()
-    {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = JsonColumn.DepthMax + 1,
-    };
-
-    private readonly CollectionSchema _schema;
-    private readonly RowColumn[] _columns;
-    private readonly List<ByteString> _dynamic = [];
+    private readonly RowColumn[] _columns = RowColumn.For(schema);
+    private readonly JSONArray _dynamic = new();
     private readonly ArrayBufferWriter<byte> _keys = new();
     private bool _hasDynamic;
 
-    private RowReader(CollectionSchema schema)
-    {
-        _schema = schema;
-        _columns =
-        [
-            .. schema.Fields.Where(f => !f.IsDynamic).Select(f => new RowColumn(f)),
-            .. schema.StructArrayFields.Select(f => new StructColumn(f)),
-        ];
-    }
-
     /// <param name="body">Has the rows as <c>data</c>.</param>
-    /// <param name="isPartial">Rows leave out what they keep, and each row the same.</param>
+    /// <param name="isPartial">A partial update: every row must name the same fields.</param>
     public static (IReadOnlyList<FieldData> Columns, uint Rows) Read(JsonMembers body, CollectionSchema schema, bool isPartial = false)
     {
         var data = body.Raw("data");
@@ -80,7 +63,7 @@ internal sealed class RowReader
         }
 
         _keys.ResetWrittenCount();
-        using var keys = new Utf8JsonWriter(_keys, s_asItCame);
+        using var keys = new Utf8JsonWriter(_keys, JsonText.WriterOptions);
         keys.WriteStartObject();
         var next = 0; // Rows mostly have their fields in one order.
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
@@ -100,7 +83,7 @@ internal sealed class RowReader
 
         keys.WriteEndObject();
         keys.Flush();
-        _dynamic.Add(ByteString.CopyFrom(_keys.WrittenSpan));
+        _dynamic.Data.Add(ByteString.CopyFrom(_keys.WrittenSpan));
         foreach (var column in _columns)
         {
             if (column.Count == Count)
@@ -163,10 +146,10 @@ internal sealed class RowReader
     private void AddKey(Utf8JsonWriter keys, ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
     {
         var name = reader.GetString()!;
-        if (!_schema.EnableDynamicField || name == CoreSchema.DynamicFieldName)
+        if (!schema.EnableDynamicField || name == CoreSchema.DynamicFieldName)
         {
             throw RestException.Rows($"{Place(name)}: expected one of {string.Join(", ", _columns.Select(c => c.Name))}"
-                + (_schema.EnableDynamicField ? ", or a dynamic key" : "; the collection has no dynamic field"));
+                + (schema.EnableDynamicField ? ", or a dynamic key" : "; the collection has no dynamic field"));
         }
 
         reader.Read();
@@ -178,28 +161,12 @@ internal sealed class RowReader
     /// <summary>The columns of all rows.</summary>
     public IReadOnlyList<FieldData> ToWire(bool isPartial)
     {
-        var rows = Count;
-        if (isPartial && Array.Find(_columns, c => c.Named > 0 && c.Named < rows) is { } some)
+        if (isPartial && Array.Find(_columns, c => c.Named > 0 && c.Named < Count) is { } some)
         {
             throw RestException.Rows(
-                $"partial update: expected '{some.Name}' in every row or in none, found it in {some.Named} of {rows}");
+                $"partial update: expected '{some.Name}' in every row or in none, found it in {some.Named} of {Count}");
         }
 
-        // What no row names is left out, as gRPC's clients do: it has a default value, or is refused by name.
-        var columns = _columns.Where(c => c.Named > 0).Select(c => c.ToWire()).ToList();
-        if (_hasDynamic)
-        {
-            var documents = new JSONArray();
-            documents.Data.AddRange(_dynamic);
-            columns.Add(new FieldData
-            {
-                Type = DataType.Json,
-                FieldName = CoreSchema.DynamicFieldName,
-                IsDynamic = true,
-                Scalars = new ScalarField { JsonData = documents },
-            });
-        }
-
-        return columns;
+        return RowColumn.ToWire(_columns, _hasDynamic ? _dynamic : null);
     }
 }

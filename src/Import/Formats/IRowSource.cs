@@ -1,0 +1,26 @@
+using MiniMilvus.Contracts.Wire.Schema;
+
+namespace MiniMilvus.Import.Formats;
+
+/// <summary>Consecutive rows of a file, in the columnar form of an insert request.</summary>
+internal sealed record RowChunk(IReadOnlyList<FieldData> Columns, int Rows);
+
+/// <summary>
+/// Reads the rows of a file, or of a group of files with one field each, holding one chunk at a time. An error in a row is Invalid, and
+/// its message contains "row" and the row's zero-based position in the chunk.
+/// </summary>
+internal interface IRowSource : IAsyncDisposable
+{
+    /// <summary>The approximate size of a chunk. A chunk has at least one row.</summary>
+    const int ChunkBytes = 4 * 1024 * 1024;
+
+    const int ChunkRows = 16 * 1024;
+
+    const int RowBytesMax = 64 * 1024 * 1024;
+
+    /// <summary>How far the files have been read.</summary>
+    long BytesRead { get; }
+
+    /// <summary>Returns null at the end.</summary>
+    ValueTask<RowChunk?> ReadAsync(CancellationToken ct);
+}

@@ -1,0 +1,46 @@
+using ParquetSharp;
+using ParquetSharp.Schema;
+
+namespace MiniMilvus.Import.Formats;
+
+/// <summary>An open row group. It owns the column readers and limits the decoded size of a row, which compression can hide.</summary>
+internal sealed class ParquetRowGroup(ParquetFileReader file, int index) : IDisposable
+{
+    /// <summary>Each open leaf column has its own buffers.</summary>
+    private const int LeavesMax = 1024;
+
+    private readonly RowGroupReader _group = file.RowGroup(index);
+    private readonly List<ColumnReader> _readers = [];
+
+    public long Rows => _group.MetaData.NumRows;
+
+    public long RowBytes { get; private set; }
+
+    public ColumnReader Open(Node leaf)
+    {
+        if (_readers.Count == LeavesMax)
+        {
+            throw new FormatException($"expected at most {LeavesMax} columns and struct members, found '{leaf.Path.ToDotString()}' too");
+        }
+
+        _readers.Add(_group.Column(file.FileMetaData.Schema.ColumnIndex(leaf)));
+        return _readers[^1];
+    }
+
+    public void BeginRow() => RowBytes = 0;
+
+    public void Count(long bytes)
+    {
+        RowBytes += bytes;
+        if (RowBytes > IRowSource.RowBytesMax)
+        {
+            throw new FormatException($"expected a row of at most {IRowSource.RowBytesMax} bytes, found a larger one");
+        }
+    }
+
+    public void Dispose()
+    {
+        _readers.ForEach(r => r.Dispose());
+        _group.Dispose();
+    }
+}

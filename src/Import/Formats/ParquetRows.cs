@@ -1,0 +1,126 @@
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
+using ParquetSharp;
+using ParquetSharp.Schema;
+
+namespace MiniMilvus.Import.Formats;
+
+/// <summary>
+/// Apache Parquet. One page per column is in memory at a time, so the size of a row group does not matter (pandas writes a million rows
+/// per group). Columns that match no field are skipped, as in Milvus.
+/// </summary>
+internal sealed class ParquetRows : IRowSource
+{
+    private readonly Stream _file;
+    private readonly IComputePool _pool;
+    private readonly ParquetFileReader _reader;
+    private readonly ImportFields _fields;
+    private readonly long _rows;
+    private readonly List<(int Field, string Name, Node Node)> _columns;
+    private ParquetRowGroup? _group;
+    private ParquetNode[] _nodes = [];
+    private int _nextGroup;
+    private long _leftInGroup;
+    private long _read;
+
+    private ParquetRows(Stream file, IComputePool pool, ParquetFileReader reader, ImportFields fields)
+    {
+        (_file, _pool, _reader, _fields) = (file, pool, reader, fields);
+        _rows = reader.FileMetaData.NumRows;
+        var nodes = reader.FileMetaData.Schema.GroupNode.Fields;
+        var matches = fields.MatchAny([.. nodes.Select(n => n.Name)]);
+        _columns = [.. matches.Zip(nodes, (field, node) => (field, node.Name, node)).Where(c => c.field != ImportFields.None)];
+    }
+
+    public long BytesRead => _rows <= _read ? _file.Length : (long)((double)_read / _rows * _file.Length);
+
+    /// <param name="pool">Runs the reads, because the library blocks.</param>
+    public static async ValueTask<ParquetRows> OpenAsync(Stream file, ImportFields fields, IComputePool pool, CancellationToken ct) =>
+        await pool.RunAsync(() => Guard(() =>
+        {
+            using var properties = ReaderProperties.GetDefaultReaderProperties();
+            properties.EnableBufferedStream();
+            properties.EnablePageChecksumVerification();
+            properties.BufferSize = 1024 * 1024;
+            return new ParquetRows(file, pool, new ParquetFileReader(file, properties, leaveOpen: true), fields);
+        }), ct);
+
+    public async ValueTask<RowChunk?> ReadAsync(CancellationToken ct) => await _pool.RunAsync(() => Guard(Read), ct);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _pool.RunAsync(
+            () =>
+            {
+                _group?.Dispose();
+                _reader.Dispose();
+                return true;
+            }, CancellationToken.None);
+        await _file.DisposeAsync();
+    }
+
+    private RowChunk? Read()
+    {
+        var rows = new ChunkBuilder(_fields);
+        while (!rows.IsFull && (_leftInGroup > 0 || _nextGroup < _reader.FileMetaData.NumRowGroups))
+        {
+            if (_leftInGroup <= 0)
+            {
+                OpenNextGroup();
+                continue;
+            }
+
+            AddRow(rows, _group!);
+            _leftInGroup--;
+            _read++;
+        }
+
+        return rows.Build();
+    }
+
+    private void OpenNextGroup()
+    {
+        _group?.Dispose();
+        _group = null;
+        var group = _group = new ParquetRowGroup(_reader, _nextGroup++);
+        _leftInGroup = group.Rows;
+        _nodes = _leftInGroup > 0 ? [.. _columns.Select(c => ParquetNode.Open(c.Node, group))] : [];
+    }
+
+    private void AddRow(ChunkBuilder rows, ParquetRowGroup group)
+    {
+        var at = 0;
+        try
+        {
+            group.BeginRow();
+            for (; at < _nodes.Length; at++)
+            {
+                rows.Add(_columns[at].Field, _nodes[at].Read());
+            }
+
+            rows.EndRow(group.RowBytes);
+        }
+        catch (Exception e) when (e is FormatException or ParquetException)
+        {
+            throw at < _nodes.Length
+                ? rows.Error(_columns[at].Name, $"{e.Message}; the column has the type {_nodes[at].TypeName}")
+                : rows.Error(null, e.Message);
+        }
+    }
+
+    private static T Guard<T>(Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is DllNotFoundException or TypeInitializationException { InnerException: DllNotFoundException })
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"Parquet files cannot be read on this system: {e.Message}");
+        }
+        catch (ParquetException e)
+        {
+            throw MiniMilvusException.Invalid($"expected a Parquet file: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Numerics;
+using System.Runtime.InteropServices;
+using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Import.Literals;
+using MiniMilvus.Import.Rows;
+using static MiniMilvus.Import.Values.FileValue;
+
+namespace MiniMilvus.Import.Values;
+
+/// <summary>Converts the value of a file to a vector.</summary>
+internal static class VectorValues
+{
+    /// <summary>Whether the bytes are the field's own encoding. The length decides, because any byte can come first.</summary>
+    public static bool IsRaw(FieldSchema field, Bytes bytes) =>
+        VectorText.BitsOf(field.DataType) is < 32 and var bits && bytes.Value.Length == (long)VectorText.DimOf(field) * bits / 8;
+
+    public static void Add(RowColumn column, FileValue value)
+    {
+        var type = column.Field.DataType;
+        switch (value)
+        {
+            case Json json:
+                AddJson(column, json.Value);
+                break;
+            case Members members when type == DataType.SparseFloatVector:
+                // A struct with a member per index has nulls for the indices of other rows.
+                var present = members.Items.Where(m => m.Value is not null || m.Name is "indices" or "values");
+                AddJson(column, JsonValues.Encode(new Members([.. present])));
+                break;
+            case Bytes raw:
+                column.AddVector(raw.Value);
+                break;
+            case Sequence sequence when type != DataType.SparseFloatVector:
+                column.AddVector(Encode(type, VectorText.DimOf(column.Field), sequence));
+                break;
+            default:
+                throw FieldValues.Unexpected(type, value);
+        }
+    }
+
+    private static void AddJson(RowColumn column, ReadOnlyMemory<byte> json)
+    {
+        var reader = JsonText.Begin(json.Span);
+        column.Add(ref reader, json);
+    }
+
+    private static byte[] Encode(DataType type, int dim, Sequence sequence) => sequence switch
+    {
+        Packed<float> floats when type == DataType.FloatVector && floats.Values.Length == dim =>
+            MemoryMarshal.AsBytes(floats.Values.AsSpan()).ToArray(),
+        // Milvus's writers save a half-precision vector as the list of its bytes.
+        Packed<int> bytes when VectorText.BitsOf(type) == 16 && bytes.Values.Length == dim * 2 =>
+            Encode(DataType.BinaryVector, dim * 16, bytes.Values),
+        Packed<float> floats => Encode(type, dim, floats.Values),
+        Packed<double> doubles => Encode(type, dim, doubles.Values),
+        Packed<int> integers => Encode(type, dim, integers.Values),
+        _ => Encode(type, dim, sequence.Items.Select(ToNumber).ToArray()),
+    };
+
+    private static double ToNumber(FileValue? item, int at) =>
+        ScalarValues.ToReal<double>(item ?? throw FieldValues.NullElement(at))
+        ?? throw new FormatException($"expected a finite number at element {at}, found {Show(item)}");
+
+    private static byte[] Encode<T>(DataType type, int dim, T[] values)
+        where T : unmanaged, INumber<T>
+    {
+        var bytes = new byte[(long)dim * VectorText.BitsOf(type)!.Value / 8];
+        VectorText.RequireCount(type, dim, values.Length);
+        for (var i = 0; i < values.Length; i++)
+        {
+            if (!VectorText.TrySet(type, bytes, i, double.CreateTruncating(values[i])))
+            {
+                throw new FormatException(FormattableString.Invariant(
+                    $"expected numbers that a {WireNames<DataType>.Of(type)} can hold, found {values[i]} at element {i}"));
+            }
+        }
+
+        return bytes;
+    }
+}
