@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.Measuring;
-using MiniMilvus.Benchmarks.Peers;
 using MiniMilvus.Benchmarks.VectorServers;
 using MiniMilvus.Conformance.S3;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Bucket;
 
@@ -22,7 +22,7 @@ internal static class BucketBenchmark
             throw new ArgumentException($"bucket: expected one of {string.Join(", ", s_parts)}; found '{unknown}'");
         }
 
-        _ = PeerProcess.Find("minio") ?? throw new FileNotFoundException("bucket: minio is not in PATH");
+        _ = BackgroundProcess.Find("minio") ?? throw new FileNotFoundException("bucket: minio is not in PATH");
         await using var minio = await MinioServer.StartAsync();
         await using var proxy = new LatencyProxy(minio.Options.Endpoint!);
         await proxy.StartAsync();

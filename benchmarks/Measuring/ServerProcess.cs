@@ -1,18 +1,18 @@
 using System.Diagnostics;
 using System.Globalization;
-using MiniMilvus.Benchmarks.Peers;
 using MiniMilvus.Client;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Measuring;
 
-/// <summary>The real server as a child process on a folder of its own, ended by its own id.</summary>
+/// <summary>The real server as a child process with its own data folder, and the resources that it uses.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
-    private readonly Process _process;
+    private readonly BackgroundProcess _server;
     private bool _keepsFolder;
 
-    private ServerProcess(Process process, string folder, string grpc, string http) =>
-        (_process, Folder, Grpc, Http) = (process, folder, grpc, http);
+    private ServerProcess(BackgroundProcess server, string folder, string grpc, string http) =>
+        (_server, Folder, Grpc, Http) = (server, folder, grpc, http);
 
     public string Folder { get; }
 
@@ -20,7 +20,7 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     public string Http { get; }
 
-    public int Id => _process.Id;
+    public int Id => _server.Id;
 
     /// <summary>The server of this build.</summary>
     public static string OwnProgram { get; } = Path.Combine(AppContext.BaseDirectory, "minimilvus.dll");
@@ -43,50 +43,24 @@ internal sealed class ServerProcess : IAsyncDisposable
     public static async Task<ServerProcess> StartProgramAsync(
         string program, string folder, (string Name, string Value)[] environment, string[] arguments)
     {
-        var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
         string[] all = [program, "run", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning", .. arguments];
-        foreach (var argument in all)
-        {
-            start.ArgumentList.Add(argument);
-        }
-
+        var start = new ProcessStartInfo("dotnet", all);
         foreach (var (name, value) in environment)
         {
             start.Environment[name] = value;
         }
 
-        var process = Process.Start(start)!;
-        AppDomain.CurrentDomain.ProcessExit += (_, _) =>
-        {
-            // Also when the benchmark itself is ended.
-            try
-            {
-                process.Kill();
-            }
-            catch (InvalidOperationException)
-            {
-                // It has ended, as it should.
-            }
-        };
-        var log = process.StandardError.ReadToEndAsync();
-        while (await process.StandardOutput.ReadLineAsync() is { } line)
-        {
-            if (line.StartsWith("MiniMilvus is ready: gRPC ", StringComparison.Ordinal))
-            {
-                var parts = line["MiniMilvus is ready: gRPC ".Length..].Split(", HTTP ");
-                return new ServerProcess(process, folder, parts[0], parts[1].Split(", data in ")[0]);
-            }
-        }
-
-        throw new InvalidOperationException($"the server did not start: {await log}");
+        var server = new BackgroundProcess("the server", start) { KillsDescendants = false };
+        var (grpc, http) = await server.WaitForAddressesAsync(Timeout.InfiniteTimeSpan);
+        return new ServerProcess(server, folder, grpc, http);
     }
 
     public TimeSpan CpuTime
     {
         get
         {
-            _process.Refresh();
-            return _process.TotalProcessorTime;
+            _server.Process.Refresh();
+            return _server.Process.TotalProcessorTime;
         }
     }
 
@@ -94,15 +68,15 @@ internal sealed class ServerProcess : IAsyncDisposable
     {
         get
         {
-            _process.Refresh();
-            return _process.WorkingSet64;
+            _server.Process.Refresh();
+            return _server.Process.WorkingSet64;
         }
     }
 
     /// <summary>The most memory that the process has had (Linux: VmHWM).</summary>
     public long PeakWorkingSet =>
         1024 * long.Parse(
-            File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal)).Split(
+            File.ReadLines($"/proc/{Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal)).Split(
                 ' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
 
     /// <summary>
@@ -111,14 +85,14 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// </summary>
     public (long StorageBytesWritten, long StorageBytesRead, long WriteCalls, long ReadCalls) Io()
     {
-        var lines = File.ReadAllLines($"/proc/{_process.Id}/io").Select(l => l.Split(": "))
+        var lines = File.ReadAllLines($"/proc/{Id}/io").Select(l => l.Split(": "))
             .ToDictionary(p => p[0], p => long.Parse(p[1], CultureInfo.InvariantCulture));
         return (lines["write_bytes"], lines["read_bytes"], lines["syscw"], lines["syscr"]);
     }
 
     /// <summary>The bytes passed to write calls (Linux: wchar). Storage bytes count whole cached pages, which can be megabytes.</summary>
     public long BytesWritten => long.Parse(
-        File.ReadLines($"/proc/{_process.Id}/io").First(l => l.StartsWith("wchar:", StringComparison.Ordinal))["wchar:".Length..],
+        File.ReadLines($"/proc/{Id}/io").First(l => l.StartsWith("wchar:", StringComparison.Ordinal))["wchar:".Length..],
         CultureInfo.InvariantCulture);
 
     public async Task<double> MetricAsync(string name)
@@ -131,34 +105,23 @@ internal sealed class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>SIGTERM, then SIGKILL after a minute; the folder stays for the next process.</summary>
-    public async Task StopAsync()
+    public Task StopAsync()
     {
-        if (!_process.HasExited)
-        {
-            await PeerProcess.RunAsync(TimeSpan.FromMinutes(1), "kill", "-TERM", $"{Id}");
-            await Task.WhenAny(_process.WaitForExitAsync(), Task.Delay(TimeSpan.FromMinutes(1)));
-        }
-
-        await KillAsync();
+        _keepsFolder = true;
+        _server.Signal("TERM");
+        return _server.KillAsync(gracePeriod: TimeSpan.FromMinutes(1));
     }
 
     /// <summary>SIGKILL; the folder stays for the next process.</summary>
-    public async Task KillAsync()
+    public Task KillAsync()
     {
         _keepsFolder = true;
-        _process.Kill();
-        await _process.WaitForExitAsync();
+        return _server.KillAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (!_process.HasExited)
-        {
-            _process.Kill();
-            await _process.WaitForExitAsync();
-        }
-
-        _process.Dispose();
+        await _server.DisposeAsync();
         if (!_keepsFolder)
         {
             Directory.Delete(Folder, recursive: true);

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
 
@@ -28,7 +28,7 @@ internal sealed class EtcdPeer : IPeer
     /// <param name="callers">That wait for their puts at once.</param>
     public static async Task<EtcdPeer?> TryStartAsync(string folder, int members = 1, int callers = 64)
     {
-        if (PeerProcess.Find("etcd") is not { } etcd)
+        if (BackgroundProcess.Find("etcd") is not { } etcd)
         {
             return null;
         }

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using Npgsql;
 using NpgsqlTypes;
 
@@ -30,7 +30,7 @@ internal sealed class PostgresPeer : IPeer
         var debian = Directory.Exists("/usr/lib/postgresql")
             ? Directory.GetDirectories("/usr/lib/postgresql").OrderDescending().Select(d => Path.Combine(d, "bin")).ToArray()
             : [];
-        if (PeerProcess.Find("postgres", debian) is not { } postgres || PeerProcess.Find("initdb", debian) is not { } initdb)
+        if (BackgroundProcess.Find("postgres", debian) is not { } postgres || BackgroundProcess.Find("initdb", debian) is not { } initdb)
         {
             return null;
         }

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Peers;
 
@@ -27,7 +27,7 @@ internal sealed class RedisPeer : IPeer
     /// <summary>Null when it is not installed.</summary>
     public static async Task<RedisPeer?> TryStartAsync(string folder)
     {
-        if (PeerProcess.Find("redis-server") is not { } redis)
+        if (BackgroundProcess.Find("redis-server") is not { } redis)
         {
             return null;
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using MiniMilvus.Benchmarks.Measuring;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Peers;
 
@@ -52,7 +53,7 @@ internal static partial class ToolPeers
         ? double.Parse(found[^1].Groups[1].Value, CultureInfo.InvariantCulture)
         : throw new FormatException($"{tool}: expected a line with MB/sec, found: {printed}");
 
-    private static string Tool(params string[] names) => names.Select(n => PeerProcess.Find(n)).FirstOrDefault(f => f is not null)
+    private static string Tool(params string[] names) => names.Select(n => BackgroundProcess.Find(n)).FirstOrDefault(f => f is not null)
         ?? throw new FileNotFoundException($"expected {string.Join(" or ", names)} in PATH, found none: it comes with the peer");
 
     [GeneratedRegex(@"\(([\d.]+) MB/sec\)")]

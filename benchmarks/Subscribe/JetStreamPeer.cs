@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Peers;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using NATS.Client.Core;
 using NATS.Client.JetStream;
 using NATS.Client.JetStream.Models;
@@ -17,7 +17,7 @@ internal sealed class JetStreamPeer(PeerProcess process, string folder, NatsConn
     /// <summary>Null if nats-server is not installed.</summary>
     public static async Task<JetStreamPeer?> TryStartAsync(string folder)
     {
-        if (PeerProcess.Find("nats-server", "/usr/sbin") is not { } program)
+        if (BackgroundProcess.Find("nats-server", "/usr/sbin") is not { } program)
         {
             return null;
         }

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using MiniMilvus.Benchmarks.Measuring;
-using MiniMilvus.Benchmarks.Peers;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Texts;
 
@@ -28,7 +28,7 @@ internal sealed class LucenePeer(Process process, string folder) : IAsyncDisposa
             throw new FileNotFoundException($"--lucene: expected the lucene-core jar of Lucene 10, found {jar ?? "none"}. {Installation}");
         }
 
-        var java = PeerProcess.Find("java")
+        var java = BackgroundProcess.Find("java")
             ?? throw new FileNotFoundException($"java: expected JDK 21 or later on the PATH, found none. {Installation}");
         var folder = Directory.CreateDirectory(Bench.NewFolder("lucene")).FullName;
         await File.WriteAllLinesAsync(Path.Combine(folder, "texts"), texts);

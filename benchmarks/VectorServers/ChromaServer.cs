@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using MiniMilvus.Benchmarks.Peers;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
@@ -22,7 +22,7 @@ internal sealed class ChromaServer(PeerProcess process, HttpClient http) : IVect
 
     public int ProcessId => process.Id;
 
-    public static string Find() => PeerProcess.Find("chroma") ?? throw new FileNotFoundException(
+    public static string Find() => BackgroundProcess.Find("chroma") ?? throw new FileNotFoundException(
         "chroma: not found on the PATH. Install it with 'micromamba create -p DIR -c conda-forge chromadb' and add DIR/bin to the PATH.");
 
     public static async Task<IVectorServer> StartAsync(string program, string folder)

@@ -1,5 +1,5 @@
 using MiniMilvus.Benchmarks.Peers;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using Npgsql;
 using NpgsqlTypes;
 using Pgvector;
@@ -30,7 +30,7 @@ internal sealed class PgvectorServer(PeerProcess process, NpgsqlDataSource sourc
     /// <returns>The directory of the PostgreSQL programs.</returns>
     public static async Task<string> FindAsync()
     {
-        var config = PeerProcess.Find("pg_config") ?? throw new FileNotFoundException($"pg_config: not found on the PATH. {Install}");
+        var config = BackgroundProcess.Find("pg_config") ?? throw new FileNotFoundException($"pg_config: not found on the PATH. {Install}");
         var paths = (await PeerProcess.RunAsync(TimeSpan.FromSeconds(30), config, "--bindir", "--sharedir")).Split('\n');
         return File.Exists(Path.Combine(paths[1], "extension", "vector.control"))
             ? paths[0]

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using MiniMilvus.Benchmarks.Peers;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 
@@ -22,7 +22,7 @@ internal sealed class RedisServer(PeerProcess process, RespConnection[] connecti
 
     public static async Task<string> FindAsync()
     {
-        var program = PeerProcess.Find("redis-server");
+        var program = BackgroundProcess.Find("redis-server");
         var version = program is null ? null : await VersionAsync(program);
         return version?.Major >= 8
             ? program!

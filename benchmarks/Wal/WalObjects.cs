@@ -4,6 +4,7 @@ using MiniMilvus.Benchmarks.Peers;
 using MiniMilvus.Conformance.S3;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
@@ -25,7 +26,7 @@ internal static class WalObjects
 
     public static async Task RunAsync(Report report, ObjectStoreTariff tariff)
     {
-        if (PeerProcess.Find("radosgw") is null)
+        if (BackgroundProcess.Find("radosgw") is null)
         {
             report.Note("skipped, not installed: radosgw (Debian: radosgw ceph-mon ceph-osd ceph-common)");
             return;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using MiniMilvus.Rag.Server;
 
 namespace MiniMilvus.RagPage.Tests;

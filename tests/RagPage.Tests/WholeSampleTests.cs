@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using static Microsoft.Playwright.Assertions;
 
 namespace MiniMilvus.RagPage.Tests;

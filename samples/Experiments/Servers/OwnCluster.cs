@@ -5,6 +5,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 using MiniMilvus.Host.Cluster;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Experiments;
 
@@ -29,13 +30,13 @@ internal sealed class OwnCluster : Server
         : base(ClusterLayout.AddressOf(options.GrpcPort)) =>
         (_options, _nodes, _launcher) = (options, nodes, new(new ClusterFolder(options.DataFolder)));
 
-    public static bool CanStartMinio => ChildProcess.IsOnPath("minio");
+    public static bool CanStartMinio => ChildProcess.Find("minio") is not null;
 
     /// <summary>Keeps the metadata in etcd if it is on the PATH. Without <c>--s3</c>, a bucket is a MinIO from the PATH.</summary>
     public static async Task<OwnCluster> StartAsync(
         RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, CancellationToken ct)
     {
-        var (name, port) = ($"data-{Guid.NewGuid():N}", OwnServer.FreePorts(ClusterLayout.PortCount + 1));
+        var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take(ClusterLayout.PortCount + 1));
         var all = new Dictionary<string, string>(settings, StringComparer.OrdinalIgnoreCase)
         {
             ["DataFolder"] = Path.Combine(parentFolder, name),
@@ -51,7 +52,7 @@ internal sealed class OwnCluster : Server
 
         var options = ServerSettings.Parse(all).Options;
         string[] server = ["dotnet", Path.Combine(AppContext.BaseDirectory, "minimilvus.dll")];
-        var nodes = new ClusterLayout(options, server, []) { Etcd = ChildProcess.IsOnPath("etcd") ? "" : null, S3 = s3 }.Build();
+        var nodes = new ClusterLayout(options, server, []) { Etcd = ChildProcess.Find("etcd") is null ? null : "", S3 = s3 }.Build();
         var variables = all.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);
         var cluster = new OwnCluster(
             options, [.. nodes.Select(n => n with { Environment = n.Environment.UnionBy(variables, v => v.Key).ToDictionary() })]);
@@ -129,6 +130,7 @@ internal sealed class OwnCluster : Server
         await base.DisposeAsync();
         await Task.WhenAll(_processes.Keys.ToList().Select(KillAsync));
         _launcher.Dispose();
+        ReservedPorts.Release(_options.GrpcPort, ClusterLayout.PortCount + 1);
         _http.Dispose();
         if (Directory.Exists(_options.DataFolder))
         {

@@ -1,8 +1,8 @@
-using System.Net;
-using System.Net.Sockets;
+using System.Globalization;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Host;
 using MiniMilvus.Host.Wiring;
+using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
 
@@ -33,7 +33,7 @@ internal sealed class OwnServer : Server
     public static async Task<OwnServer> StartAsync(
         RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, CancellationToken ct)
     {
-        var (name, port) = ($"data-{Guid.NewGuid():N}", FreePorts(1));
+        var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take());
         var (folder, address) = (Path.Combine(parentFolder, name), $"127.0.0.1:{port}");
         var all = new Dictionary<string, string>(settings, StringComparer.OrdinalIgnoreCase)
         {
@@ -114,6 +114,7 @@ internal sealed class OwnServer : Server
             await process.DisposeAsync();
         }
 
+        ReservedPorts.Release(int.Parse(_request.Settings["GrpcPort"], CultureInfo.InvariantCulture));
         if (Directory.Exists(Folder))
         {
             Directory.Delete(Folder, recursive: true);
@@ -137,28 +138,5 @@ internal sealed class OwnServer : Server
     {
         using var bucket = await S3ObjectStore.OpenAsync(Stores.S3Of(options.Minio), TimeProvider.System, default);
         await Parallel.ForEachAsync(await bucket.ListAsync("", default).ToListAsync(), (found, ct) => bucket.DeleteAsync(found.Key, ct));
-    }
-
-    /// <summary>The first of consecutive ports below those of outgoing connections, which could take one while it is closed.</summary>
-    public static int FreePorts(int count)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            var port = Random.Shared.Next(10_000, 19_000);
-            try
-            {
-                for (var i = 0; i < count; i++)
-                {
-                    using var listener = new TcpListener(IPAddress.Loopback, port + i);
-                    listener.Start();
-                }
-
-                return port;
-            }
-            catch (SocketException) when (attempt < 100)
-            {
-                continue;
-            }
-        }
     }
 }

@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Experiments;
 
@@ -29,25 +30,21 @@ internal abstract record ServerCommand
 internal sealed class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan s_replyTimeMax = TimeSpan.FromMinutes(5);
-    private readonly Process _process;
-    private string _lastError = "no message";
+    private readonly BackgroundProcess _server;
 
     public ServerProcess(ServerRequest request)
     {
         var program = Environment.ProcessPath!;
         string[] assembly = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Assembly.GetEntryAssembly()!.Location] : [];
-        _process = Process.Start(new ProcessStartInfo(program, [.. assembly, ServeVerb.Name])
+        var start = new ProcessStartInfo(program, [.. assembly, ServeVerb.Name])
         {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        _process.ErrorDataReceived += (_, line) => _lastError = line.Data is null or "" or [' ', ..] ? _lastError : line.Data;
-        _process.BeginErrorReadLine();
-        _process.StandardInput.WriteLine(JsonSerializer.Serialize(request));
+            RedirectStandardInput = true, RedirectStandardOutput = true,
+        };
+        _server = new BackgroundProcess("the server", start, linesMax: 0, capturesOutput: false) { KillsDescendants = false };
+        _server.Process.StandardInput.WriteLine(JsonSerializer.Serialize(request));
     }
 
-    public bool HasExited => _process.HasExited;
+    public bool HasExited => _server.HasExited;
 
     public bool WasReady { get; private set; }
 
@@ -55,25 +52,20 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     public async Task<T> AskAsync<T>(ServerCommand command, CancellationToken ct)
     {
-        await _process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(command).AsMemory(), ct);
+        await _server.Process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(command).AsMemory(), ct);
         return await ReadAsync<T>(ct);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        _process.Kill();
-        await _process.WaitForExitAsync();
-        _process.Dispose();
-    }
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     private async Task<T> ReadAsync<T>(CancellationToken ct)
     {
-        if (await _process.StandardOutput.ReadLineAsync(ct).AsTask().WaitAsync(s_replyTimeMax, ct) is { } line)
+        if (await _server.Process.StandardOutput.ReadLineAsync(ct).AsTask().WaitAsync(s_replyTimeMax, ct) is { } line)
         {
             return JsonSerializer.Deserialize<T>(line)!;
         }
 
-        await _process.WaitForExitAsync(ct);
-        throw new InvalidOperationException($"the server exited with code {_process.ExitCode}: {_lastError}");
+        await _server.Exited.WaitAsync(ct);
+        throw new InvalidOperationException($"the server exited with code {_server.Process.ExitCode}: {_server.LastError}");
     }
 }

@@ -69,14 +69,14 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
                 await _process.DisposeAsync();
                 return;
             }
-            var lastWords = _process.LastWords;
+            var lastError = _process.LastError;
             await _process.DisposeAsync();
             failures = _isKilled || TimeProvider.System.GetElapsedTime(started) > SteadyTime ? 0 : failures + 1;
             _isKilled = false;
             Set(State with { IsUp = false });
             if (failures >= FailuresMax)
             {
-                GiveUp($"The server exited {failures} times in a row: {lastWords}");
+                GiveUp($"The server exited {failures} times in a row: {lastError}");
                 return;
             }
             try

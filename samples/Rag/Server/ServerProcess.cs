@@ -1,28 +1,25 @@
-using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using System.Text.RegularExpressions;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Rag.Server;
 
 /// <summary>
-/// <c>minimilvus run</c> as a child process. It ends when its standard input closes; the operating system closes that when this program
-/// ends, also when this program is killed.
+/// <c>minimilvus run</c> as a child process. It exits when its standard input closes, which the operating system ensures even if this
+/// program is killed.
 /// </summary>
-internal sealed partial class ServerProcess : IAsyncDisposable
+internal sealed class ServerProcess : IAsyncDisposable
 {
     private const int LogLinesMax = 50;
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(15);
 
-    private readonly Process _process;
-    private readonly ConcurrentQueue<string> _log = new();
+    private readonly BackgroundProcess _server;
 
-    private ServerProcess(Process process) => (_process, Id) = (process, process.Id);
+    private ServerProcess(BackgroundProcess server) => _server = server;
 
-    public int Id { get; }
+    public int Id => _server.Id;
 
     /// <summary>HOST:PORT of the Milvus API.</summary>
     public string GrpcAddress { get; private set; } = "";
@@ -30,15 +27,14 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     /// <summary>HOST:PORT of health, metrics and the live log.</summary>
     public string HttpAddress { get; private set; } = "";
 
-    /// <summary>What it said last, for a message about its end.</summary>
-    public string LastWords => _log.LastOrDefault() ?? "no output";
+    public string LastError => _server.LastError;
 
-    /// <summary>Starts it and returns when it serves. Port 0 is any free one.</summary>
-    /// <param name="dataFolder">The full path, for the server has another working folder.</param>
+    /// <summary>Returns when the server is ready. Port 0 selects a free port.</summary>
+    /// <param name="dataFolder">An absolute path, because the server has a different working folder.</param>
     public static async Task<ServerProcess> StartAsync(string dataFolder, int grpcPort, int httpPort, CancellationToken ct)
     {
         Directory.CreateDirectory(dataFolder);
-        // Its own folder is the current one: an appsettings.json where the user happens to be is not meant for it.
+        // It runs in its data folder, so that it does not read an unrelated appsettings.json in the user's.
         var start = new ProcessStartInfo(
             DotnetProgram(),
             [
@@ -48,102 +44,54 @@ internal sealed partial class ServerProcess : IAsyncDisposable
                 "--http-port", httpPort.ToString(CultureInfo.InvariantCulture),
             ])
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = dataFolder,
+            RedirectStandardInput = true, WorkingDirectory = dataFolder,
         };
         var server = new ServerProcess(Start(start));
         try
         {
-            var ready = await server.ReadyAsync(ct).WaitAsync(StartTime, ct);
-            (server.GrpcAddress, server.HttpAddress) = (ready.Groups["grpc"].Value, ready.Groups["http"].Value);
+            (server.GrpcAddress, server.HttpAddress) = await server._server.WaitForAddressesAsync(StartTime, ct);
             return server;
         }
         catch (TimeoutException e)
         {
-            throw new TimeoutException($"The server was not ready within {StartTime.TotalSeconds:F0} s: {server.LastWords}", e);
+            throw new TimeoutException($"The server was not ready within {StartTime.TotalSeconds:F0} s: {server.LastError}", e);
         }
-        finally
+        catch (InvalidOperationException e)
         {
-            if (server.GrpcAddress.Length == 0)
-            {
-                server.Kill();
-                await server.DisposeAsync();
-            }
+            throw new InvalidOperationException($"The server did not start: {server.LastError}", e);
         }
     }
 
-    public Task EndedAsync(CancellationToken ct) => _process.WaitForExitAsync(ct);
+    public Task EndedAsync(CancellationToken ct) => _server.Exited.WaitAsync(ct);
 
     /// <summary>SIGKILL: no handler runs, nothing is flushed.</summary>
-    public void Kill() => _process.Kill();
+    public void Kill() => _server.Signal("KILL");
 
-    /// <summary>Lets it stop in order; kills it when that takes too long.</summary>
+    /// <summary>Requests a clean shutdown, and kills the server if that takes too long.</summary>
     public async ValueTask DisposeAsync()
     {
-        try
-        {
-            _process.StandardInput.Close();
-            await _process.WaitForExitAsync().WaitAsync(StopTime);
-        }
-        catch (TimeoutException)
-        {
-            _process.Kill();
-            await _process.WaitForExitAsync();
-        }
-        _process.Dispose();
+        _server.Process.StandardInput.Close();
+        await _server.KillAsync(gracePeriod: StopTime);
+        await _server.DisposeAsync();
     }
 
-    private static Process Start(ProcessStartInfo start)
+    private static BackgroundProcess Start(ProcessStartInfo start)
     {
         try
         {
-            return Process.Start(start)!;
+            return new BackgroundProcess("the server", start, LogLinesMax) { KillsDescendants = false };
         }
-        catch (Win32Exception e)
+        catch (IOException e)
         {
             throw new InvalidOperationException($"The server cannot be started with {start.FileName}: {e.Message}", e);
         }
     }
 
-    private async Task<Match> ReadyAsync(CancellationToken ct)
-    {
-        var ready = new TaskCompletionSource<Match>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _process.OutputDataReceived += (_, line) =>
-        {
-            if (ReadyLine().Match(line.Data ?? "") is { Success: true } match)
-            {
-                ready.TrySetResult(match);
-            }
-        };
-        _process.ErrorDataReceived += (_, line) => Remember(line.Data);
-        _process.BeginErrorReadLine();
-        _process.BeginOutputReadLine();
-        // Its end is told when all that it wrote has been read.
-        await Task.WhenAny(ready.Task, EndedAsync(ct));
-        ct.ThrowIfCancellationRequested();
-        return ready.Task.IsCompleted ? await ready.Task : throw new InvalidOperationException($"The server did not start: {LastWords}");
-    }
-
-    private void Remember(string? line)
-    {
-        if (string.IsNullOrWhiteSpace(line))
-        {
-            return;
-        }
-        _log.Enqueue(line);
-        while (_log.Count > LogLinesMax)
-        {
-            _log.TryDequeue(out _);
-        }
-    }
-
-    /// <summary>The very dotnet that runs this program: it need not be on the path.</summary>
+    /// <summary>The dotnet that runs this program, which need not be on the PATH.</summary>
     private static string DotnetProgram()
     {
         var name = OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet";
         var beside = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", "..", name));
         return File.Exists(beside) ? beside : name;
     }
-
-    [GeneratedRegex(@"^MiniMilvus is ready: gRPC (?<grpc>[^,\s]+), HTTP (?<http>[^,\s]+), data in ")]
-    private static partial Regex ReadyLine();
 }

@@ -25,7 +25,7 @@ internal static class RunVerb
         }
 
         options = logStores > 0 ? TrialStores.Fit(options) : options;
-        using var stores = TrialStores.Start(options, logStores, Console.Out);
+        using var stores = new TrialStores(options, logStores, Console.Out);
         try
         {
             await ServeAsync(options, Console.Out, Console.Error, stop.Token);

@@ -3,24 +3,22 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host.Cluster;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.Host.Cli;
 
 /// <summary>
-/// <c>run --log-stores 3</c>: log stores as processes of their own beside a server, on one machine, to see what happens when one of them is
-/// killed. They end with the server: each reads the pipe that it holds open.
+/// <c>run --log-stores 3</c>: runs log stores as child processes of the server, to try out failures on one machine. They exit with the
+/// server, because that closes their standard input.
 /// </summary>
 internal sealed class TrialStores : IDisposable
 {
     private const int SecretDigits = 32;
     private readonly List<Process> _processes = [];
 
-    /// <summary>
-    /// The settings of the server that belongs to them. Where users or TLS guard its API, they reach it by a port of their own, with a
-    /// secret.
-    /// </summary>
+    /// <summary>The server's settings. If its API requires a login or TLS, the stores use a separate port and a secret.</summary>
     public static HostOptions Fit(HostOptions options)
     {
         options = options with { Woodpecker = options.Woodpecker with { Storage = WoodpeckerStorage.Quorum } };
@@ -37,18 +35,16 @@ internal sealed class TrialStores : IDisposable
         };
     }
 
-    public static TrialStores Start(HostOptions options, int count, TextWriter output)
+    public TrialStores(HostOptions options, int count, TextWriter output)
     {
-        var stores = new TrialStores();
         var (address, port) = PortPolicy.AreOne(options) ? (options.Listen, options.GrpcPort) : (options.RoleListen, options.RolePort);
         for (var i = 1; i <= count; i++)
         {
-            var start = new ProcessStartInfo(Environment.ProcessPath!) { RedirectStandardInput = true, RedirectStandardOutput = true };
             var folder = Path.Combine(Path.GetFullPath(options.DataFolder), $"store-{i}");
             string[] command =
             [
-                "run", "--roles", "LogStore", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning",
-                "--exit-on-stdin-close",
+                .. ProcessLauncher.Self, "run", "--roles", "LogStore", "--data", folder, "--grpc-port", "0", "--http-port", "0",
+                "--log-level", "Warning", "--exit-on-stdin-close",
                 "--coordinator", new IPEndPoint(IPAddress.Parse(address), port).ToString(),
                 "--common.security.authorizationEnabled", options.Security.AuthorizationEnabled ? "true" : "false",
                 .. !options.Security.InternalTlsEnabled ? Array.Empty<string>() :
@@ -59,24 +55,14 @@ internal sealed class TrialStores : IDisposable
                     "--internalTls.caPemPath", options.InternalTls.CaPemPath,
                 ],
             ];
+            var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true };
             // Not among the arguments, which other users of the machine can read.
             start.Environment["MINIMILVUS__RoleSecret"] = options.RoleSecret;
-            foreach (var argument in Path.GetFileNameWithoutExtension(start.FileName) == "dotnet"
-                ? [Path.Combine(AppContext.BaseDirectory, "minimilvus.dll"), .. command]
-                : command)
-            {
-                start.ArgumentList.Add(argument);
-            }
-
-            var process = Process.Start(start)!;
-            process.OutputDataReceived += static (_, _) => { };
-            process.BeginOutputReadLine();
-            stores._processes.Add(process);
+            var process = ChildProcess.Start(start, onOutput: static _ => { });
+            _processes.Add(process);
             output.WriteLine(
                 $"log store {i}: process {process.Id}, data in {folder} (kill -9 {process.Id} loses nothing; killing two stops writes)");
         }
-
-        return stores;
     }
 
     public void Dispose()

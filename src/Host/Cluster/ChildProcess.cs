@@ -1,94 +1,39 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Host.Cluster;
 
-/// <summary>A node's process. It does not outlive the supervisor, and its output is appended to a log file.</summary>
-internal sealed class ChildProcess : INodeProcess
+/// <summary>Starts and signals child processes. The launcher of the samples, tests and benchmarks compiles this file too.</summary>
+internal static class ChildProcess
 {
-    /// <summary>
-    /// Forks a watchdog and then replaces the shell with the node, which keeps the process ID. The watchdog reads the supervisor's pipe.
-    /// A line means that the node has exited. End of file means that the supervisor has, and SIGKILL ends even a paused node.
-    /// </summary>
-    private const string Watchdog =
-        """exec 3<&0; (trap '' HUP INT QUIT TERM; read -r _ <&3 || kill -s KILL $$) >/dev/null 2>&1 & exec "$@" 3<&-""";
+    public const string Shell = "/bin/sh";
 
-    private const string Shell = "/bin/sh";
-    private const long LogBytesMax = 16 << 20;
-    private readonly Lock _lock = new();
-    private readonly Process _process;
-    private readonly string _log;
-    private string _lastLine = "no output";
-    private bool _hasExited;
+    /// <summary>The path of a program on the PATH or in one of <paramref name="folders"/>, or null.</summary>
+    public static string? Find(string program, params string[] folders) => (Environment.GetEnvironmentVariable("PATH") ?? "")
+        .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries).Concat(folders)
+        .Select(folder => Path.Combine(folder, OperatingSystem.IsWindows() ? $"{program}.exe" : program)).FirstOrDefault(File.Exists);
 
-    public ChildProcess(NodeSpec node, string log)
+    /// <summary>Passes each line of a stream to its handler, if it has one, and null at the end of the stream.</summary>
+    public static Process Start(ProcessStartInfo start, Action<string?>? onOutput = null, Action<string?>? onError = null)
     {
-        // In a session of its own, the node does not receive the terminal's Ctrl-C, so the supervisor decides the order of the shutdown.
-        IReadOnlyList<string> command = OperatingSystem.IsWindows() ? node.Command
-            : [.. IsOnPath("setsid") ? ["setsid"] : Array.Empty<string>(), Shell, "-c", Watchdog, "watchdog", .. node.Command];
-        var start = new ProcessStartInfo(command[0], command.Skip(1))
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        };
-        // A dozen processes share the cores here, so idle pool threads should sleep instead of spinning.
-        start.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
-        foreach (var (name, value) in node.Environment)
-        {
-            start.Environment[name] = value;
-        }
-
-        (_process, _log) = (Start(start), log);
-        Id = _process.Id;
-        _process.OutputDataReceived += (_, e) => Append(e.Data);
-        _process.ErrorDataReceived += (_, e) => Append(e.Data);
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
-        Exited = WaitForExitAsync();
-    }
-
-    public int Id { get; }
-
-    public string WaitReason { get; private set; } = "";
-
-    public Task<(int Code, string LastLine)> Exited { get; }
-
-    public static bool IsOnPath(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "")
-        .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
-        .Any(folder => File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? $"{program}.exe" : program)));
-
-    public void Send(NodeSignal signal)
-    {
-        lock (_lock)
-        {
-            if (_hasExited || _process.HasExited)
-            {
-                return;
-            }
-
-            // Windows has no SIGTERM; a killed node loses no acknowledged write.
-            if (signal == NodeSignal.Kill || (signal == NodeSignal.Terminate && OperatingSystem.IsWindows()))
-            {
-                _process.Kill();
-                return;
-            }
-
-            if (OperatingSystem.IsWindows())
-            {
-                throw MiniMilvusException.Invalid("pause and resume need SIGSTOP and SIGCONT, which Windows does not have");
-            }
-
-            var name = signal switch { NodeSignal.Pause => "STOP", NodeSignal.Resume => "CONT", _ => "TERM" };
-            using var kill = Start(new ProcessStartInfo(Shell, ["-c", $"kill -s {name} {Id} 2>/dev/null"]));
-            kill.WaitForExit();
-        }
-    }
-
-    private static Process Start(ProcessStartInfo start)
-    {
+        start.RedirectStandardOutput |= onOutput is not null;
+        start.RedirectStandardError |= onError is not null;
         try
         {
-            return Process.Start(start)!;
+            var process = Process.Start(start)!;
+            if (onOutput is not null)
+            {
+                process.OutputDataReceived += (_, e) => onOutput(e.Data);
+                process.BeginOutputReadLine();
+            }
+
+            if (onError is not null)
+            {
+                process.ErrorDataReceived += (_, e) => onError(e.Data);
+                process.BeginErrorReadLine();
+            }
+
+            return process;
         }
         catch (Win32Exception e)
         {
@@ -96,53 +41,17 @@ internal sealed class ChildProcess : INodeProcess
         }
     }
 
-    private async Task<(int Code, string LastLine)> WaitForExitAsync()
+    /// <summary>Sends a signal such as TERM, unless the process has exited. Windows has no SIGTERM, so the process is killed.</summary>
+    public static void Signal(Process process, string name)
     {
-        await _process.WaitForExitAsync();
-        lock (_lock)
+        if (name == "KILL" || (name == "TERM" && OperatingSystem.IsWindows()))
         {
-            _hasExited = true;
-            using var process = _process;
-            try
-            {
-                using var pipe = process.StandardInput;
-                pipe.WriteLine();
-            }
-            catch (IOException)
-            {
-                // There is no watchdog to dismiss.
-            }
-
-            return (process.ExitCode, _lastLine);
+            process.Kill();
         }
-    }
-
-    private void Append(string? line)
-    {
-        if (string.IsNullOrWhiteSpace(line))
+        else if (!process.HasExited)
         {
-            return;
-        }
-
-        lock (_lock)
-        {
-            _lastLine = line.Replace("minimilvus: ", "", StringComparison.Ordinal);
-            WaitReason = line.StartsWith("minimilvus: waiting", StringComparison.Ordinal) ? _lastLine
-                : line.StartsWith("MiniMilvus is ready", StringComparison.Ordinal) ? ""
-                : WaitReason;
-            try
-            {
-                if (new FileInfo(_log) is { Exists: true, Length: > LogBytesMax })
-                {
-                    File.Move(_log, $"{_log}.old", overwrite: true);
-                }
-
-                File.AppendAllLines(_log, [line]);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                // The line is dropped: a full disk must not crash the supervisor, and with it every node.
-            }
+            using var kill = Start(new ProcessStartInfo(Shell, ["-c", $"kill -s {name} {process.Id} 2>/dev/null"]));
+            kill.WaitForExit();
         }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class ProcessLauncher(ClusterFolder folder) : INodeLauncher, IDi
     /// <summary>Throws if the node's program is missing or one of its ports is in use.</summary>
     public static void CheckCanStart(NodeSpec node)
     {
-        if (!Path.IsPathRooted(node.Command[0]) && !ChildProcess.IsOnPath(node.Command[0]))
+        if (!Path.IsPathRooted(node.Command[0]) && ChildProcess.Find(node.Command[0]) is null)
         {
             throw MiniMilvusException.Invalid($"{node}: expected the program '{node.Command[0]}' on the PATH, found none; "
                 + "install it, or pass the address of a running server");
@@ -38,7 +38,7 @@ internal sealed class ProcessLauncher(ClusterFolder folder) : INodeLauncher, IDi
         }
     }
 
-    public INodeProcess Start(NodeSpec node) => new ChildProcess(node, folder.LogOf(node.Name));
+    public INodeProcess Start(NodeSpec node) => new NodeProcess(node, folder.LogOf(node.Name));
 
     public async Task<NodeState> ProbeAsync(NodeSpec node, CancellationToken ct)
     {

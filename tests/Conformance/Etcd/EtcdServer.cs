@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Etcd;
 
 namespace MiniMilvus.Conformance.Etcd;
@@ -11,12 +11,11 @@ public sealed class EtcdServer : IAsyncDisposable
     private static int s_roots;
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(60);
     private readonly TemporaryFolder _folder = new(isUnderTest: false);
-    private readonly ConcurrentQueue<string> _log = new();
     private readonly string[] _more;
     private readonly string _scheme;
     private readonly int _clientPort = ReservedPorts.Take();
     private readonly int _peerPort = ReservedPorts.Take();
-    private Process? _process;
+    private BackgroundProcess? _process;
 
     private EtcdServer(string scheme, string[] more)
     {
@@ -45,7 +44,7 @@ public sealed class EtcdServer : IAsyncDisposable
         }
     }
 
-    /// <summary>The process again, on the same ports and data.</summary>
+    /// <summary>Starts a new process with the same ports and data.</summary>
     public async Task RestartAsync()
     {
         var (client, peer) = ($"{_scheme}://127.0.0.1:{_clientPort}", $"http://127.0.0.1:{_peerPort}");
@@ -57,54 +56,18 @@ public sealed class EtcdServer : IAsyncDisposable
             peer,
             "--initial-cluster", $"n{_clientPort}={peer}", .. _more,
         ];
-        var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var process = Process.Start(
-            new ProcessStartInfo("etcd", arguments) { RedirectStandardError = true, WorkingDirectory = _folder.Path })!;
-        _process = process;
-        process.ErrorDataReceived += (_, e) =>
-        {
-            if (e.Data is null)
-            {
-                ready.TrySetException(new InvalidOperationException($"etcd ended before it was ready:\n{Log()}"));
-                return;
-            }
-
-            _log.Enqueue(e.Data);
-            if (e.Data.Contains("serving client traffic", StringComparison.Ordinal))
-            {
-                ready.TrySetResult();
-            }
-        };
-        process.BeginErrorReadLine();
-        try
-        {
-            await ready.Task.WaitAsync(StartTime);
-        }
-        catch (TimeoutException)
-        {
-            throw new TimeoutException($"etcd was not ready within {StartTime}:\n{Log()}");
-        }
+        _process = new BackgroundProcess("etcd", new ProcessStartInfo("etcd", arguments) { WorkingDirectory = _folder.Path });
+        await _process.WaitUntilReadyAsync(line => line.Contains("serving client traffic", StringComparison.Ordinal), StartTime);
     }
 
     /// <summary>SIGKILL: every connection breaks.</summary>
-    public async Task KillAsync()
-    {
-        if (_process is { } process)
-        {
-            _process = null;
-            process.Kill(entireProcessTree: true);
-            await process.WaitForExitAsync();
-            process.Dispose();
-        }
-    }
+    public Task KillAsync() => _process?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
         await KillAsync();
         _folder.Delete();
     }
-
-    private string Log() => string.Join('\n', _log.TakeLast(50));
 }
 
 /// <summary>One server for all tests of a class, started by the first that asks: a class whose tests are skipped starts none.</summary>

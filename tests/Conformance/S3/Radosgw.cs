@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.Conformance.S3;

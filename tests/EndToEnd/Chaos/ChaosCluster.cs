@@ -1,5 +1,5 @@
 using System.Net;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd.Chaos;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd.Chaos;
 
@@ -6,7 +7,7 @@ namespace MiniMilvus.EndToEnd.Chaos;
 internal sealed class ChaosNode(string role, string name, ProcessStartInfo start, Uri health, string logFile) : IAsyncDisposable
 {
     private readonly TextWriter _log = TextWriter.Synchronized(new StreamWriter(logFile) { AutoFlush = true });
-    private Process? _process;
+    private readonly List<BackgroundProcess> _runs = [];
 
     public string Role => role;
 
@@ -16,32 +17,18 @@ internal sealed class ChaosNode(string role, string name, ProcessStartInfo start
     public required ILookup<FaultKind, Relay> Links { get; init; }
 
     /// <summary>Null while it runs.</summary>
-    public int? ExitCode => _process!.HasExited ? _process.ExitCode : null;
+    public int? ExitCode => _runs[^1] is { HasExited: true } run ? run.Process.ExitCode : null;
 
-    public void Start()
-    {
-        _process?.Dispose();
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, line) => _log.WriteLine(line.Data);
-        _process.ErrorDataReceived += (_, line) => _log.WriteLine(line.Data);
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
-    }
+    public void Start() => _runs.Add(new BackgroundProcess(name, start, linesMax: 20, onLine: _log.WriteLine));
 
     public async Task SignalAsync(string signal)
     {
         Assert.True(ExitCode is null, $"{name} exited with code {ExitCode} before SIG{signal}");
         await _log.WriteLineAsync($"{DateTime.UtcNow:O} the test sends SIG{signal}");
-        var (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(30), "kill", [$"-{signal}", $"{_process!.Id}"]);
-        Assert.True(code == 0, $"SIG{signal} to {name}: {output}");
+        _runs[^1].Signal(signal);
     }
 
-    public async Task<int> WaitForExitAsync(TimeSpan limit)
-    {
-        var exit = _process!.WaitForExitAsync();
-        Assert.True(await Task.WhenAny(exit, Task.Delay(limit)) == exit, $"{name} did not exit within {limit}");
-        return _process.ExitCode;
-    }
+    public Task<int> WaitForExitAsync(TimeSpan limit) => _runs[^1].WaitForExitAsync(limit);
 
     /// <returns>"ready", or what the health check reported instead.</returns>
     public async Task<string> StateAsync(HttpClient http)
@@ -59,11 +46,9 @@ internal sealed class ChaosNode(string role, string name, ProcessStartInfo start
 
     public async ValueTask DisposeAsync()
     {
-        if (_process is not null)
+        foreach (var run in _runs)
         {
-            _process.Kill();
-            await _process.WaitForExitAsync();
-            _process.Dispose();
+            await run.DisposeAsync();
         }
 
         await _log.DisposeAsync();

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 

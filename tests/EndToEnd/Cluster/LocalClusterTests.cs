@@ -1,21 +1,20 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using MiniMilvus.Client;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
 /// <summary><c>minimilvus cluster</c>, used as docs/operating/cluster.md describes.</summary>
-public sealed class LocalClusterTests : IDisposable
+public sealed class LocalClusterTests : IAsyncLifetime
 {
     private const int PortCount = 33;
     private const int Rows = 50;
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(4);
     private readonly DataFolder _folder = new();
     private readonly int _port = ReservedPorts.Take(PortCount + 1);
-    private readonly ConcurrentQueue<string> _output = new();
     private readonly Ledger _ledger = new("rows");
-    private Process? _supervisor;
+    private BackgroundProcess? _supervisor;
     private long _nextKey;
 
     public static TheoryData<string> Backends => Tools.IsLong ? ["", "--etcd --s3"] : [""];
@@ -56,8 +55,8 @@ public sealed class LocalClusterTests : IDisposable
         await _ledger.AssertByQueryAsync(second);
 
         await ClusterAsync(0, "down");
-        await _supervisor!.WaitForExitAsync().WaitAsync(s_deadline);
-        Assert.Equal(0, _supervisor.ExitCode);
+        Assert.Equal(0, await _supervisor!.WaitForExitAsync(s_deadline));
+        await _supervisor.DisposeAsync();
         Assert.All(nodes.Values, n => Assert.Null(SystemState(n.Id)));
         Assert.Contains("MiniMilvus is ready", await ClusterAsync(0, "logs", "proxy-2"), StringComparison.Ordinal);
 
@@ -72,16 +71,16 @@ public sealed class LocalClusterTests : IDisposable
 
         await ClusterAsync(0, "pause", "coordinator-1");
         nodes = await StatusAsync();
-        _supervisor.Kill();
+        _supervisor.Signal("KILL");
         await UntilAsync("no node outlives the supervisor", () => Task.FromResult(nodes.Values.All(n => SystemState(n.Id) is null)));
         Assert.Contains("no cluster is running", await ClusterAsync(3, "status"), StringComparison.Ordinal);
     }
 
-    public void Dispose()
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
     {
-        _supervisor?.Kill(entireProcessTree: true);
-        _supervisor?.WaitForExit();
-        _supervisor?.Dispose();
+        await (_supervisor?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Dispose();
     }
 
@@ -100,28 +99,18 @@ public sealed class LocalClusterTests : IDisposable
         }
     }
 
-    private Task UpAsync(string[] options, string awaited = "The cluster is ready")
+    private async Task UpAsync(string[] options, string awaited = "The cluster is ready")
     {
         string[] arguments =
             [ServerProcess.Executable, "cluster", "up", .. options, "--grpc-port", $"{_port}", "--http-port", $"{_port + PortCount}"];
-        _supervisor?.Dispose();
-        _output.Clear();
-        _supervisor = Process.Start(Tools.StartInfo("dotnet", arguments, _folder.Path))!;
-        _supervisor.OutputDataReceived += (_, e) => _output.Enqueue(e.Data ?? "");
-        _supervisor.ErrorDataReceived += (_, e) => _output.Enqueue(e.Data ?? "");
-        _supervisor.BeginOutputReadLine();
-        _supervisor.BeginErrorReadLine();
-        return UntilAsync(awaited, () =>
-        {
-            Assert.False(_supervisor.HasExited, string.Join('\n', _output));
-            return Task.FromResult(_output.Any(line => line.Contains(awaited, StringComparison.Ordinal)));
-        });
+        _supervisor = new BackgroundProcess("the supervisor", Tools.StartInfo("dotnet", arguments, _folder.Path));
+        await _supervisor.WaitUntilReadyAsync(line => line.Contains(awaited, StringComparison.Ordinal), s_deadline);
     }
 
     private async Task<string> ClusterAsync(int expectedCode, params string[] arguments)
     {
         var (code, output) = await Tools.RunAsync(s_deadline, "dotnet", [ServerProcess.Executable, "cluster", .. arguments], _folder.Path);
-        Assert.True(code == expectedCode, $"cluster {arguments[0]} exited with code {code}: {output}\n{string.Join('\n', _output)}");
+        Assert.True(code == expectedCode, $"cluster {arguments[0]} exited with code {code}: {output}\n{_supervisor}");
         return output;
     }
 
@@ -138,7 +127,7 @@ public sealed class LocalClusterTests : IDisposable
     {
         for (var waited = Stopwatch.StartNew(); !await holds(); await Task.Delay(500))
         {
-            Assert.True(waited.Elapsed < s_deadline, $"timed out waiting for: {what}\n{string.Join('\n', _output)}");
+            Assert.True(waited.Elapsed < s_deadline, $"timed out waiting for: {what}\n{_supervisor}");
         }
     }
 

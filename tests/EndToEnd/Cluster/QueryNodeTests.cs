@@ -35,7 +35,7 @@ public sealed class QueryNodeTests(ITestOutputHelper output)
         await using var third = await JoinAsync(folder, server);
         await UntilReplicasAsync(server, 2);
         slowest = TimeSpan.Zero;
-        await second.PauseAsync();
+        second.Pause();
         await WorkAsync(20);
         output.WriteLine($"one of two replicas hangs: the slowest answer took {slowest.TotalMilliseconds:0} ms");
         await second.KillAsync();

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
@@ -87,7 +87,7 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
     public async Task StopAsync(string node)
     {
         var process = _running[node];
-        await process.StopAsync();
+        await process.StopAsync(TimeSpan.FromMinutes(1));
         _running.TryRemove(node, out _);
         await process.DisposeAsync();
     }

@@ -1,4 +1,4 @@
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Grpc.Core;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 

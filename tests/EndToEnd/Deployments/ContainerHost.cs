@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 

@@ -45,7 +45,7 @@ public sealed class LogStoreProcessTests : IAsyncLifetime
         await using var older = LogProcess.Start("write", term, Place);
         await older.UntilAckedAsync(20);
         await older.StopAsync();
-        await _stores.Store(0).PauseAsync();
+        _stores.Store(0).Pause();
         await using var newer = LogProcess.Start("write", term + 1, Place);
         await newer.UntilAckedAsync(20); // the stopped store answers neither the fence nor an append
         await older.GoOnAsync();
@@ -55,7 +55,7 @@ public sealed class LogStoreProcessTests : IAsyncLifetime
             a.Place.CompareTo(newer.Opened) < 0, $"{a} was acked at or behind the place {newer.Opened} where the newer one began"));
 
         await Task.Delay(s_pastTheLease);
-        await _stores.Store(0).ResumeAsync();
+        _stores.Store(0).Resume();
         await newer.UntilAckedAsync(newer.Acked.Count + 50);
         await newer.KillAsync();
         return [.. older.Acked, .. newer.Acked];

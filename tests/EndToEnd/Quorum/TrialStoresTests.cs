@@ -1,5 +1,5 @@
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 

@@ -1,7 +1,6 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using MiniMilvus.Client;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -10,10 +9,9 @@ internal sealed partial class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(180);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(30);
-    private readonly Process _process;
-    private readonly ConcurrentQueue<string> _log = new();
+    private readonly BackgroundProcess _process;
 
-    private ServerProcess(Process process) => _process = process;
+    private ServerProcess(BackgroundProcess process) => _process = process;
 
     public int Id => _process.Id;
 
@@ -21,7 +19,7 @@ internal sealed partial class ServerProcess : IAsyncDisposable
 
     public string HttpAddress { get; private set; } = "";
 
-    public IReadOnlyCollection<string> LogLines => _log;
+    public IReadOnlyCollection<string> LogLines => [.. _process.Lines.Where(line => !BackgroundProcess.ReadyLine.IsMatch(line))];
 
     public bool HasExited => _process.HasExited;
 
@@ -32,7 +30,7 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     /// <summary>For a coordinator whose test counts takeovers, which a busy machine must not add to.</summary>
     public static string[] SlowFailover { get; } = ["--coordinator.failoverTimeout", "00:00:10"];
 
-    /// <summary>The arguments that run the executable's verb, for whoever starts it under another program.</summary>
+    /// <summary>The command line, for tests that start the server under another program.</summary>
     public static string[] Command(string dataFolder, params string[] more)
         => ["dotnet", Executable, "run", "--data", dataFolder, "--grpc-port", "0", "--http-port", "0", .. FewLogs(more), .. more];
 
@@ -44,121 +42,40 @@ internal sealed partial class ServerProcess : IAsyncDisposable
 
     public static Task<ServerProcess> StartAsync(string dataFolder, params string[] more) => StartAsync(Command(dataFolder, more));
 
-    /// <param name="ct">Ends the process while it is not ready yet.</param>
+    /// <param name="ct">Kills the process if it is not ready yet.</param>
     public static async Task<ServerProcess> StartAsync(IReadOnlyList<string> command, CancellationToken ct = default)
     {
-        var server = new ServerProcess(Process.Start(Tools.StartInfo(command[0], command.Skip(1), Path.GetTempPath()))!);
-        var ready = new TaskCompletionSource<Match>(TaskCreationOptions.RunContinuationsAsynchronously);
-        server._process.OutputDataReceived += (_, e) =>
-        {
-            if (e.Data is null)
-            {
-                ready.TrySetException(new InvalidOperationException($"The server ended before it was ready:\n{server.Log()}"));
-            }
-            else if (ReadyLine().Match(e.Data) is { Success: true } match)
-            {
-                ready.TrySetResult(match);
-            }
-            else
-            {
-                server._log.Enqueue(e.Data);
-            }
-        };
-        server._process.ErrorDataReceived += (_, e) =>
-        {
-            if (e.Data is not null)
-            {
-                server._log.Enqueue(e.Data);
-            }
-        };
-        server._process.BeginErrorReadLine();
-        server._process.BeginOutputReadLine();
-        try
-        {
-            var match = await ready.Task.WaitAsync(StartTime, ct);
-            (server.GrpcAddress, server.HttpAddress) = (match.Groups[1].Value, match.Groups[2].Value);
-            return server;
-        }
-        catch (OperationCanceledException)
-        {
-            await server.DisposeAsync();
-            throw;
-        }
-        catch (TimeoutException)
-        {
-            var log = server.Log();
-            await server.DisposeAsync();
-            throw new TimeoutException($"The server was not ready within {StartTime}:\n{log}");
-        }
+        var server = new ServerProcess(new("the server", Tools.StartInfo(command[0], command.Skip(1), Path.GetTempPath())));
+        (server.GrpcAddress, server.HttpAddress) = await server._process.WaitForAddressesAsync(StartTime, ct);
+        return server;
     }
 
     /// <summary>A client without retries, so that a test sees every error that the server returns.</summary>
     public MilvusClient Connect() => new(new Uri($"http://{GrpcAddress}"), new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
 
     /// <summary>SIGKILL: no handler runs, nothing is flushed.</summary>
-    public async Task KillAsync()
-    {
-        _process.Kill(entireProcessTree: true);
-        await _process.WaitForExitAsync();
-    }
+    public Task KillAsync() => _process.KillAsync();
 
-    /// <summary>SIGSTOP: nothing of it runs, and its connections stay open.</summary>
-    public Task PauseAsync() => Tools.RunAsync(TimeSpan.FromSeconds(5), "kill", ["-STOP", _process.Id.ToString()]);
+    /// <summary>Freezes the process. Its connections stay open.</summary>
+    public void Pause() => _process.Signal("STOP");
 
-    /// <summary>SIGCONT.</summary>
-    public Task ResumeAsync() => Tools.RunAsync(TimeSpan.FromSeconds(5), "kill", ["-CONT", _process.Id.ToString()]);
+    public void Resume() => _process.Signal("CONT");
 
-    /// <summary>SIGTERM; the exit code.</summary>
-    public async Task<int> StopAsync()
-    {
-        await Tools.RunAsync(TimeSpan.FromSeconds(5), "kill", ["-TERM", _process.Id.ToString()]);
-        try
-        {
-            await _process.WaitForExitAsync().WaitAsync(StopTime);
-        }
-        catch (TimeoutException)
-        {
-            throw new TimeoutException($"The server did not stop within {StopTime} of SIGTERM:\n{Log()}");
-        }
+    /// <summary>Sends SIGTERM and returns the exit code.</summary>
+    public Task<int> StopAsync() => _process.StopAsync(StopTime);
 
-        return _process.ExitCode;
-    }
+    /// <summary>Waits for the server to exit without a signal, and returns the exit code.</summary>
+    public Task<int> EndedAsync() => _process.WaitForExitAsync(StopTime);
 
-    /// <summary>Waits until it has ended by itself; the exit code.</summary>
-    public async Task<int> EndedAsync()
-    {
-        try
-        {
-            await _process.WaitForExitAsync().WaitAsync(StopTime);
-        }
-        catch (TimeoutException)
-        {
-            throw new TimeoutException($"The server did not end by itself within {StopTime}:\n{Log()}");
-        }
-
-        return _process.ExitCode;
-    }
-
-    public string Log() => string.Join('\n', _log.TakeLast(200));
+    public string Log() => string.Join('\n', LogLines.TakeLast(200));
 
     /// <summary>
     /// Clients retry and hide errors; the server's log does not. Lines that match one of <paramref name="askedFor"/> are expected.
     /// </summary>
     public IEnumerable<string> Complaints(params string[] askedFor)
-        => _log.Where(line => Complaint().IsMatch(line) && !askedFor.Any(a => Regex.IsMatch(line, a)));
+        => LogLines.Where(line => Complaint().IsMatch(line) && !askedFor.Any(a => Regex.IsMatch(line, a)));
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_process.HasExited)
-        {
-            await KillAsync();
-        }
-
-        _process.Dispose();
-    }
-
-    [GeneratedRegex(@"^MiniMilvus is ready: gRPC ([^,\s]+), HTTP ([^,\s]+), data in (.+)$")]
-    private static partial Regex ReadyLine();
+    public ValueTask DisposeAsync() => _process.DisposeAsync();
 
     [GeneratedRegex(
         @"UNIMPLEMENTED|INTERNAL|\bretr(y|ies|ied|ying)\b|\(attempt \d|^\S* ?(fail|crit): |Unhandled exception",

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -10,11 +11,7 @@ internal static class Tools
 
     public static string Root { get; } = FindRoot();
 
-    public static bool IsOnPath(string tool)
-    {
-        var path = Environment.GetEnvironmentVariable("PATH") ?? "";
-        return path.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries).Any(folder => File.Exists(Path.Combine(folder, tool)));
-    }
+    public static bool IsOnPath(string tool) => BackgroundProcess.Find(tool) is not null;
 
     /// <summary>For a program whose output and errors the test reads.</summary>
     public static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments, string folder = "") =>

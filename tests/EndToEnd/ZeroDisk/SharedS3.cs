@@ -1,5 +1,5 @@
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.EndToEnd;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Support;
+using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
@@ -11,7 +11,7 @@ internal sealed class ZeroDiskServices(string folder, string[] s3) : IAsyncDispo
 {
     private readonly int _etcdPort = ReservedPorts.Take();
     private readonly int _peerPort = ReservedPorts.Take();
-    private Process? _etcd;
+    private BackgroundProcess? _etcd;
 
     public ZeroDiskServices(string folder, FakeS3 bucket)
         : this(folder, ["--minio.address", bucket.Endpoint.ToString().TrimEnd('/'), "--minio.accessKeyId", FakeS3.AccessKey,
@@ -32,8 +32,7 @@ internal sealed class ZeroDiskServices(string folder, string[] s3) : IAsyncDispo
         }
 
         var peer = _peerPort;
-        _etcd?.Dispose();
-        _etcd = Process.Start(new ProcessStartInfo("etcd",
+        _etcd = new BackgroundProcess("etcd", new ProcessStartInfo("etcd",
         [
             "--data-dir", Path.Combine(folder, "etcd"), "--log-level", "error", "--initial-cluster", $"default=http://127.0.0.1:{peer}",
             "--listen-client-urls", $"http://{Etcd}", "--advertise-client-urls", $"http://{Etcd}",
@@ -41,18 +40,7 @@ internal sealed class ZeroDiskServices(string folder, string[] s3) : IAsyncDispo
         ]));
     }
 
-    public async Task StopEtcdAsync()
-    {
-        _etcd!.Kill();
-        await _etcd.WaitForExitAsync();
-    }
+    public Task StopEtcdAsync() => _etcd!.DisposeAsync().AsTask();
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_etcd is not null)
-        {
-            await StopEtcdAsync();
-            _etcd.Dispose();
-        }
-    }
+    public ValueTask DisposeAsync() => _etcd?.DisposeAsync() ?? ValueTask.CompletedTask;
 }

@@ -1,28 +1,30 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Launcher;
 
 /// <summary>
-/// Ports on loopback for servers that are told theirs before they listen, or listen again after a kill. They lie below those that the
-/// system hands out for port 0 and for connections. A UDP socket of the same number keeps other tests off each until this process ends.
+/// Loopback ports for servers that need a known port before they start, or the same port after a restart. They are below the ephemeral
+/// range. A UDP socket with the same number reserves each one against other processes until it is released or this process exits.
 /// </summary>
-internal static class ReservedPorts
+public static class ReservedPorts
 {
     private const int First = 20_000;
     private const int End = 32_000;
-    private static readonly List<Socket> s_held = [];
+    private static readonly Dictionary<int, Socket> s_held = [];
 
-    /// <returns>The first of <paramref name="count"/> in a row.</returns>
+    // Processes start at different offsets, so that one rarely gets the port of a server that has outlived another.
+    private static int s_next = Environment.ProcessId % 120 * 100;
+
+    /// <returns>The first of <paramref name="count"/> consecutive ports.</returns>
     public static int Take(int count = 1)
     {
         lock (s_held)
         {
-            // Processes begin apart, so that one seldom gets the port of a server that has outlived another.
-            var (start, run) = (Environment.ProcessId % 120 * 100, 0);
+            var run = 0;
             for (var i = 0; i < End - First; i++)
             {
-                var port = First + ((start + i) % (End - First));
+                var port = First + (s_next++ % (End - First));
                 run = !TryHold(port) ? 0 : port == First ? 1 : run + 1;
                 if (run == count)
                 {
@@ -34,6 +36,18 @@ internal static class ReservedPorts
         throw new InvalidOperationException($"expected {count} free ports in a row between {First} and {End}, found none");
     }
 
+    public static void Release(int first, int count = 1)
+    {
+        lock (s_held)
+        {
+            for (var port = first; port < first + count; port++)
+            {
+                s_held.Remove(port, out var mark);
+                mark?.Dispose();
+            }
+        }
+    }
+
     private static bool TryHold(int port)
     {
         var mark = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
@@ -43,7 +57,7 @@ internal static class ReservedPorts
             mark.Bind(new IPEndPoint(IPAddress.Loopback, port));
             // It does not listen: a process that is being started has a copy of it for a moment.
             trial.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            s_held.Add(mark);
+            s_held.Add(port, mark);
             return true;
         }
         catch (SocketException)
