@@ -159,6 +159,25 @@ public sealed class GarbageTests
     }
 
     [Fact]
+    public async Task Collection_created_during_a_pass_keeps_its_files()
+    {
+        await using var world = new World();
+        var old = await world.CreateCollectionAsync(10);
+        await PutAsync(world, $"deletes/10/{old.Name}/9.del");
+        using var lease = await LeaseAsync(world);
+        using var slow = new Incarnation(world.Coordinator, world.Objects, (_, _) => Fault.None);
+        slow.Hold = async _ =>
+        {
+            slow.Hold = null;
+            var shard = await world.CreateCollectionAsync(11);
+            await PutAsync(world, "segments/11/1/2/index/500-7.idx");
+            await lease.CommitAsync(new DiscardDeletes(shard, lease.Term, new CollectionId(11), []), default);
+        };
+        await Collector(world, lease, new LiveAttempts(), slow).CollectAsync(lease, default);
+        Assert.Equal(["segments/11/1/2/index/500-7.idx"], await KeysAsync(world));
+    }
+
+    [Fact]
     public async Task Damaged_file_is_deleted_and_does_not_block_others()
     {
         await using var world = new World();

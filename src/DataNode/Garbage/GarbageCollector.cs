@@ -84,6 +84,7 @@ internal sealed class GarbageCollector(
 
         // Confirm the term after allocating the horizon, so that the next owner's attempt numbers are above it.
         await lease.CommitAsync(new ConfirmTerm(new VChannel($"{lease.Channel.Name}_0v0"), lease.Term), ct);
+        var written = lease.Written.ToList(); // Before the snapshot, or a collection created after it would look dropped (F3).
         var snapshot = await catalog.RefreshAsync(ct);
         var now = await lease.NowAsync(ct);
         var shared = SharedFiles.Of(snapshot);
@@ -113,7 +114,7 @@ internal sealed class GarbageCollector(
 
         // Delete files that this node wrote after a collection drop had listed its files. Only collections that this node wrote to are
         // checked, so that a catalog that has lost its records does not cause the loss of the files as well.
-        foreach (var collection in lease.Written.Where(c => snapshot.FindCollection(c) is null).ToList())
+        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null))
         {
             lease.Forget(collection); // First, so that a concurrent write registers the collection again.
             count += (await objects.DeleteUnsharedAsync(collection, shared, ct)).Deleted;
