@@ -3,8 +3,6 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.QueryNode.Channels;
-using MiniMilvus.QueryNode.Sealed;
 
 namespace MiniMilvus.QueryNode.Tests;
 

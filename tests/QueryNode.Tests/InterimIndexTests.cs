@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;
@@ -10,7 +9,6 @@ using MiniMilvus.Index.Hnsw;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Segments;
-using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.QueryNode.Tests;
 

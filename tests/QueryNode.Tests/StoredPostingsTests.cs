@@ -1,8 +1,6 @@
 using System.Buffers;
-using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;

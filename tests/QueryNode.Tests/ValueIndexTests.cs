@@ -9,7 +9,6 @@ using MiniMilvus.Index.Filters;
 using MiniMilvus.Index.Values;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Postings;
-using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.QueryNode.Segments;
 

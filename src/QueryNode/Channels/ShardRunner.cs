@@ -7,7 +7,6 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
-using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;

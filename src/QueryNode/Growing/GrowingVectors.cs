@@ -1,10 +1,8 @@
 using System.Buffers;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
-using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Distances;
