@@ -31,11 +31,14 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
     LiveAttempts live, MemoryBudget memory, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log,
     DataNodeOptions options)
 {
+    private const long ScratchBytesPerRow = 400;
+
     /// <summary>Returns when the index is committed or is no longer needed.</summary>
     public async Task BuildAsync(MissingIndex missing, CancellationToken ct)
     {
         var (lease, _, segment, index) = missing;
         var began = time.GetTimestamp();
+        using var working = memory.Charge(segment.Bytes + (segment.Rows * ScratchBytesPerRow)); // Assumes an index as large as the rows.
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
