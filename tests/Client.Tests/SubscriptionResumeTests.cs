@@ -67,7 +67,7 @@ public sealed class SubscriptionResumeTests
         using var cancel = new CancellationTokenSource();
         var time = new ManualTime();
         var reading = Subscribe(new() { TimeProvider = time }, [[Broken()]]).ToListAsync(cancel.Token).AsTask();
-        await time.ArmedAsync(TimeSpan.FromSeconds(1));
+        await time.DueWithinAsync(TimeSpan.FromSeconds(1));
         await cancel.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);

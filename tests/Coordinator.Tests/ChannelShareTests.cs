@@ -90,7 +90,7 @@ public sealed class ChannelShareTests
         failed = (await SnapshotAsync(world)).Assignments.Values.Last(a => a.NodeId == first);
         failed = await role.ReportErrorAsync(failed, world.Stop);
         Assert.Equal(first, failed.NodeId);
-        world.Time.Pass(TimeSpan.FromSeconds(secondsBetween));
+        world.Time.Advance(TimeSpan.FromSeconds(secondsBetween));
         Assert.Equal(moves ? second : first, (await role.ReportErrorAsync(failed, world.Stop)).NodeId);
     }
 

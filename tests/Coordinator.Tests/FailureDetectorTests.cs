@@ -1,3 +1,4 @@
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.Sessions;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;
@@ -8,7 +9,7 @@ public sealed class FailureDetectorTests
 {
     private const int Never = -1;
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(30);
-    private readonly StillTime _time = new();
+    private readonly ManualTime _time = new();
     private readonly FailureDetector _detector;
 
     public FailureDetectorTests() => _detector = new FailureDetector(TimeSpan.FromSeconds(3), _time);
@@ -27,7 +28,7 @@ public sealed class FailureDetectorTests
     {
         Join(1, 2);
         _detector.Advance();
-        _time.Pass(TimeSpan.FromMinutes(1));
+        _time.Advance(TimeSpan.FromMinutes(1));
 
         Assert.Equal(6, TicksUntilSuspected(1, responsive: 2));
     }
@@ -65,7 +66,7 @@ public sealed class FailureDetectorTests
         Join(2);
 
         Assert.Equal([7, 13, 21, 21], Enumerable.Range(0, 4).Select(_ => ResumeAndFallSilent()));
-        _time.Pass(TimeSpan.FromMinutes(1));
+        _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal(7, ResumeAndFallSilent());
 
         int ResumeAndFallSilent()
@@ -114,7 +115,7 @@ public sealed class FailureDetectorTests
 
             if (++ticks > 1)
             {
-                world.Time.Pass(TimeSpan.FromSeconds(10)); // From now on, every tick is late.
+                world.Time.Advance(TimeSpan.FromSeconds(10)); // From now on, every tick is late.
                 stalled.TrySetResult();
             }
 
@@ -147,7 +148,7 @@ public sealed class FailureDetectorTests
         for (var tick = 1; tick <= 100; tick++)
         {
             _detector.Heartbeat(responsive);
-            _time.Pass(FailureDetector.Tick);
+            _time.Advance(FailureDetector.Tick);
             if (_detector.Advance() is { Count: > 0 } suspects)
             {
                 Assert.Equal(node, Assert.Single(suspects).Session.NodeId);

@@ -1,3 +1,4 @@
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;
@@ -24,7 +25,7 @@ public sealed class HistoryTests
         toA.Cancel();
         await UntilAsync(role, "node left: a");
         await role.RegisterAsync(NodeSession.StreamingNode, "c", world.Stop);
-        world.Time.Pass(TimeSpan.FromMilliseconds(12.5));
+        world.Time.Advance(TimeSpan.FromMilliseconds(12.5));
         toB.Cancel();
         await UntilAsync(role, "channel assigned: b > c, term 3 (node lost)");
 
@@ -111,7 +112,7 @@ public sealed class HistoryTests
     [Fact]
     public void Only_the_newest_events_are_kept_but_all_are_counted()
     {
-        var history = new ClusterHistory(new StillTime());
+        var history = new ClusterHistory(new ManualTime());
         for (var i = 0; i <= ClusterHistory.EventsMax; i++)
         {
             history.Record(ClusterEvent.NodeJoined, new(NodeIdentity.LogStore, $"{i}"));

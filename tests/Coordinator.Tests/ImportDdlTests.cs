@@ -148,10 +148,10 @@ public sealed class ImportDdlTests : IDisposable
         await _role.ExecuteAsync(End(first), default);
         var second = await AnotherAsync(Job + 1);
         Assert.Equal([first.Id.Whole, first.Id, second], await PartitionsAsync()); // a query node may show its segments still
-        _world.Time.Pass(TimeSpan.FromDays(2));
+        _world.Time.Advance(TimeSpan.FromDays(2));
         var third = await AnotherAsync(Job + 2);
         Assert.Equal([first.Id.Whole, first.Id, second, third], await PartitionsAsync()); // the log may have more of their rows
-        _world.Time.Pass(TimeSpan.FromDays(2));
+        _world.Time.Advance(TimeSpan.FromDays(2));
         var end = (await PartAsync(first with { Id = second }))!.CreatedAt;
         foreach (var channel in (await _world.FindAsync("books"))!.Channels)
         {
@@ -198,7 +198,7 @@ public sealed class ImportDdlTests : IDisposable
         {
             await CreateAsync(id, key: id == 1 ? new ImportKey("k", 1) : null);
             await _role.ExecuteAsync(new EndImport(collection, id, default, [], "failed"), default);
-            _world.Time.Pass(TimeSpan.FromHours(id == 1 ? hours : 0));
+            _world.Time.Advance(TimeSpan.FromHours(id == 1 ? hours : 0));
         }
 
         await CreateAsync(200, key: new ImportKey("k", 1));

@@ -132,7 +132,7 @@ public sealed class SnapshotTests
         await RejectedAsync(at.Plus(TimeSpan.FromSeconds(1)), "up to now");
         await RejectedAsync(new Timestamp(world.Source.CreatedAt.Value - 1), "created");
 
-        world.World.Time.Pass(TimeSpan.FromSeconds(60));
+        world.World.Time.Advance(TimeSpan.FromSeconds(60));
         await RejectedAsync(at, "retention period is 10 s");
         await world.ExecuteAsync(new AlterCollection("default", "c", s_none.Add(RetentionPeriod.Property, "3600"), []));
         await world.ForkAsync("within", at: at);
@@ -163,7 +163,7 @@ public sealed class SnapshotTests
     {
         using var world = await StartAsync();
         var (segment, at) = (await world.FlushAsync(), await world.NowAsync());
-        world.World.Time.Pass(TimeSpan.FromSeconds(6));
+        world.World.Time.Advance(TimeSpan.FromSeconds(6));
         await world.RestartAsync();
         await world.NowAsync();
         await world.RestartAsync();
@@ -307,7 +307,7 @@ public sealed class SnapshotTests
         await FailsAsync(ErrorKind.Conflict, world.ExecuteAsync(new DropCollection("default", "c")));
         await world.ExecuteAsync(new UnpinSnapshot("default", "c", "s", 1));
         await FailsAsync(ErrorKind.Conflict, world.ExecuteAsync(new DropSnapshot("default", "c", "s")));
-        world.World.Time.Pass(TimeSpan.FromSeconds(60));
+        world.World.Time.Advance(TimeSpan.FromSeconds(60));
         await world.ExecuteAsync(new DropSnapshot("default", "c", "s"));
         Assert.Empty((await world.CatalogAsync()).Snapshots);
     }

@@ -26,7 +26,7 @@ public sealed class TimestampOracleTests
     {
         using var world = new World();
         var before = await (await world.StartAsync()).AllocateTimestampsAsync(10, default);
-        world.Time.Now -= TimeSpan.FromHours(1);
+        world.Time.WallStep -= TimeSpan.FromHours(1);
         var after = await (await world.StartAsync()).AllocateTimestampsAsync(1, default);
         Assert.True(after.First > before.Last, $"{after.First} must be above {before.Last} (T6)");
     }
@@ -38,16 +38,17 @@ public sealed class TimestampOracleTests
         using var world = new World();
         var role = await world.StartAsync();
         var before = (await role.AllocateTimestampsAsync(1, default)).First;
-        world.Time.Now -= TimeSpan.FromHours(1);
+        world.Time.WallStep -= TimeSpan.FromHours(1);
         for (var minute = 0; minute < 60; minute++)
         {
-            world.Time.Pass(TimeSpan.FromMinutes(1));
+            world.Time.Advance(TimeSpan.FromMinutes(1));
             var now = (await role.AllocateTimestampsAsync(1, default)).First;
             Assert.Equal((minute + 1) * 30_000, now.UnixMilliseconds - before.UnixMilliseconds);
         }
 
-        world.Time.Pass(TimeSpan.FromHours(1) + TimeSpan.FromSeconds(1));
-        Assert.Equal(world.Time.Now.ToUnixTimeMilliseconds(), (await role.AllocateTimestampsAsync(1, default)).First.UnixMilliseconds);
+        world.Time.Advance(TimeSpan.FromHours(1) + TimeSpan.FromSeconds(1));
+        Assert.Equal(
+            world.Time.GetUtcNow().ToUnixTimeMilliseconds(), (await role.AllocateTimestampsAsync(1, default)).First.UnixMilliseconds);
     }
 
     [Fact]
@@ -56,11 +57,11 @@ public sealed class TimestampOracleTests
         using var world = new World();
         var role = await world.StartAsync();
         await role.AllocateTimestampsAsync(1, default);
-        world.Time.Now -= TimeSpan.FromHours(1);
+        world.Time.WallStep -= TimeSpan.FromHours(1);
         var writes = world.Meta.Writes;
         for (var second = 0; second < 600; second++)
         {
-            world.Time.Pass(TimeSpan.FromSeconds(1));
+            world.Time.Advance(TimeSpan.FromSeconds(1));
             await role.AllocateTimestampsAsync(1, default);
         }
 
@@ -81,7 +82,7 @@ public sealed class TimestampOracleTests
         }
 
         // Each restart begins at the limit of the one before it; the window is 10 s.
-        Assert.InRange(last.UnixMilliseconds - world.Time.Now.ToUnixTimeMilliseconds(), 0, 12_000);
+        Assert.InRange(last.UnixMilliseconds - world.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0, 12_000);
     }
 
     [Fact]
@@ -97,7 +98,7 @@ public sealed class TimestampOracleTests
         }
 
         Assert.Equal(writes, world.Meta.Writes);
-        world.Time.Now += TimeSpan.FromSeconds(30);
+        world.Time.WallStep += TimeSpan.FromSeconds(30);
         await role.AllocateTimestampsAsync(1, default);
         Assert.Equal(writes + 1, world.Meta.Writes);
     }
@@ -115,7 +116,7 @@ public sealed class TimestampOracleTests
             last = range.Last;
         }
 
-        Assert.True(last.UnixMilliseconds > world.Time.Now.ToUnixTimeMilliseconds());
+        Assert.True(last.UnixMilliseconds > world.Time.GetUtcNow().ToUnixTimeMilliseconds());
     }
 
     [Fact]
@@ -123,7 +124,7 @@ public sealed class TimestampOracleTests
     {
         using var world = new World();
         var role = await world.StartAsync();
-        world.Time.Now += TimeSpan.FromMinutes(1);
+        world.Time.WallStep += TimeSpan.FromMinutes(1);
         world.Meta.LoseNextReply = true;
         await Assert.ThrowsAsync<MiniMilvusException>(async () => await role.AllocateTimestampsAsync(1, default));
         var range = await role.AllocateTimestampsAsync(1, default);
@@ -138,7 +139,7 @@ public sealed class TimestampOracleTests
         await old.AllocateTimestampsAsync(1, default);
         var young = await world.StartAsync();
         await young.AllocateTimestampsAsync(1, default);
-        world.Time.Now += TimeSpan.FromMinutes(1);
+        world.Time.WallStep += TimeSpan.FromMinutes(1);
         await young.AllocateTimestampsAsync(1, default);
         var e = await Assert.ThrowsAsync<MiniMilvusException>(async () => await old.AllocateTimestampsAsync(1, default));
         Assert.Equal(ErrorKind.Fenced, e.Kind);

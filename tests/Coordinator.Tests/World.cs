@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.Sessions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
@@ -15,30 +16,6 @@ using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Coordinator.Tests;
-
-/// <summary>A clock that stands where it is put.</summary>
-internal sealed class StillTime : TimeProvider
-{
-    public DateTimeOffset Now { get; set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-
-    /// <summary>What a clock that nobody sets has counted.</summary>
-    public TimeSpan Steady { get; set; }
-
-    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-    public override DateTimeOffset GetUtcNow() => Now;
-
-    public override long GetTimestamp() => Steady.Ticks;
-
-    /// <summary>Told of each wait; those for which it returns true end at once.</summary>
-    public Func<TimeSpan, bool> Skips { get; set; } = _ => false;
-
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        base.CreateTimer(callback, state, dueTime > TimeSpan.Zero && Skips(dueTime) ? TimeSpan.Zero : dueTime, period);
-
-    /// <summary>Time passes, as both clocks tell.</summary>
-    public void Pass(TimeSpan by) => (Now, Steady) = (Now + by, Steady + by);
-}
 
 /// <summary>Counts what is written, can hold a transaction up, and can lose the reply of one that was applied.</summary>
 internal sealed class CountingMeta(IMetaStore inner) : IMetaStore
@@ -164,7 +141,7 @@ internal sealed class World : IDisposable
 
     public World() => Meta = new CountingMeta(new MemoryMetaStore(TimeProvider.System));
 
-    public StillTime Time { get; } = new();
+    public ManualTime Time { get; } = new() { HasRealTimers = true };
 
     public CountingMeta Meta { get; }
 

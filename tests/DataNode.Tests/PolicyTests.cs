@@ -33,7 +33,7 @@ public sealed class PolicyTests
         await world.UntilAsync(s => s.CheckpointOf(shard) is not null);
         world.Log.Append(shard, World.Insert(shard, segment, 1));
 
-        await time.ArmedAsync(TimeSpan.FromSeconds(1));
+        await time.DueWithinAsync(TimeSpan.FromSeconds(1));
         time.Advance(TimeSpan.FromSeconds(1));
         await world.UntilAsync(s => s.CheckpointOf(shard)?.Position == end);
         Assert.Equal(shard, await AskedAsync());

@@ -75,7 +75,7 @@ public sealed class AnyOfInvokerTests
         var invoker = new AnyOfInvoker([frozen, standby], address => Task.FromResult(address == standby && hasTakenOver), time);
         var call = invoker.AsyncUnaryCall(s_method, null, default, "question").ResponseAsync;
         time.Advance(TransportLimits.CoordinatorProbeInterval);
-        await time.ArmedAsync(TransportLimits.CoordinatorProbeInterval);
+        await time.DueWithinAsync(TransportLimits.CoordinatorProbeInterval);
         Assert.False(call.IsCompleted);
 
         hasTakenOver = true;

@@ -56,7 +56,7 @@ public sealed class ClusterVersionTests : IDisposable
             for (var passed = TimeSpan.Zero; passed < duration; passed += s_second)
             {
                 _time.Advance(s_second);
-                await Task.WhenAny(running, _time.ArmedAsync(s_second));
+                await Task.WhenAny(running, _time.DueWithinAsync(s_second));
                 Assert.False(running.IsCompleted);
             }
 

@@ -33,7 +33,7 @@ public sealed class ConnectionsTests
         var (time, pause) = (new ManualTime(), TimeSpan.FromMilliseconds(25));
         var dialing = new CoordinatorDialer($"{target},{other}", time)
             .ConnectAsync(new DnsEndPoint("127.0.0.1", target.Port), default).AsTask();
-        await time.ArmedAsync(pause);
+        await time.DueWithinAsync(pause);
 
         using var listener = new TcpListener(isTarget ? target : other);
         listener.Start();

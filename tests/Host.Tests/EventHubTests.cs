@@ -215,7 +215,7 @@ public sealed class EventHubTests
         var closing = _pipeline.Hub.CloseAsync().AsTask();
         Assert.Null(await watcher.NextAsync());
         Assert.Null(_pipeline.Hub.Join());
-        await _pipeline.Time.ArmedAsync(Bounds.FrameInterval);
+        await _pipeline.Time.DueWithinAsync(Bounds.FrameInterval);
         _pipeline.Time.Advance(Bounds.FrameInterval);
         await closing;
     }
@@ -236,7 +236,7 @@ public sealed class EventHubTests
     {
         var watcher = new Watcher(_pipeline.Hub.Join()!);
         Assert.Equal("snapshot", (await watcher.NextAsync())!.Value[0].Name);
-        await _pipeline.Time.ArmedAsync(Bounds.FrameInterval);
+        await _pipeline.Time.DueWithinAsync(Bounds.FrameInterval);
         return watcher;
     }
 }

@@ -65,9 +65,9 @@ internal sealed class FakePipeline : IPipelineSource
     /// <summary>Lets the hub speak once more.</summary>
     public async Task FrameAsync()
     {
-        await Time.ArmedAsync(Bounds.FrameInterval);
+        await Time.DueWithinAsync(Bounds.FrameInterval);
         Time.Advance(Bounds.FrameInterval);
-        await Time.ArmedAsync(Bounds.FrameInterval);
+        await Time.DueWithinAsync(Bounds.FrameInterval);
     }
 }
 

@@ -20,9 +20,9 @@ public sealed class OwnerLeaseTests
         using var store = new MemoryMetaStore(time);
         var meta = new CutOffMeta(store);
         await using var owner = await OwnerLease.AcquireAsync(meta, "owner", s_timeToLive, time, _ => { }, default);
-        await time.ArmedAsync(s_timeToLive / 4);
+        await time.DueWithinAsync(s_timeToLive / 4);
         time.Advance(s_timeToLive / 4); // renewed
-        await time.ArmedAsync(s_timeToLive / 4);
+        await time.DueWithinAsync(s_timeToLive / 4);
         meta.IsCutOff = true;
         time.Advance(s_timeToLive - TimeSpan.FromMilliseconds(1));
         Assert.True(owner.IsHeld);
@@ -93,7 +93,7 @@ public sealed class OwnerLeaseTests
         for (var renewal = 0; renewal < 8; renewal++)
         {
             time.Advance(s_timeToLive / 4);
-            await time.ArmedAsync(s_timeToLive / 4);
+            await time.DueWithinAsync(s_timeToLive / 4);
         }
 
         Assert.True(owner.IsHeld);
@@ -121,7 +121,7 @@ public sealed class OwnerLeaseTests
             {
                 Assert.InRange(step, 0, 100);
                 time.Advance(TimeSpan.FromMilliseconds(250));
-                await await Task.WhenAny(time.ArmedAsync(TimeSpan.FromSeconds(2)), lost.Task);
+                await await Task.WhenAny(time.DueWithinAsync(TimeSpan.FromSeconds(2)), lost.Task);
             }
         }
     }

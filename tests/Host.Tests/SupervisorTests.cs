@@ -85,7 +85,7 @@ public sealed class SupervisorTests
         _launcher.Latest["proxy"].IgnoresTerminate = true;
 
         var stopping = supervisor.DisposeAsync().AsTask();
-        await _time.ArmedAsync(TimeSpan.FromSeconds(15));
+        await _time.DueWithinAsync(TimeSpan.FromSeconds(15));
         _time.Advance(TimeSpan.FromSeconds(15));
         await stopping.WaitAsync(s_deadline);
 
@@ -122,7 +122,7 @@ public sealed class SupervisorTests
     private async Task ExpectRestartAsync(string reason, int seconds)
     {
         var (backoff, exited) = (TimeSpan.FromSeconds(seconds), _launcher.Latest["proxy"]);
-        await _time.ArmedAsync(backoff);
+        await _time.DueWithinAsync(backoff);
         var report = await NextReportAsync();
         report = report.EndsWith("is paused", StringComparison.Ordinal) ? await NextReportAsync() : report;
         Assert.Equal($"proxy at 127.0.0.1:2 {reason}; restarting in {seconds} s", report);

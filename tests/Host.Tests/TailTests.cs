@@ -33,7 +33,7 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
 
         connection.Break();
         await InsertAsync("resumed", 2);
-        await time.ArmedAsync(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(2));
+        await time.DueWithinAsync(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(2));
         time.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Equal("insert 2", await NextChangeAsync(lines));

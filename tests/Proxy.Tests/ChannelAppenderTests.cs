@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -15,7 +16,7 @@ public sealed class ChannelAppenderTests
     private static readonly VChannel Shard = VChannel.Of(new PChannel("p0"), new CollectionId(1), 0);
     private static readonly ImmutableArray<MessageBody> Messages = [new DropCollectionBody(new CollectionId(1))];
 
-    private readonly ManualTime _time = new();
+    private readonly ManualTime _time = new() { Jumps = true };
     private readonly Owner _owner = new();
     private readonly RecordedStations _stations = new();
 

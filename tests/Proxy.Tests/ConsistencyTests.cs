@@ -214,7 +214,7 @@ public sealed class ConsistencyTests
         await world.LoadedAsync(Create("c"));
         var written = (await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp;
         var granted = new Timestamp(written);
-        world.Coordinator.Frozen = granted;
+        world.Coordinator.Oracle = () => granted;
         world.Time.WallStep = TimeSpan.FromHours(hours);
         Assert.Equal(granted, await GuaranteeOf(world, ConsistencyLevel.Session, written));
         Assert.Equal(granted.UnixMilliseconds - 5000, (await GuaranteeOf(world, ConsistencyLevel.Bounded, 0)).UnixMilliseconds);

@@ -22,7 +22,7 @@ internal sealed class Harness : IAsyncDisposable
     public Harness(ProxyOptions? options = null, Func<Harness, IQueryRouter>? router = null)
     {
         Meta = new MemoryMetaStore(Time);
-        Coordinator = new FakeCoordinator(Meta, Time);
+        Coordinator = new DdlCoordinator(Meta) { Oracle = FakeCoordinator.OracleOf(Time) };
         Log = new FakeLog(Coordinator);
         Catalog = new CatalogView(News = new LateMetaStore(Meta), Time);
         Node = new FakeQueryNode(Log, id => Catalog.Current.FindCollection(id)!);
@@ -35,11 +35,11 @@ internal sealed class Harness : IAsyncDisposable
     }
 
     public int? ClusterVersion { get; set; }
-    public ManualTime Time { get; } = new();
+    public ManualTime Time { get; } = new() { Jumps = true };
     public MemoryMetaStore Meta { get; }
     /// <summary>The metadata as the proxy's picture of the catalog follows it.</summary>
     public LateMetaStore News { get; }
-    public FakeCoordinator Coordinator { get; }
+    public DdlCoordinator Coordinator { get; }
     public FakeLog Log { get; }
     public CatalogView Catalog { get; }
     public FakeQueryNode Node { get; }

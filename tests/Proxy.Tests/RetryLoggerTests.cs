@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Proxy.Tests;
 
@@ -7,7 +8,7 @@ public sealed class RetryLoggerTests
     [Fact]
     public void Repeats_within_ten_seconds_are_counted_instead_of_logged()
     {
-        var (time, lines) = (new ManualTime(), new Lines());
+        var (time, lines) = (new ManualTime { Jumps = true }, new Lines());
         var logger = new RetryLogger(lines, time);
         for (var i = 0; i < 900; i++)
         {

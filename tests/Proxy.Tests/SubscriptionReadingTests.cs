@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Messages;
@@ -17,7 +18,7 @@ public sealed class SubscriptionReadingTests : IAsyncLifetime
     private static readonly PChannel s_a = new("a"), s_b = new("b");
     private static readonly CollectionId s_own = new(1), s_neighbor = new(2);
 
-    private readonly ManualTime _time = new();
+    private readonly ManualTime _time = new() { Jumps = true };
     private readonly MemoryLogs _logs = new();
     private readonly List<LogMerge> _merges = [];
     private SharedTails.Lease _lease = null!;

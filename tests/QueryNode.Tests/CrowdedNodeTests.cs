@@ -16,7 +16,7 @@ public sealed class CrowdedNodeTests : IDisposable
     private const int Crowded = 6020;
     private const long Self = 7;
     private MemoryQuota _budget = null!;
-    private readonly ManualTime _time = new();
+    private readonly ManualTime _time = new() { Jumps = true };
     private readonly CancellationTokenSource _stop = new();
 
     public void Dispose()

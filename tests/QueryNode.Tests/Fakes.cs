@@ -1,129 +1,13 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
-using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Tests;
-
-/// <summary>A clock that moves when told to.</summary>
-internal sealed class ManualTime : TimeProvider
-{
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
-    private readonly Lock _gate = new();
-    private readonly List<ManualTimer> _timers = [];
-    private long _ticks = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).UtcTicks;
-    private TaskCompletionSource _armed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-    /// <summary>How far the wall clock has been set, ahead or back; no timer notices.</summary>
-    public TimeSpan WallStep { get; set; }
-
-    public override DateTimeOffset GetUtcNow() => new(Interlocked.Read(ref _ticks) + WallStep.Ticks, TimeSpan.Zero);
-
-    public override long GetTimestamp() => Interlocked.Read(ref _ticks);
-
-    /// <summary>
-    /// Completes when a timer with exactly this delay is armed (now or later); fails when none is in half a minute of real time.
-    /// </summary>
-    public async Task ArmedAsync(TimeSpan delay)
-    {
-        using var patience = new CancellationTokenSource(s_patience);
-        while (true)
-        {
-            Task changed;
-            string set;
-            lock (_gate)
-            {
-                if (_timers.Exists(t => t.Delay == delay))
-                {
-                    return;
-                }
-
-                (changed, set) = (_armed.Task, string.Join(", ", _timers.Select(t => t.Delay).Order()));
-            }
-
-            try
-            {
-                await changed.WaitAsync(patience.Token);
-            }
-            catch (OperationCanceledException)
-            {
-                throw new TimeoutException(
-                    $"expected a timer with a delay of {delay}, found none in {s_patience}; set are: {(set.Length > 0 ? set : "none")}");
-            }
-        }
-    }
-
-    public void Advance(TimeSpan span)
-    {
-        List<ManualTimer> due;
-        lock (_gate)
-        {
-            _ticks += span.Ticks;
-            due = _timers.Where(t => t.Due <= _ticks).ToList();
-            _timers.RemoveAll(due.Contains);
-        }
-
-        due.ForEach(t => t.Fire());
-    }
-
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-    {
-        var timer = new ManualTimer(this, callback, state);
-        timer.Change(dueTime, period);
-        return timer;
-    }
-
-    private sealed class ManualTimer(ManualTime owner, TimerCallback callback, object? state) : ITimer
-    {
-        public long Due { get; private set; }
-        public TimeSpan Delay { get; private set; }
-
-        public void Fire() => callback(state);
-
-        public bool Change(TimeSpan dueTime, TimeSpan period)
-        {
-            TaskCompletionSource armed;
-            lock (owner._gate)
-            {
-                owner._timers.Remove(this);
-                if (dueTime != Timeout.InfiniteTimeSpan)
-                {
-                    Due = owner._ticks + dueTime.Ticks;
-                    Delay = dueTime;
-                    owner._timers.Add(this);
-                }
-
-                armed = owner._armed;
-                owner._armed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            }
-
-            armed.TrySetResult();
-            return true;
-        }
-
-        public void Dispose()
-        {
-            lock (owner._gate)
-            {
-                owner._timers.Remove(this);
-            }
-        }
-
-        public ValueTask DisposeAsync()
-        {
-            Dispose();
-            return ValueTask.CompletedTask;
-        }
-    }
-}
 
 /// <summary>
 /// A log in memory: messages are kept, ticks are only for those who listen, a new reader gets the newest one at the tail.
@@ -325,47 +209,6 @@ internal sealed class TestPool : IComputePool
             Interlocked.Decrement(ref _running);
         }
     }
-}
-
-internal sealed class FakeCoordinator : ICoordinator
-{
-    public List<(PChannel Channel, LogPosition Position)> Reports { get; } = [];
-
-    public ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct) => throw new NotSupportedException();
-
-    /// <summary>What nodes asked to be committed. Nothing is.</summary>
-    public ConcurrentQueue<SegmentCommit> Commits { get; } = [];
-
-    public ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
-    {
-        Commits.Enqueue(commit);
-        return ValueTask.CompletedTask;
-    }
-
-    public ValueTask<long> RegisterAsync(string role, string address, CancellationToken ct) => ValueTask.FromResult(7L);
-
-    public ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct) =>
-        throw new NotSupportedException();
-
-    public ValueTask ReportReaderPositionAsync(long nodeId, PChannel channel, LogPosition position, CancellationToken ct)
-    {
-        lock (Reports)
-        {
-            Reports.Add((channel, position));
-        }
-
-        return ValueTask.CompletedTask;
-    }
-
-    /// <summary>What the oracle says next.</summary>
-    public Func<Timestamp> Oracle { get; set; } = () => throw new NotSupportedException();
-
-    public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct) => new(new TimestampRange(Oracle(), count));
-
-    public ValueTask<TimestampRange> AllocateTicksAsync(PChannel channel, Term term, int count, CancellationToken ct) =>
-        throw new NotSupportedException();
-
-    public ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct) => throw new NotSupportedException();
 }
 
 /// <summary>Counts log messages by number, so that a test can wait for what they tell of.</summary>

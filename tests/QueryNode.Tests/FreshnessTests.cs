@@ -1,3 +1,4 @@
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
@@ -123,11 +124,11 @@ public sealed class FreshnessTests
     [Fact]
     public async Task Read_waits_for_its_slowest_shard()
     {
-        var time = new ManualTime();
+        var time = new ManualTime { Jumps = true };
         using var metrics = new QueryNodeMetrics();
         var gate = new SafeTimeWaiter(
             new QueryNodeOptions(), new OracleClock(
-                new FakeCoordinator { Oracle = () => Timestamp.FromUnixMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds()) }, time),
+                new FakeCoordinator { Oracle = FakeCoordinator.OracleOf(time) }, time),
                 time, metrics, NoStations.Instance);
         var now = (ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << Timestamp.LogicalBits;
         LoadedShard[] shards = [.. Enumerable.Range(0, 2).Select(i => BareShard.Of(VChannel.Of(new PChannel("p"), World.Collection, i)))];

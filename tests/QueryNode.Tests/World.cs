@@ -52,12 +52,12 @@ internal sealed class World : IAsyncDisposable
         Channels = [.. Enumerable.Range(0, shards).Select(i => VChannel.Of(s_pchannel, Collection, i))];
         Base = (ulong)Time.GetUtcNow().ToUnixTimeMilliseconds() << Timestamp.LogicalBits;
         _catalogRun = Catalog.RunAsync(_stop.Token);
-        Coordinator.Oracle = () => Timestamp.FromUnixMilliseconds(Time.GetUtcNow().ToUnixTimeMilliseconds());
+        Coordinator.Oracle = FakeCoordinator.OracleOf(Time);
         Node = NewNode();
     }
 
     public QueryNodeOptions Options { get; }
-    public ManualTime Time { get; } = new();
+    public ManualTime Time { get; } = new() { Jumps = true };
     public FakeLog Log { get; } = new();
     public MemoryObjectStore Objects { get; } = new();
     /// <summary>The objects as the node sees them.</summary>
@@ -65,7 +65,7 @@ internal sealed class World : IAsyncDisposable
     /// <summary>Where the node searches and loads.</summary>
     public TestPool Pool { get; } = new();
     public CatalogView Catalog { get; }
-    public FakeCoordinator Coordinator { get; } = new();
+    public FakeCoordinator Coordinator { get; } = new() { NodeId = 7 };
     public MemoryBudget Memory { get; } = MemoryBudget.Unbounded;
     public Journal Journal { get; private set; } = new();
     public ImmutableArray<VChannel> Channels { get; }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Storage.Tests;
 
@@ -15,10 +16,11 @@ public sealed class ServerClockTests
     [InlineData("11:59:29", 0, 4, -30)]
     public async Task Only_what_a_slow_answer_cannot_explain_counts_as_a_difference(string date, double sent, double received, double ahead)
     {
-        var time = new SetTime { Now = Noon.AddSeconds(sent) };
+        var time = new ManualTime();
+        time.Advance(Noon.AddSeconds(sent) - time.GetUtcNow());
         var server = new Server(() =>
         {
-            time.Now = Noon.AddSeconds(received);
+            time.Advance(Noon.AddSeconds(received) - time.GetUtcNow());
             var answer = new HttpResponseMessage(HttpStatusCode.NotFound);
             answer.Headers.Date = Noon - Noon.TimeOfDay + TimeSpan.Parse(date, CultureInfo.InvariantCulture);
             return answer;
@@ -35,13 +37,6 @@ public sealed class ServerClockTests
 
     private static Task<TimeSpan?> AskAsync(Server server, TimeProvider time) =>
         ServerClock.AskAsync(new Uri("http://store.test/"), server, TimeSpan.FromMinutes(1), time, CancellationToken.None);
-
-    private sealed class SetTime : TimeProvider
-    {
-        public DateTimeOffset Now { get; set; }
-
-        public override DateTimeOffset GetUtcNow() => Now;
-    }
 
     private sealed class Server(Func<HttpResponseMessage> answer) : HttpMessageHandler
     {

@@ -350,7 +350,7 @@ public sealed class ChannelOwnerTests
         var before = world.Log.Count;
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         (world.Log.IsFull, world.Log.OnRoomAsked) = (true, () => asked.TrySetResult());
-        await time.ArmedAsync(world.Options.TimeTickInterval);
+        await time.DueWithinAsync(world.Options.TimeTickInterval);
         time.Advance(world.Options.TimeTickInterval);
         await asked.Task;
         world.Log.IsFull = false;

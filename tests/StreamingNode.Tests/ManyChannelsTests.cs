@@ -96,7 +96,7 @@ public sealed class ManyChannelsTests
         {
             Meta = new LateMetaStore(_store = new MemoryMetaStore(Steps.Time));
             var catalog = new CatalogView(Meta, Steps.Time);
-            Role = new StreamingNodeRole("here", Log, new CountingCoordinator(), this, catalog, Meta, new StreamingNodeOptions(),
+            Role = new StreamingNodeRole("here", Log, new FakeCoordinator(), this, catalog, Meta, new StreamingNodeOptions(),
                 MemoryBudget.Unbounded, Steps.Time, NoStations.Instance, NullLogger<StreamingNodeRole>.Instance);
             _ = catalog.RunAsync(_stop.Token);
             _ = Role.RunAsync(_stop.Token);

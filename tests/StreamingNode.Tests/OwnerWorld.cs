@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
@@ -14,47 +13,6 @@ using MiniMilvus.StreamingNode.Append;
 using MiniMilvus.StreamingNode.Recovery;
 
 namespace MiniMilvus.StreamingNode.Tests;
-
-/// <summary>Grants ticks and ids, in order; refuses stale terms.</summary>
-internal sealed class CountingCoordinator : ICoordinator
-{
-    private ulong _tick = 1000;
-    private long _id = 500;
-
-    public Term Newest { get; set; } = new(1);
-
-    public List<SegmentCommit> Commits { get; } = [];
-
-    public void Advance(TimeSpan by) => _tick = new Timestamp(_tick).Plus(by).Value;
-
-    public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct)
-    {
-        var first = _tick;
-        _tick += (ulong)count;
-        return new(new TimestampRange(new Timestamp(first), count));
-    }
-
-    public ValueTask<TimestampRange> AllocateTicksAsync(PChannel channel, Term term, int count, CancellationToken ct) =>
-        term == Newest ? AllocateTimestampsAsync(count, ct) : throw MiniMilvusException.Fenced($"expected term {Newest}, found {term}");
-
-    public ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct) => new(_id += count);
-
-    public ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct) => throw new NotSupportedException();
-
-    public ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
-    {
-        Commits.Add(commit);
-        return default;
-    }
-
-    public ValueTask<long> RegisterAsync(string role, string address, CancellationToken ct) => new(1);
-
-    public ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct) =>
-        throw new NotSupportedException();
-
-    public ValueTask ReportReaderPositionAsync(long nodeId, PChannel channel, LogPosition position, CancellationToken ct) =>
-        throw new NotSupportedException();
-}
 
 internal static class OwnerCalls
 {
@@ -75,7 +33,7 @@ internal sealed class OwnerWorld : IAsyncDisposable
 
     public ScriptedLog Log { get; } = new();
 
-    public CountingCoordinator Coordinator { get; } = new();
+    public FakeCoordinator Coordinator { get; } = new();
 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
     public StreamingNodeOptions Options { get; init; } = new() { SegmentRowsMax = 10 };

@@ -122,10 +122,10 @@ public sealed class GarbageCollectionTests
         var writer = await log.OpenWriterAsync(TestLog.Name, new Term(1), Never);
         await AppendAsync(writer, 50);
         await log.TruncateAsync(TestLog.Name, new LogPosition(3, 0), Never);
-        await time.ArmedAsync(options.RetentionTime); // the background loop has looked and sleeps until the segments may go
+        await time.DueWithinAsync(options.RetentionTime); // the background loop has looked and sleeps until the segments may go
         meta.RangesFail = true;
         time.Advance(options.RetentionTime);
-        await time.ArmedAsync(options.CollectionRetryInterval); // it has failed and sleeps until it tries again
+        await time.DueWithinAsync(options.CollectionRetryInterval); // it has failed and sleeps until it tries again
         await Expect.KindAsync(ErrorKind.Unavailable, () => log.CollectAsync(TestLog.Name, Never).AsTask());
         Assert.Contains(0, await log.Backend.ListSegmentsAsync(TestLog.Name, long.MaxValue, Never));
         meta.RangesFail = false;

@@ -118,7 +118,7 @@ public sealed class MetadataTests
         var closing = writer.DisposeAsync().AsTask();
         for (var second = 0; second < 5; second++)
         {
-            await Task.WhenAny(closing, time.ArmedAsync(TestLog.Small.MetadataRetryDelay));
+            await Task.WhenAny(closing, time.DueWithinAsync(TestLog.Small.MetadataRetryDelay));
             time.Advance(TimeSpan.FromSeconds(1));
         }
 

@@ -42,7 +42,7 @@ public sealed class OptionsTests
         var done = retry.RunAsync(
             "put", _ => ++requests < 3 ? throw MiniMilvusException.Unavailable("busy") : new ValueTask<int>(requests), default).AsTask();
         var began = time.GetTimestamp();
-        while (await Task.WhenAny(done, time.ArmedAsync(pause)) != done)
+        while (await Task.WhenAny(done, time.DueWithinAsync(pause)) != done)
         {
             time.Advance(TimeSpan.FromSeconds(1));
         }

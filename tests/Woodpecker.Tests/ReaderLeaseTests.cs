@@ -88,7 +88,7 @@ public sealed class ReaderLeaseTests : IAsyncDisposable
         var late = await first.EnqueueAsync(TestLog.Entry(99), Never);
         await Assert.ThrowsAsync<MiniMilvusException>(() => late.Durable);
         await first.Stopped;
-        await _readersTime.ArmedAsync(Lease / 3);
+        await _readersTime.DueWithinAsync(Lease / 3);
         _readersTime.Advance(Lease / 3);
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (await _meta.GetAsync(LogKeys.Reader(TestLog.Name, "owner"), Never) is null)
@@ -169,7 +169,7 @@ public sealed class ReaderLeaseTests : IAsyncDisposable
         {
             for (var passed = TimeSpan.Zero; passed < time && !await isOver(); passed += TimeSpan.FromSeconds(1))
             {
-                await _readersTime.ArmedAsync(Lease / 3);
+                await _readersTime.DueWithinAsync(Lease / 3);
                 _readersTime.Advance(TimeSpan.FromSeconds(1));
             }
         }
@@ -230,7 +230,7 @@ public sealed class ReaderLeaseTests : IAsyncDisposable
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var from = (await _meta.RangeAsync("none", Never)).Revision + 1;
-        await _readersTime.ArmedAsync(Lease / 3).WaitAsync(limit.Token);
+        await _readersTime.DueWithinAsync(Lease / 3).WaitAsync(limit.Token);
         await using var changes = _meta.WatchAsync(s_key, from, limit.Token).GetAsyncEnumerator(limit.Token);
         Assert.True(await changes.MoveNextAsync());
         _readersTime.Advance(Lease / 3);

@@ -6,11 +6,20 @@ public sealed class ManualTime : TimeProvider
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
     private readonly Lock _lock = new();
     private readonly List<ManualTimer> _timers = [];
-    private readonly List<(TimeSpan Within, TaskCompletionSource Armed)> _waiting = [];
+    private readonly List<(Predicate<ManualTimer> IsAwaited, TaskCompletionSource Armed)> _waiting = [];
     private TimeSpan _now = TimeSpan.FromDays(20_000);
 
     /// <summary>How far the wall clock has been set, ahead or back; no timer notices.</summary>
     public TimeSpan WallStep { get; set; }
+
+    /// <summary>If set, <see cref="Advance"/> moves the whole way before any timer fires, as if the process had been paused.</summary>
+    public bool Jumps { get; init; }
+
+    /// <summary>If set, timers run in real time, so that retries need no help from the test.</summary>
+    public bool HasRealTimers { get; init; }
+
+    /// <summary>Called with the delay of each real timer. If it returns true, the timer fires immediately.</summary>
+    public Func<TimeSpan, bool> Skips { get; set; } = _ => false;
 
     /// <summary>How many timers are set and would fire.</summary>
     public int Armed
@@ -24,22 +33,25 @@ public sealed class ManualTime : TimeProvider
         }
     }
 
-    /// <summary>
-    /// Completes when a timer is set that is due within the given time, now or later; fails when none is in half a minute of real time.
-    /// </summary>
-    public Task ArmedAsync(TimeSpan within) => ArmedAsync(within, s_patience);
+    /// <summary>Waits for a pending timer that was set with exactly this delay. Fails after half a minute of real time.</summary>
+    public Task ArmedAsync(TimeSpan delay) =>
+        WaitForTimerAsync(t => t.Due is not null && t.Delay == delay, $"with a delay of {delay}", s_patience);
 
-    internal async Task ArmedAsync(TimeSpan within, TimeSpan patience)
+    /// <summary>Waits for any timer that is due within the given time. By default, fails after half a minute of real time.</summary>
+    public Task DueWithinAsync(TimeSpan within, TimeSpan? patience = null) =>
+        WaitForTimerAsync(t => t.Due - _now <= within, $"that is due within {within}", patience ?? s_patience);
+
+    private async Task WaitForTimerAsync(Predicate<ManualTimer> isAwaited, string description, TimeSpan patience)
     {
         var armed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_lock)
         {
-            if (_timers.Any(t => t.Due - _now <= within))
+            if (_timers.Exists(isAwaited))
             {
                 return;
             }
 
-            _waiting.Add((within, armed));
+            _waiting.Add((isAwaited, armed));
         }
 
         try
@@ -48,7 +60,7 @@ public sealed class ManualTime : TimeProvider
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"expected a timer that is due within {within}, found none in {patience}; set are: {Set()}");
+            throw new TimeoutException($"expected a timer {description}, found none in {patience}; set are: {Set()}");
         }
     }
 
@@ -76,6 +88,11 @@ public sealed class ManualTime : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
+        if (HasRealTimers)
+        {
+            return base.CreateTimer(callback, state, dueTime > TimeSpan.Zero && Skips(dueTime) ? TimeSpan.Zero : dueTime, period);
+        }
+
         var timer = new ManualTimer(this, callback, state);
         lock (_lock)
         {
@@ -101,7 +118,7 @@ public sealed class ManualTime : TimeProvider
                     return;
                 }
 
-                _now = next.Due > _now ? next.Due!.Value : _now;
+                _now = Jumps ? end : next.Due > _now ? next.Due!.Value : _now;
                 next.Due = next.Period > TimeSpan.Zero ? _now + next.Period : null;
             }
 
@@ -112,6 +129,7 @@ public sealed class ManualTime : TimeProvider
     private sealed class ManualTimer(ManualTime time, TimerCallback callback, object? state) : ITimer
     {
         public TimeSpan? Due { get; set; }
+        public TimeSpan Delay { get; private set; }
         public TimeSpan Period { get; private set; }
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
@@ -119,8 +137,8 @@ public sealed class ManualTime : TimeProvider
             lock (time._lock)
             {
                 Due = dueTime < TimeSpan.Zero ? null : time._now + dueTime;
-                Period = period;
-                foreach (var waiting in time._waiting.Where(w => dueTime >= TimeSpan.Zero && dueTime <= w.Within).ToList())
+                (Delay, Period) = (dueTime, period);
+                foreach (var waiting in time._waiting.Where(w => w.IsAwaited(this)).ToList())
                 {
                     time._waiting.Remove(waiting);
                     waiting.Armed.SetResult();

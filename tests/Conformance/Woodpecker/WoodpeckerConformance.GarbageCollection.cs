@@ -183,25 +183,11 @@ public abstract partial class WoodpeckerConformance
         Assert.Equal(["other"], await next.ListAsync(Never));
     }
 
-    private ManualDate Frozen()
+    private ManualTime Frozen()
     {
-        var time = new ManualDate();
+        var time = new ManualTime { HasRealTimers = true };
         Time = time;
         return time;
-    }
-
-    /// <summary>Real timers, which retries against real stores need, and clocks that move only when told to.</summary>
-    private sealed class ManualDate : TimeProvider
-    {
-        private long _ticks = TimeSpan.FromDays(20_000).Ticks;
-
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch + TimeSpan.FromTicks(Interlocked.Read(ref _ticks));
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Interlocked.Read(ref _ticks);
-
-        public void Advance(TimeSpan by) => Interlocked.Add(ref _ticks, by.Ticks);
     }
 
     private WoodpeckerEngine Begin(WoodpeckerOptions? options = null) => (WoodpeckerEngine)Start(options ?? Retaining);

@@ -32,7 +32,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
     {
         Time = time ?? TimeProvider.System;
         View = new CatalogView(_meta, TimeProvider.System);
-        Coordinator = new FakeCoordinator(_meta);
+        Coordinator = new SegmentCoordinator(_meta) { Oracle = FakeCoordinator.OracleOf(TimeProvider.System) };
         _view = View.RunAsync(_stop.Token);
     }
 
@@ -40,7 +40,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
     public FakeLog Log { get; } = new(PChannel);
     public MemoryObjectStore Objects { get; } = new();
     public CatalogView View { get; }
-    public FakeCoordinator Coordinator { get; }
+    public SegmentCoordinator Coordinator { get; }
     public System.Collections.Concurrent.ConcurrentQueue<StationEvent> Events { get; } = new();
     public Func<VChannel, CollectionId, ValueTask> OnSeal { get; set; } = (_, _) => default;
     public MemoryBudget Memory { get; set; } = MemoryBudget.Unbounded;

@@ -105,7 +105,7 @@ public sealed class FolderHeartbeatTests : IDisposable
     {
         while (!isOver())
         {
-            await Task.WhenAny(_time.ArmedAsync(FolderHeartbeat.Interval), Task.Delay(20));
+            await Task.WhenAny(_time.DueWithinAsync(FolderHeartbeat.Interval), Task.Delay(20));
             if (!isOver())
             {
                 _time.Advance(FolderHeartbeat.Interval);

@@ -452,7 +452,7 @@ public sealed class EmbeddedMetaStoreTests
             var late = PutAsync(store, "late", "2");
             await hangs.Task.WaitAsync(TimeSpan.FromSeconds(20)); // so that the next one is not written with it
             var behind = PutAsync(store, "behind", "3");
-            await _time.ArmedAsync(new EmbeddedMetaStoreOptions().CommitTimeMax);
+            await _time.DueWithinAsync(new EmbeddedMetaStoreOptions().CommitTimeMax);
             _time.Advance(new EmbeddedMetaStoreOptions().CommitTimeMax);
             foreach (var waiting in new[] { late, behind })
             {

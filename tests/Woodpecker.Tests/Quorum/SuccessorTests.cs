@@ -110,7 +110,7 @@ public sealed class SuccessorTests
         happens ??= new TaskCompletionSource().Task;
         for (var (passed, step) = (TimeSpan.Zero, TimeSpan.FromSeconds(1)); passed < all && !happens.IsCompleted; passed += step)
         {
-            await await Task.WhenAny(happens, _time.ArmedAsync(TimeSpan.FromMinutes(1)));
+            await await Task.WhenAny(happens, _time.DueWithinAsync(TimeSpan.FromMinutes(1)));
             _time.Advance(step);
         }
     }

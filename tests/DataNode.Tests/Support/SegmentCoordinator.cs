@@ -3,14 +3,13 @@ using MiniMilvus.Coordinator.Segments;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.DataNode.Tests.Support;
 
-/// <summary>A coordinator over a metadata store in memory: terms, ids and segment commits as the contract says, one at a time.</summary>
-internal sealed class FakeCoordinator(IMetaStore meta) : ICoordinator
+/// <summary>Applies the sessions, terms and segment commits of data nodes to a metadata store, one at a time.</summary>
+internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<PChannel, long> _terms = [];
@@ -18,12 +17,11 @@ internal sealed class FakeCoordinator(IMetaStore meta) : ICoordinator
     private readonly Core.Concurrency.AsyncGate _gate = new();
     private readonly CompactionCatalog _compactions = new(meta, new TermFence(meta), NullLogger.Instance);
     private readonly DeleteFileCatalog _deletes = new(meta, new TermFence(meta));
-    private long _id = 1000;
 
     /// <summary>Every commit that changed something, in order.</summary>
     public List<SegmentCommit> Applied { get; } = [];
 
-    public async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
+    public override async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
         lock (_lock)
@@ -76,10 +74,10 @@ internal sealed class FakeCoordinator(IMetaStore meta) : ICoordinator
         }
     }
 
-    public async ValueTask<long> RegisterAsync(string role, string address, CancellationToken ct)
+    public override async ValueTask<long> RegisterAsync(string role, string address, CancellationToken ct)
     {
         Assert.Equal("datanode", role);
-        var session = new NodeSession(await AllocateIdAsync(1), role, address);
+        var session = new NodeSession(NextId(), role, address);
         if (_registered.TryGetValue(ct, out var lost))
         {
             await RemoveAsync(CatalogKeys.Session(lost)); // Its reply was: whoever registers again ends what was there.
@@ -91,7 +89,7 @@ internal sealed class FakeCoordinator(IMetaStore meta) : ICoordinator
         return session.NodeId;
     }
 
-    public async ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct)
+    public override async ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
         long term;
@@ -104,34 +102,10 @@ internal sealed class FakeCoordinator(IMetaStore meta) : ICoordinator
         return new Term(term);
     }
 
-    public ValueTask ReportReaderPositionAsync(long nodeId, PChannel channel, LogPosition position, CancellationToken ct) => default;
-
-    public ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct) => throw new NotSupportedException();
-
-    public ValueTask<TimestampRange> AllocateTicksAsync(PChannel channel, Term term, int count, CancellationToken ct) =>
-        throw new NotSupportedException();
-
-    public ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct) => AllocateIdAsync(count);
-
-    /// <summary>The oracle's time; by default the machine's.</summary>
-    public Func<DateTimeOffset> Oracle { get; set; } = TimeProvider.System.GetUtcNow;
-
-    public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct) =>
-        new(new TimestampRange(Timestamp.FromUnixMilliseconds(Oracle().ToUnixTimeMilliseconds()), count));
-
     public async Task PutAsync(string key, ReadOnlyMemory<byte> value) =>
         await meta.TransactAsync([], [new MetaOperation.Put(key, value)], CancellationToken.None);
 
     public async Task RemoveAsync(string key) => await meta.TransactAsync([], [new MetaOperation.Delete(key)], CancellationToken.None);
-
-    private ValueTask<long> AllocateIdAsync(int count)
-    {
-        lock (_lock)
-        {
-            _id += count;
-            return new(_id - count);
-        }
-    }
 
     private static ReadOnlyMemory<byte>? Changed(SegmentRecord stored, Func<SegmentRecord, SegmentRecord?> step) =>
         step(stored) is { } changed && !ReferenceEquals(changed, stored) ? CatalogCodec.Encode(changed) : (ReadOnlyMemory<byte>?)null;

@@ -9,42 +9,12 @@ using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Proxy.Tests;
 
-/// <summary>A coordinator that writes records straight into a metadata store, without logs or terms.</summary>
-internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : ICoordinator
+/// <summary>Applies DDL commands directly to a metadata store, without logs or terms.</summary>
+internal sealed class DdlCoordinator(MemoryMetaStore meta) : FakeCoordinator
 {
-    private ulong _logical;
-    private long _nextId = 1000;
-
     public List<DdlCommand> Commands { get; } = [];
 
-    /// <summary>Thrown by the next call, once.</summary>
-    public Exception? FailNext { get; set; }
-
     public bool IgnoresPrewarm { get; set; }
-
-    public Timestamp LastGranted { get; private set; }
-
-    /// <summary>The oracle's time, where that is not the clock's.</summary>
-    public Timestamp? Frozen { get; set; }
-
-    public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct)
-    {
-        if (FailNext is { } failure)
-        {
-            FailNext = null;
-            throw failure;
-        }
-
-        return ValueTask.FromResult(Grant(count));
-    }
-
-    public ValueTask<TimestampRange> AllocateTicksAsync(PChannel channel, Term term, int count, CancellationToken ct) =>
-        AllocateTimestampsAsync(count, ct);
-
-    public ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct) =>
-        ValueTask.FromResult(Interlocked.Add(ref _nextId, count) - count);
-
-    public Timestamp Now() => Grant(1).First;
 
     /// <summary>What a compaction that is asked for comes to.</summary>
     public Func<long, CollectionId, CompactionRecord> Compaction { get; set; } = (id, collection) =>
@@ -53,20 +23,15 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
     /// <summary>What the end of an import, which began before it was waited for, makes of the collection.</summary>
     public Func<CollectionRecord, CollectionRecord> ImportsEnd { get; set; } = collection => collection;
 
-    public async ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct)
+    public override async ValueTask<long> ExecuteAsync(DdlCommand command, CancellationToken ct)
     {
-        if (FailNext is { } failure)
-        {
-            FailNext = null;
-            throw failure;
-        }
-
+        ThrowIfFailing();
         Commands.Add(command);
         switch (command)
         {
             case CreateDatabase c:
                 return await PutAsync(
-                    CatalogKeys.Database(c.Database), CatalogCodec.Encode(new DatabaseRecord(c.Database, _nextId++, Now(), c.Properties)));
+                    CatalogKeys.Database(c.Database), CatalogCodec.Encode(new DatabaseRecord(c.Database, NextId(), Now(), c.Properties)));
             case DropDatabase c:
                 return await DeleteAsync(CatalogKeys.Database(c.Database));
             case CreateCollection c:
@@ -117,7 +82,7 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
                     grown with
                     {
                         Partitions = grown.Partitions.Add(new PartitionRecord(
-                            new PartitionId(_nextId++), c.Name, DdlState.Created, Now()) { IsReleased = grown.IsLoadedByPartition })
+                            new PartitionId(NextId()), c.Name, DdlState.Created, Now()) { IsReleased = grown.IsLoadedByPartition })
                     });
             case DropPartition c:
                 var shrunk = await FindAsync(c.Database, c.Collection);
@@ -125,7 +90,7 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
             case TruncateCollection c:
                 var full = await FindAsync(c.Database, c.Name);
                 return await SaveAsync(
-                    full with { Partitions = [.. full.Partitions.Select(p => p with { Id = new PartitionId(_nextId++) })] });
+                    full with { Partitions = [.. full.Partitions.Select(p => p with { Id = new PartitionId(NextId()) })] });
             case CreateAlias c:
                 return await PutAsync(CatalogKeys.Alias(c.Database, c.Alias),
                     CatalogCodec.Encode(new AliasRecord(c.Database, c.Alias, (await FindAsync(c.Database, c.Collection)).Id, Now())));
@@ -168,16 +133,6 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
         }
     }
 
-    public ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct) => throw new NotSupportedException();
-
-    public ValueTask<long> RegisterAsync(string role, string address, CancellationToken ct) => throw new NotSupportedException();
-
-    public ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct) =>
-        throw new NotSupportedException();
-
-    public ValueTask ReportReaderPositionAsync(long nodeId, PChannel channel, LogPosition position, CancellationToken ct) =>
-        throw new NotSupportedException();
-
     public ValueTask<long> PutSegmentAsync(SegmentRecord segment) =>
         new(PutAsync(CatalogKeys.Segment(segment.Collection, segment.Id), CatalogCodec.Encode(segment)));
 
@@ -191,18 +146,9 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
         return CatalogCodec.Collection((await meta.GetAsync(CatalogKeys.Collection(new CollectionId(CatalogCodec.Number(id))), default))!);
     }
 
-    private TimestampRange Grant(int count)
-    {
-        var range = new TimestampRange(
-            Timestamp.FromUnixMilliseconds(Frozen?.UnixMilliseconds ?? time.GetUtcNow().ToUnixTimeMilliseconds()).Plus(++_logical), count);
-        _logical += (ulong)count;
-        LastGranted = range.Last;
-        return range;
-    }
-
     private async Task<long> CreateAsync(CreateCollection c)
     {
-        var id = new CollectionId(_nextId++);
+        var id = new CollectionId(NextId());
         var now = Now();
         var fields = c.Schema.Fields.Select((f, i) => f with { Id = new FieldId(FieldId.FirstUserField.Value + i) }).ToImmutableArray();
         await PutAsync(CatalogKeys.CollectionName(c.Database, c.Schema.Name), CatalogCodec.Encode(id.Value));
@@ -214,7 +160,7 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
             Schema = c.Schema with { Fields = fields },
             State = DdlState.Created,
             Channels = [.. Enumerable.Range(0, c.Shards).Select(i => VChannel.Of(new PChannel($"p{i % 2}"), id, i))],
-            Partitions = [new PartitionRecord(new PartitionId(_nextId++), CollectionRecord.DefaultPartition, DdlState.Created, now)],
+            Partitions = [new PartitionRecord(new PartitionId(NextId()), CollectionRecord.DefaultPartition, DdlState.Created, now)],
             Consistency = c.Consistency,
             Properties = c.Properties,
             CreatedAt = now,
@@ -228,7 +174,7 @@ internal sealed class FakeCoordinator(MemoryMetaStore meta, ManualTime time) : I
         var metric = Enum.Parse<MetricType>(c.Params.GetValueOrDefault("metric_type", "COSINE"), ignoreCase: true);
         var index = new IndexRecord
         {
-            Id = _nextId++,
+            Id = NextId(),
             Name = c.IndexName.Length > 0 ? c.IndexName : c.Field,
             Field = record.Schema.Find(c.Field)!.Id,
             IndexType = c.Params.GetValueOrDefault("index_type", "AUTOINDEX"),
