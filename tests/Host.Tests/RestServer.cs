@@ -4,6 +4,7 @@ using System.Text.Json;
 using Grpc.Net.Client;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Host.Wiring;
 
 namespace MiniMilvus.Host.Tests;
 
@@ -24,10 +25,11 @@ public sealed class RestServer : IAsyncLifetime
 
     internal global::Grpc.Core.CallInvoker Invoker => _channel.CreateCallInvoker();
 
-    public async Task InitializeAsync()
+    public Task InitializeAsync() => StartAsync(TestHost.In(_folder.Path), ServerHooks.None);
+
+    internal async Task StartAsync(HostOptions options, ServerHooks hooks)
     {
-        var options = TestHost.In(_folder.Path);
-        Server = await MiniMilvusServer.StartAsync(options, default);
+        Server = await MiniMilvusServer.StartAsync(options, hooks, default);
         Http.BaseAddress = new Uri($"http://{Server.GrpcAddress}");
         _channel = GrpcChannel.ForAddress($"http://{Server.GrpcAddress}");
         Grpc = new MilvusService.MilvusServiceClient(_channel);
