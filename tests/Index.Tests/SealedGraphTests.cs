@@ -295,7 +295,7 @@ public sealed class SealedGraphTests
             // Without AVX-512 the runtime emulates these kernels, so they are checked on every x86 machine.
             Assert.Equal(
                 FloatSums<L2Metric>.Compute512(in q, in row[0], dimension),
-                FourRows<L2Metric>.SumBlocks(in q, in a, in b, in c, in d, (nuint)dimension)[i]);
+                FourRows<L2Metric>.SumBlocks<SquareTerm>(in q, in a, in b, in c, in d, (nuint)dimension)[i]);
         }
     }
 

@@ -39,14 +39,17 @@ internal static unsafe class CodeSums
     }
 
     /// <summary>As <see cref="One"/>, for four codes.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<int> Four<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
+        where TMetric : struct, IMetric => Avx512BW.IsSupported
+        ? Four512<TMetric>(query, a, b, c, d, padded)
+        : Vector128.Create(
+            One<TMetric>(query, a, padded), One<TMetric>(query, b, padded), One<TMetric>(query, c, padded), One<TMetric>(query, d, padded));
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static Vector128<int> Four512<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
         where TMetric : struct, IMetric
     {
-        if (!Avx512BW.IsSupported)
-            return Vector128.Create(
-                One<TMetric>(query, a, padded), One<TMetric>(query, b, padded),
-                One<TMetric>(query, c, padded), One<TMetric>(query, d, padded));
         Vector512<int> sa = default, sb = default, sc = default, sd = default;
         for (int i = 0; i < padded; i += 32)
         {

@@ -72,7 +72,8 @@ public sealed class VectorListQuery
             float norm = TMetric.UsesNorms ? InnerProduct.InverseNorm(vector) : 1;
             for (int i = 0; i < nearest.Length; i++)
             {
-                float distance = FloatSums<TMetric>.Distance(in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in vector[0], dimension);
+                float distance =
+                    FloatSums<TMetric>.Distance(in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in vector[0], dimension);
                 nearest[i] = Vector128.Min(nearest[i], Vector128.Create(distance * norm));
             }
         }
