@@ -28,7 +28,7 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
             await using var server = await trial.StartServerAsync(
                 new Dictionary<string, string> { [Setting] = $"{TimeSpan.FromMilliseconds(interval):c}" }, ct);
             await using var collection = await trial.CollectionAsync(server, ct);
-            await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0.4, Seconds: 0), ct);
+            await trial.WarmUpAsync(server, round => [trial.InsertAsync(collection, new(PerSecond, 0, round), ct)], ct);
             var (before, start) = (await server.ObjectRequestsAsync("logs/", ct), trial.Clock.Now);
             var load = await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0, Seconds: 1.6), ct);
             var (requests, seconds) = (await server.ObjectRequestsAsync("logs/", ct) - before, trial.Clock.Now - start);
@@ -78,13 +78,10 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
 
     private static string TradeOff(IGrouping<Setup, Sample> setup)
     {
-        return $"On {setup.Key.Label}, {At(setup.Max(s => s.X))}; {At(setup.Min(s => s.X))}.";
-
-        string At(double interval)
-        {
-            var cell = setup.Where(s => s.X == interval).ToList();
-            return $"an interval of {interval} ms gives a median of {cell.Of("ack_ms").Median().Format("ms")} for "
-                + cell.Of("cost_per_month").Mean().Format("USD a month");
-        }
+        var (longest, shortest) = (setup.Max(s => s.X), setup.Min(s => s.X));
+        var (from, to) = (setup.Where(s => s.X == longest).ToList(), setup.Where(s => s.X == shortest).ToList());
+        return $"On {setup.Key.Label}, as the interval shrinks from {longest} to {shortest} ms, the median ack "
+            + $"{Findings.Change(from.Of("ack_ms"), to.Of("ack_ms"), Statistics.Median, "ms")}. The monthly cost "
+            + $"{Findings.Change(from.Of("cost_per_month"), to.Of("cost_per_month"), Statistics.Mean, "USD")}.";
     }
 }

@@ -19,6 +19,12 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
     /// <summary>Enough for a p99 in every second.</summary>
     private const int SearchesPerSecond = 520;
 
+    private static readonly SearchParameters s_search = new()
+    {
+        ConsistencyLevel = ConsistencyLevel.BoundedStaleness,
+        ExtraParameters = { ["ef"] = $"{Ef}" },
+    };
+
     private static readonly Dictionary<Station, string> s_marked = new()
     {
         [Station.TimeTickStage] = "seal",
@@ -52,7 +58,9 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
                 ["DataCoord:Compaction:Mix:TriggerInterval"] = "00:00:01",
             },
             ct);
-        await using var collection = await TestCollection.CreateAsync(own ?? await trial.SharedServerAsync(ct), trial.Seed, rows: 0, ct);
+        var server = own ?? await trial.SharedServerAsync(ct);
+        await WarmUpAsync(trial, server, ct);
+        await using var collection = await TestCollection.CreateAsync(server, trial.Seed, rows: 0, ct);
         await (own?.TraceAsync([.. s_marked.Keys], ct) ?? Task.CompletedTask);
         var queries = Enumerable.Range(1, Queries).Select(query => collection.Vectors.Of(-100 - query)).ToList();
         var batches = new ConcurrentQueue<(long Key, double Acknowledged)>();
@@ -94,12 +102,7 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
 
         async Task<bool> SearchAsync(Request request)
         {
-            var parameters = new SearchParameters
-            {
-                ConsistencyLevel = ConsistencyLevel.BoundedStaleness,
-                ExtraParameters = { ["ef"] = $"{Ef}" },
-            };
-            var hits = await collection.SearchAsync(queries[(int)(request.Index % Queries)], Limit, parameters, ct);
+            var hits = await collection.SearchAsync(queries[(int)(request.Index % Queries)], Limit, s_search, ct);
             searches.Enqueue((request, trial.Clock.Now, hits));
             return true;
         }
@@ -117,7 +120,8 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
             $"An empty collection grows by {RowsPerSecond:N0} rows/s beside {SearchesPerSecond} Bounded searches/s with ef = {Ef}. "
             + "Each point covers one second of a single trial, so there are no intervals. Recall is measured against all rows acknowledged "
             + "before the search, so stale reads would lower it too. Small segments provoke the events that the vertical lines mark.",
-            string.Join(" ", samples.BySetup().Select(Extremes)),
+            string.Join(" ", samples.BySetup().Select(Extremes))
+            + " These are the ranges over the seconds of one trial, which can establish neither a trend nor a difference between setups.",
             [
                 .. backends.SelectMany(setups => new[]
                 {
@@ -126,6 +130,18 @@ internal sealed class Ingest() : Experiment("ingest", order: 7)
                     new Panel(setups.Key, time, new("search p99 (ms)", IsLog: true), MarksOf(setups, "search_ms", s => s.Percentile(99))),
                 }),
             ]);
+    }
+
+    /// <summary>The same load on a scratch collection, so that seals, handoffs and graph searches are warm too.</summary>
+    private static async Task WarmUpAsync(Trial trial, Server server, CancellationToken ct)
+    {
+        await using var scratch = await trial.CollectionAsync(server, ct);
+        await trial.WarmUpAsync(server, round =>
+        [
+            trial.LoadAsync(new(RowsPerSecond / BatchRows, 0, round), async _ => (await scratch.InsertAsync(BatchRows, ct)).Key > 0, ct, 1),
+            trial.LoadAsync(new(SearchesPerSecond, 0, round), async request =>
+                (await scratch.SearchAsync(scratch.Vectors.Of(request.Index), Limit, s_search, ct)).Count > 0, ct),
+        ], ct);
     }
 
     private static List<Point> BySecond(List<Sample> samples, Func<IEnumerable<Sample>, Estimate?> estimate) =>

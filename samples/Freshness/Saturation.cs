@@ -69,8 +69,10 @@ internal sealed class Saturation() : Experiment("saturation", order: 3)
             "Latency against write load",
             $"Upserts of {Workload.BatchRows} rows arrive on a schedule, whether or not the server keeps up, beside {SearchesPerSecond} "
             + "Strong searches per second. Where the achieved load leaves the diagonal, requests queue and their latency grows for as long "
-            + "as the trial lasts. The load generator shares the processor with a server that it starts itself.",
-            string.Join(" ", samples.BySetup().Select(Limit)),
+            + "as the trial lasts. A load saturates the server if less than 80 % of it is achieved. The limit is known only to lie between "
+            + "two offered loads; --rates narrows it. By default a repeat ends at saturation, so the highest loads may have fewer repeats. "
+            + "The load generator shares the processor with a server that it starts itself.",
+            Finding(samples),
             [
                 new("Throughput", offered, new("achieved load (rows/s)", IsLog: true),
                 [
@@ -99,14 +101,33 @@ internal sealed class Saturation() : Experiment("saturation", order: 3)
         };
     }
 
-    private static string Limit(IGrouping<Setup, Sample> setup)
+    /// <summary>The throughput of an overloaded server is not its capacity, so only the offered loads around the limit count.</summary>
+    private static string Finding(IReadOnlyList<Sample> samples)
     {
-        var cells = setup.GroupBy(s => s.X).OrderBy(g => g.Key).ToList();
-        var kept = cells.TakeWhile(cell => cell.Of("saturated").TrueForAll(s => s.Value == 0)).ToList();
-        var shown = new[] { cells[0], cells[Math.Max(0, kept.Count - 1)], cells[Math.Min(kept.Count, cells.Count - 1)] }.Distinct();
-        return $"On {setup.Key.Label}, the median ack takes " + string.Join(", ", shown.Select(cell =>
-                $"{cell.Of("ack_ms").Median().Format("ms")} at {cell.Key:N0} rows/s"))
-            + (kept.Count == cells.Count ? "; no offered load saturated it."
-                : $", of which it achieves {cells[kept.Count].Of("achieved_rows_per_s").Mean().Format("rows/s")}.");
+        var limits = (
+            from setup in samples.Of("saturated").BySetup()
+            let repeats = setup.GroupBy(s => s.Repeat).Select(Bracket).ToList()
+            select (setup.Key.Label, Kept: repeats.ConvertAll(r => r.Kept), Low: repeats.Min(r => r.Kept.Value),
+                High: repeats.Max(r => r.Saturated))).ToList();
+        var sentences = limits.Select(limit => $"On {limit.Label}, saturation begins " + (limit.Low, limit.High) switch
+        {
+            (0, double.PositiveInfinity) => "at no consistent load",
+            (0, _) => $"at or below {limit.High:N0} rows/s",
+            (_, double.PositiveInfinity) => $"above {limit.Low:N0} rows/s",
+            _ => $"between {limit.Low:N0} and {limit.High:N0} rows/s",
+        } + (limit.Kept.Count == 1 ? " (one repeat)." : "."));
+
+        // Ranges that touch can hold the same limit, however consistent the repeats are.
+        return string.Join(" ", sentences) + (limits.Count > 1 && limits.Max(l => l.Low) <= limits.Min(l => l.High)
+            ? $" {Findings.NoDifference} at this resolution."
+            : Findings.Ranking(limits.Select(limit => (limit.Label, limit.Kept))));
+    }
+
+    /// <summary>The load up to which a repeat always kept up, and the load from which it never did.</summary>
+    private static (Sample Kept, double Saturated) Bracket(IEnumerable<Sample> repeat)
+    {
+        var steps = repeat.OrderBy(s => s.X).ToList();
+        return (steps[0] with { Value = steps.TakeWhile(s => s.Value == 0).LastOrDefault()?.X ?? 0 },
+            steps.ElementAtOrDefault(steps.FindLastIndex(s => s.Value == 0) + 1)?.X ?? double.PositiveInfinity);
     }
 }

@@ -26,9 +26,10 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
     {
         await using var server = await trial.StartServerAsync(
             new Dictionary<string, string> { ["Proxy:GracefulTime"] = $"{TimeSpan.FromMilliseconds(GracefulMs):c}" }, ct);
+        await server.LagQueryNodeAsync(0, dropsSignalledTicks: false, ct);
+        await WarmUpAsync(trial, server, ct);
         foreach (var lag in trial.Shuffled<int>(trial.Run.IsQuick ? [0, 150, 500] : [0, 50, 150, 300, 500]))
         {
-            await server.LagQueryNodeAsync(0, dropsSignalledTicks: false, ct);
             await using var collection = await trial.CollectionAsync(server, ct);
             await collection.FindsAsync(0, ConsistencyLevel.Strong, 0, ct);
             await server.LagQueryNodeAsync(lag, dropsSignalledTicks: false, ct);
@@ -90,7 +91,7 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
             "Stale reads while the query node lags",
             $"The query node receives the log late while {WritesPerSecond} rows/s are inserted. A read is stale if it misses a row "
             + $"acknowledged before it was sent. Staleness is the age of the oldest such row; Bounded is set to allow {GracefulMs} ms. "
-            + "Session reads on the writer's connection, so its lines coincide with those of Strong. "
+            + "Session reads on the writer's connection, so it waits for the same rows as Strong. "
             + $"Measured on {string.Join("; ", setups.Select(setup => setup.Key.Label))}.",
             string.Join(" ", setups.Select(AtLongestLag)),
             [
@@ -115,8 +116,19 @@ internal sealed class StaleReads() : Experiment("stale-reads", order: 6)
         {
             var longest = setup.GroupBy(s => s.X).MaxBy(cell => cell.Key)!;
             return $"On {setup.Key.Label} with a lag of {longest.Key} ms, the median read " + string.Join("; ", levels.Select(level =>
-                $"at {level} takes {longest.Of("read_ms", level).Median().Format("ms")} and is "
-                + longest.Of("staleness_ms", level).Median().Format("ms stale"))) + ".";
+                $"at {level} takes {longest.Of("read_ms", level).Median().Format("ms")} and is stale by "
+                + longest.Of("staleness_ms", level).Median().Format("ms"))) + ".";
         }
+    }
+
+    private static async Task WarmUpAsync(Trial trial, Server server, CancellationToken ct)
+    {
+        await using var scratch = await trial.CollectionAsync(server, ct);
+        await trial.WarmUpAsync(server, round =>
+        [
+            trial.InsertAsync(scratch, new(WritesPerSecond, 0, round), ct),
+            trial.LoadAsync(new(ReadsPerSecond, 0, round), async request => await scratch.Writer.CountAsync(
+                consistencyLevel: Workload.Levels[request.Index % Workload.Levels.Length], cancellationToken: ct) >= 0, ct),
+        ], ct);
     }
 }

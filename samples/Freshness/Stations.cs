@@ -25,7 +25,7 @@ internal sealed class Stations() : Experiment("stations", order: 2)
         await server.TraceAsync([.. s_path, Station.GrowingVisible], ct);
         await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0.3, Seconds: 0), ct);
         await collection.FindsAsync(0, ConsistencyLevel.Strong, 0, ct);
-        await server.TraceAsync([.. s_path, Station.GrowingVisible], ct); // Discards the events of the warm-up.
+        await server.TraceAsync([.. s_path, Station.GrowingVisible], ct); // Discards the events of the lead-in.
         var load = await trial.InsertAsync(collection, new(PerSecond, WarmUpSeconds: 0, Seconds: trial.Run.IsQuick ? 0.8 : 1.5), ct);
         await trial.VerifyAsync(collection, ct);
         var events = (await server.TraceAsync([], ct)).ToLookup(e => e.Station);
@@ -94,13 +94,13 @@ internal sealed class Stations() : Experiment("stations", order: 2)
 
     private static string NameOf(Station station) => $"{StationTable.Of(station).Number} {StationTable.Of(station).Name}";
 
-    /// <summary>Uses means, because medians do not add up to the whole.</summary>
+    /// <summary>The total is a sum of means, because medians do not add up to the whole.</summary>
     private static string Longest(IGrouping<Setup, Sample> setup)
     {
-        var means = setup.Where(s => s.Series != NameOf(Station.GrowingVisible)).GroupBy(s => s.Series)
-            .Select(step => (Name: step.Key, Mean: step.Average(s => s.Value))).ToList();
-        var (longest, total) = (means.MaxBy(step => step.Mean), means.Sum(step => step.Mean));
-        return $"On {setup.Key.Label}, an insert takes {Format(total)} ms on average, {100 * longest.Mean / total:F0} % of it to reach "
-            + $"\"{longest.Name}\".";
+        var path = setup.Where(s => s.Series != NameOf(Station.GrowingVisible)).ToList();
+        var totals = path.GroupBy(s => s.Repeat)
+            .Select(repeat => repeat.First() with { Value = repeat.GroupBy(s => s.Series).Sum(step => step.Average(s => s.Value)) });
+        return $"On {setup.Key.Label}, the mean insert takes {totals.Mean().Format("ms")}; "
+            + $"{Findings.Longest("step", path.GroupBy(s => s.Series).Select(step => (step.Key, step.ToList())))}.";
     }
 }

@@ -36,7 +36,7 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
             await server.LagQueryNodeAsync(0, dropsSignalledTicks: false, ct); // Loading needs a signalled tick.
             await using var collection = await trial.CollectionAsync(server, ct);
             await server.LagQueryNodeAsync(0, dropsSignalledTicks: mode == Stored, ct);
-            await trial.SearchAsync(collection, new(5 * SearchesPerSecond, WarmUpSeconds: 0.4, Seconds: 0), ct);
+            await trial.WarmUpAsync(server, round => [trial.SearchAsync(collection, new(5 * SearchesPerSecond, 0, round), ct)], ct);
             var (before, start) = (await server.ObjectRequestsAsync("logs/", ct), trial.Clock.Now);
             await server.TraceAsync([Station.TimeTickStage], ct);
             var searches = await trial.SearchAsync(collection, new(SearchesPerSecond, 0, trial.Run.IsQuick ? 1 : 1.6), ct);
@@ -59,7 +59,7 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
             "Nothing is written while Strong searches run. With stored ticks, the query node ignores signals and waits for the next tick "
             + "in the log, as in Milvus. Bytes are those of the entries in all logs, without framing or replicas; the trial lasts seconds "
             + "and is scaled to an hour. A missing bar on the right means that nothing was written.",
-            string.Join(" ", setups.Select(setup => $"On {setup.Key.Label}, {Cost(setup, OnDemand)}, and {Cost(setup, Stored)}.")),
+            string.Join(" ", setups.Select(Cost)),
             [
                 new("Strong search, p50", new("latency (ms)", IsLog: true), categories, BarsOf(samples.Of("search_ms"), Statistics.Median)),
                 new("Written while idle", new("log entries (kB per hour)"), categories, BarsOf(kilobytes, Statistics.Mean)),
@@ -86,7 +86,13 @@ internal sealed class Timeticks() : Experiment("timeticks", order: 5)
         ];
     }
 
-    private static string Cost(IEnumerable<Sample> setup, string mode) =>
-        $"ticks {mode} give {setup.Of("search_ms", mode).Median().Format("ms")} for "
-        + setup.Of("entry_bytes_per_hour", mode).Mean().Format("bytes an hour");
+    private static string Cost(IGrouping<Setup, Sample> setup)
+    {
+        return $"On {setup.Key.Label}, from ticks {OnDemand} to ticks {Stored}, the median search "
+            + $"{Change("search_ms", Statistics.Median, "ms")}. The idle logs' hourly growth "
+            + $"{Change("entry_bytes_per_hour", Statistics.Mean, "bytes")}.";
+
+        string Change(string metric, Func<IEnumerable<Sample>, Estimate?> estimate, string unit) =>
+            Findings.Change(setup.Of(metric, OnDemand), setup.Of(metric, Stored), estimate, unit);
+    }
 }

@@ -62,18 +62,18 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
             "Each curve shows the share of rows that had been found after a given time; further left is fresher. The left panel starts the "
             + "clock when the insert is sent, the right one when it is acknowledged. Only the left one includes the time to make the row "
             + $"durable. The server also takes {ProbesPerSecond} probes/s and {PlottedRate:N0} rows/s of upserts.",
-            "Median from the send: " + Medians(setups, "send_to_visible_ms", "Strong") + ". From the acknowledgment: "
-            + Medians(setups, "ack_to_visible_ms", "Strong") + ". A search with nothing to wait for takes "
-            + Medians(setups, "control_search_ms", "Eventually") + ".",
+            "Median from the send: " + Medians(setups, "send_to_visible_ms", "Strong") + " From the acknowledgment: "
+            + Medians(setups, "ack_to_visible_ms", "Strong") + " A search with nothing to wait for: "
+            + Medians(setups, "control_search_ms", "Eventually"),
             [.. Distributions(setups, "Strong")]);
         yield return new Figure(
             "levels",
             "Time until an inserted row is found at weaker consistency levels",
             "Read as the previous figure. Session waits for the timestamp of the write. Bounded and Eventually do not wait, so the search "
             + "is repeated until it finds the row. Where the first search finds it, the right panel shows little more than search latency.",
-            "Share of rows that the first Eventually search found: " + string.Join("; ", setups.Select(setup =>
-                $"{setup.Key.Label} {Percent(setup.Of("first_search_hit", "Eventually").Mean())}"))
-            + ". Median from the acknowledgment at that level: " + Medians(setups, "ack_to_visible_ms", "Eventually") + ".",
+            "Rows that the first Eventually search found: " + string.Join("; ", setups.Select(setup =>
+                $"{setup.Key.Label} {Hits(setup.Of("first_search_hit", "Eventually"))}"))
+            + ". Median from the acknowledgment at that level: " + Medians(setups, "ack_to_visible_ms", "Eventually"),
             [.. Distributions(setups, "Session"), .. Distributions(setups, "Bounded"), .. Distributions(setups, "Eventually")])
         {
             Table =
@@ -86,7 +86,7 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
                    select new[]
                    {
                        setup.Key.Label, level, send.Median().Cell(), send.Percentile(99).Cell(), ack.Median().Cell(),
-                       ack.Percentile(99).Cell(), Percent(setup.Of("first_search_hit", level).Mean()),
+                       ack.Percentile(99).Cell(), Hits(setup.Of("first_search_hit", level)),
                    },
             ],
         };
@@ -176,7 +176,8 @@ internal sealed class Visibility() : Experiment("visibility", order: 1)
     }
 
     private static string Medians(List<IGrouping<Setup, Sample>> setups, string metric, string level) =>
-        string.Join("; ", setups.Select(setup => $"{setup.Key.Label} {setup.Of(metric, level).Median().Format("ms")}"));
+        string.Join("; ", setups.Select(setup => $"{setup.Key.Label} {setup.Of(metric, level).Median().Format("ms")}"))
+        + $".{setups.SelectMany(setup => setup.Of(metric, level)).Ranking()}";
 
-    private static string Percent(Estimate? share) => share is { } s ? $"{Format(100 * s.Value)} %" : "–";
+    private static string Hits(List<Sample> probes) => $"{probes.Sum(s => s.Value):N0} of {probes.Count:N0}";
 }

@@ -33,6 +33,14 @@ internal sealed class Caller(Clock clock, Func<CancellationToken, Task> call)
 
     public string LastError { get; private set; } = "none";
 
+    /// <summary>The calls that end within the next seconds, while <see cref="RunAsync"/> is running.</summary>
+    public async Task<LoadResult> ObserveAsync(double seconds, CancellationToken ct)
+    {
+        var start = clock.Now;
+        await Task.Delay(TimeSpan.FromSeconds(seconds), ct);
+        return new(new(1 / Pause.TotalSeconds, 0, seconds), start, [.. _responses.Where(r => r.End >= start)]);
+    }
+
     /// <summary>Runs until <paramref name="stop"/> is canceled, and finishes the call in progress.</summary>
     public async Task RunAsync(CancellationToken stop, CancellationToken ct)
     {

@@ -110,11 +110,12 @@ internal sealed class Checkpoints() : Experiment("checkpoints", order: 3)
     private static string Finding(IGrouping<Setup, Sample> setup)
     {
         var (longest, shortest) = (setup.Max(s => s.X), setup.Min(s => s.X));
-        return $"{setup.Key.Label}: shortening the interval from {longest:N0} to {shortest:N0} rows takes the replay "
-            + $"{Change("replayed_bytes", "MB")}, recovery {Change("recovery_ms", "ms")} and writes {Change("written_bytes", "MB")}.";
+        return $"{setup.Key.Label}: as the interval shrinks from {longest:N0} to {shortest:N0} rows, the replayed log "
+            + $"{Change("replayed_bytes", "MB")}. Recovery time {Change("recovery_ms", "ms")}. "
+            + $"The amount written {Change("written_bytes", "MB")}.";
 
-        string Change(string metric, string unit) => $"from {At(longest, metric).Format(unit)} to {At(shortest, metric).Format(unit)}";
+        string Change(string metric, string unit) => Findings.Change(At(longest, metric), At(shortest, metric), Statistics.Mean, unit);
 
-        Estimate? At(double interval, string metric) => setup.Of(metric).Where(s => s.X == interval).Mean();
+        List<Sample> At(double interval, string metric) => setup.Of(metric).FindAll(s => s.X == interval);
     }
 }

@@ -97,11 +97,17 @@ internal sealed class Failover() : Experiment("cluster", order: 5)
 
     private static string Finding(IGrouping<Setup, Sample> setup)
     {
-        var worst = Faults(setup).Where(fault => fault.Key != NoFault).Select(fault => MedianOf(fault.Of("gap_ms")))
-            .GroupBy(gap => gap.Series.Split(':')[0]).Select(kind => kind.MaxBy(gap => gap.Value)!)
-            .Select(gap => $"{Statistics.Format(gap.Value)} ms for {gap.Series.Replace(":", " of", StringComparison.Ordinal)}");
-        return $"{setup.Key.Label}: the longest median gap is {Statistics.Format(MedianOf(setup.Of("gap_ms", NoFault)).Value)} ms with no "
-            + $"fault, {string.Join(", ", worst)}.";
+        var (control, faults) = (setup.Of("gap_ms", NoFault), Faults(setup.Of("gap_ms")).FindAll(fault => fault.Key != NoFault));
+        var kinds = faults.SelectMany(fault => fault).GroupBy(gap => gap.Series.Split(':')[0])
+            .Select(kind => $"{Range([.. kind])} for {kind.Key}");
+        var longer = Difference.Between(faults.Select(fault => (fault.ToList(), control))).Where(d => d.IsMeasurable && d.A > d.B)
+            .Select(d => d.Cell.Series.Replace(":", " of", StringComparison.Ordinal)).ToList();
+        return $"{setup.Key.Label}: over all victims and repeats, the gap is {Range(control)} with no fault, {string.Join(", ", kinds)}. "
+            + (longer.Count > 0 ? $"Measurably longer than with no fault: {string.Join(", ", longer)}."
+                : $"{Findings.NoDifference}{(control.Count == 1 ? " with one repeat" : "")}.");
+
+        static string Range(List<Sample> gaps) =>
+            string.Join(" to ", new[] { gaps.Min(s => s.Value), gaps.Max(s => s.Value) }.Select(Statistics.Format).Distinct()) + " ms";
     }
 
     private static Sample MedianOf(List<Sample> samples) => samples.OrderBy(s => s.Value).ElementAt(samples.Count / 2);

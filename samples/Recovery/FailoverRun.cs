@@ -40,7 +40,7 @@ internal sealed class FailoverRun
         var calling = Task.WhenAll(_callers.Select(caller => caller.RunAsync(finish.Token, abort.Token)));
         try
         {
-            await WatchAsync("warm-up", Now, WatchSeconds, ct);
+            await _trial.WarmUpAsync(_cluster, round => Array.ConvertAll(_callers, caller => caller.ObserveAsync(round, ct)), ct);
             Failover.Record(_trial, Failover.NoFault, await WatchAsync(Failover.NoFault, Now, WatchSeconds, ct), []);
             foreach (var fault in _trial.Shuffled(Fault.All.Where(Applies)))
             {

@@ -108,12 +108,8 @@ internal sealed class Replay() : Experiment(Key, order: 2)
         };
         Mark[] bars = [.. s_phases.Select(phase => new Bars(phase.Label, [.. cells.Select(c => c.Samples.Of(phase.Metric).Mean())]))];
         var findings = cells.GroupBy(c => c.Setup, (_, sizes) => sizes.MaxBy(c => (c.HasIndex, c.Rows))).Select(cell =>
-        {
-            var phases = s_phases.Select(p => (p.Label, Ms: cell.Samples.Of(p.Metric).Mean()?.Value ?? 0)).ToList();
-            var (total, longest) = (phases.Sum(p => p.Ms), phases.MaxBy(p => p.Ms));
-            return $"{cell.Setup.Label}: {cell.Rows:N0} rows are searchable after {cell.Samples.Of("all_visible_ms").Mean().Format("ms")} "
-                + $"and the timed phases take {Statistics.Format(total)} ms; the longest is {longest.Label} ({longest.Ms / total:P0}).";
-        });
+            $"{cell.Setup.Label}: {cell.Rows:N0} rows are searchable after {cell.Samples.Of("all_visible_ms").Mean().Format("ms")}; "
+            + $"{Findings.Longest("phase", s_phases.Select(phase => (phase.Label, cell.Samples.Of(phase.Metric))))}.");
         return new(
             "replay-phases",
             "Where recovery time goes",
@@ -145,8 +141,8 @@ internal sealed class Replay() : Experiment(Key, order: 2)
             Entries: Statistics.Fit(Restarts(setup, "replayed_entries", 1)))).ToList();
         var findings = fits.Select(f => f.Bytes is not { } fit
             ? $"{f.Label}: too few restarts to fit a line."
-            : $"{f.Label}: {fit.Slope} ms per MB, R² = {fit.RSquared:F2}"
-                + (fit.Slope.Low > 0 ? "." : "; the growth does not exceed the noise."));
+            : fit.Slope.Low > 0 ? $"{f.Label}: {fit.Slope} ms per MB, R² = {fit.RSquared:F2}."
+            : $"{f.Label}: the growth does not exceed the noise; it is at most {Statistics.Format(fit.Slope.High)} ms per MB.");
         return new(
             "replay-slope",
             "Replay time against the length of the log",

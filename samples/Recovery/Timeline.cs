@@ -6,7 +6,7 @@ namespace MiniMilvus.Recovery;
 internal sealed class Timeline() : Experiment("timeline", order: 1)
 {
     private const int InsertsPerSecond = 300;
-    private const double WarmUpSeconds = 1, SecondsBefore = 1;
+    private const double WarmUpSeconds = 0.3, SecondsBefore = 1;
 
     /// <summary>A bucket acknowledges every 200 ms. Other widths would beat against that.</summary>
     private const double BinSeconds = 0.2;
@@ -33,6 +33,12 @@ internal sealed class Timeline() : Experiment("timeline", order: 1)
 
         // The load must outlast the outage, and the first start predicts how long the second will take.
         var secondsAfter = Math.Ceiling(trial.Clock.Now - launched) + (trial.Run.IsQuick ? 2 : 3);
+        await using (var scratch = await TestCollection.CreateAsync(server, trial.Seed, rows: 0, ct))
+        {
+            await trial.WarmUpAsync(server, round =>
+                [trial.LoadAsync(new(InsertsPerSecond, 0, round), async _ => (await scratch.InsertAsync(1, ct)).Key >= 0, ct)], ct);
+        }
+
         var collection = await TestCollection.CreateAsync(server, trial.Seed, rows: 0, ct);
         var killing = new TaskCompletionSource<double>();
         var crash = CrashAsync();
@@ -89,9 +95,11 @@ internal sealed class Timeline() : Experiment("timeline", order: 1)
             $"Inserts of one row are due {InsertsPerSecond} times per second, also while the server is down. Those that fail or are due "
             + "during the outage are sent as soon as the new process is ready, without a reconnect backoff. Throughput is plotted when "
             + "the acknowledgment arrives, so the backlog appears as a spike. Latency is plotted when the insert was due and includes its "
-            + "whole wait. Each row shows the repeat with the median outage. The log stores of a quorum keep running.",
-            string.Join(' ', setups.Select(s => $"{s.Key.Label}: no insert is acknowledged for {s.Of("outage_ms").Mean().Format("ms")}, "
-                + $"and the backlog is cleared {s.Of("drained_ms").Mean().Format("ms")} after the kill.")),
+            + "whole wait. Each row shows the repeat with the median outage. The log stores of a quorum keep running. Only the first "
+            + "process is warmed up, and the log that the second recovers may still hold the inserts of that warm-up.",
+            string.Join(' ', setups.Select(s => $"{s.Key.Label}: no insert is acknowledged for {s.Of("outage_ms").Mean().Format("ms")}."))
+            + samples.Of("outage_ms").Ranking() + " From the kill until the backlog is cleared: "
+            + string.Join("; ", setups.Select(s => $"{s.Key.Label} {s.Of("drained_ms").Mean().Format("ms")}")) + ".",
             [.. setups.SelectMany(Panels)])
         {
             Table =

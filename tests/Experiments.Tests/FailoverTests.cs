@@ -44,7 +44,16 @@ public sealed class FailoverTests
         Assert.Equal([Failover.NoFault, Killed], panel.Y.Categories);
         Assert.Equal([250, 250, 500], panel.Marks.Cast<Bars>().Select(bars => bars.Values[1]!.Value.Value));
         Assert.Equal([Backends.Quorum, Killed, "1,000", "8,000"], figure.Table[2][..4]);
-        Assert.Contains("125 ms with no fault, 1,000 ms for kill -9 of streaming node", figure.Finding, StringComparison.Ordinal);
+        Assert.Contains("125 ms with no fault, 500 to 8,000 ms for kill -9. No difference", figure.Finding, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Finding_names_only_the_faults_whose_gap_exceeds_the_noise()
+    {
+        (string Fault, double Seconds)[] gaps = [(Failover.NoFault, 0.1), (Killed, 3), ("kill -9: data node", 0.12)];
+        var samples = Enumerable.Range(1, 3).SelectMany(r => gaps.SelectMany(g => Record(r, g.Fault, new Gap(0, g.Seconds * r), [])));
+
+        Assert.EndsWith("no fault: kill -9 of streaming node.", new Failover().Plot([.. samples]).Single().Finding);
     }
 
     [Theory]

@@ -30,6 +30,9 @@ public sealed class FreshnessProgramTests : IDisposable
             Directory.GetFileSystemEntries(Folder).Select(Path.GetFileName).Order(StringComparer.Ordinal));
         Assert.All(Directory.GetFiles(Folder, "*.svg"), file => Assert.Contains("simulated", File.ReadAllText(file)));
 
+        // One second is too short for two windows, so this shows that every experiment has a warm-up.
+        Assert.All(Directory.GetFiles(Folder, "*.svg"), file => Assert.Contains("did not stabilize", File.ReadAllText(file)));
+
         var lines = await File.ReadAllLinesAsync(Path.Combine(_output, "freshness.csv"));
         Assert.Equal("rows_per_second,level,probes,visible_p50_ms,visible_p99_ms,visible_max_ms,found_at_first_look,ack_p50_ms", lines[0]);
         Assert.Matches(@"^0,Strong,3,NaN,NaN,\d+\.\d{3},1\.000,NaN$", lines[1]);
@@ -137,7 +140,7 @@ public sealed class FreshnessProgramTests : IDisposable
     }
 
     private Process Start(params string[] arguments) => Process.Start(
-        new ProcessStartInfo("dotnet", [typeof(Visibility).Assembly.Location, "--output", _output, .. arguments])
+        new ProcessStartInfo("dotnet", [typeof(Visibility).Assembly.Location, "--output", _output, "--warm-up", "1", .. arguments])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

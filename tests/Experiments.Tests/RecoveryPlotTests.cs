@@ -12,7 +12,7 @@ public sealed class RecoveryPlotTests
     {
         var figures = new Replay().Plot(ReplaySamples(s_local)).ToList();
 
-        Assert.Contains("the longest is index", figures[0].Finding, StringComparison.Ordinal);
+        Assert.Contains("the longest phase is \"index\"", figures[0].Finding, StringComparison.Ordinal);
         Assert.Equal(["local", "3 [3, 3]", "0.75 [0.75, 0.75]", "20", "1.00"], figures[1].Table[1]);
     }
 
@@ -51,9 +51,11 @@ public sealed class RecoveryPlotTests
 
     [Fact]
     public void The_checkpoint_finding_compares_the_longest_interval_with_the_shortest() => Assert.Equal(
-        "local: shortening the interval from 9,000 to 1,000 rows takes the replay from 9 MB to 1 MB, recovery from 90 ms to 10 ms and "
-        + "writes from 1 MB to 9 MB.",
-        new Checkpoints().Plot(CheckpointSamples(s_local)).Single().Finding);
+        "local: as the interval shrinks from 9,000 to 1,000 rows, the replayed log falls from 9 [9, 9] MB to 1 [1, 1] MB. Recovery time "
+        + "shows no measurable difference, at 240 [0, 875] ms and 160 [0, 795] ms. The amount written rises from 1 [1, 1] MB to "
+        + "9 [9, 9] MB.",
+        new Checkpoints().Plot(CheckpointSamples(s_local)
+            .ConvertAll(s => s.Metric == "recovery_ms" ? s with { Value = s.Value + (100 * s.Repeat) } : s)).Single().Finding);
 
     [Theory]
     [InlineData(true)]

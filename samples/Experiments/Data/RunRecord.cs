@@ -15,6 +15,9 @@ internal sealed record RunRecord(string Program, string Commit, DateTimeOffset S
     /// <summary>What limits the results: skipped experiments, unreachable rates, the error that ended a failed run.</summary>
     public IReadOnlyList<string> Notes { get; init; } = [];
 
+    /// <summary>For each experiment, the setups on which a warm-up reached its time limit.</summary>
+    public IReadOnlyDictionary<string, string[]> UnstableSetups { get; init; } = new Dictionary<string, string[]>();
+
     /// <summary>Every server setting before sweeps and the experiments' own changes, with secrets masked.</summary>
     public IReadOnlyDictionary<string, string> ServerSettings { get; init; } = new Dictionary<string, string>();
 

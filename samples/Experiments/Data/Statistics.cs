@@ -10,6 +10,9 @@ internal readonly record struct Estimate(double Value, double Low, double High)
 
     public bool HasInterval => !double.IsNaN(Low);
 
+    /// <summary>For a percentile of a single repeat: its lowest and highest value among the four quarters of that repeat.</summary>
+    public (double Min, double Max)? Range { get; init; }
+
     public override string ToString() => HasInterval
         ? $"{Statistics.Format(Value)} [{Statistics.Format(Low)}, {Statistics.Format(High)}]"
         : Statistics.Format(Value);
@@ -34,13 +37,21 @@ internal static class Statistics
     /// <summary>Null if there are too few samples. The interval is computed on a log scale, because latencies vary by factors.</summary>
     public static Estimate? Percentile(this IEnumerable<Sample> samples, double percent)
     {
-        var sorted = samples.OrderBy(s => s.Value).ToList();
+        var all = samples.ToList();
+        var sorted = all.OrderBy(s => s.Value).ToList();
         if (Percentile(sorted.Select(s => s.Value), percent) is not { } value)
         {
             return null;
         }
 
         var parts = LeaveOneRepeatOut(sorted, values => Rank(values, percent));
+        if (parts.Count == 0)
+        {
+            var quarters = all.Index().GroupBy(s => 4 * s.Index / all.Count, s => s.Item.Value)
+                .Select(quarter => Rank([.. quarter.Order()], percent)).ToList();
+            return (Estimate)value with { Range = (quarters.Min(), quarters.Max()) };
+        }
+
         if (value <= 0 || parts.Exists(part => part <= 0))
         {
             return new(value, value - HalfWidth(parts), value + HalfWidth(parts));
@@ -87,11 +98,16 @@ internal static class Statistics
         : value.ToString("#,0." + new string('#', Math.Clamp(2 - (int)Math.Floor(Math.Log10(Math.Abs(value))), 0, 9)),
             CultureInfo.InvariantCulture);
 
-    /// <summary>The value with its unit, for the text of a finding.</summary>
-    public static string Format(this Estimate? estimate, string unit) =>
-        estimate is { } e ? $"{Format(e.Value)} {unit}" : "unknown (too few samples)";
+    /// <summary>The value with its unit and its uncertainty, for the text of a finding.</summary>
+    public static string Format(this Estimate? estimate, string unit) => estimate switch
+    {
+        null => "unknown (too few samples)",
+        { HasInterval: true } => $"{estimate} {unit}",
+        { Range: var (min, max) } when Format(min) != Format(max) => $"{Format(min)} to {Format(max)} {unit} (one repeat)",
+        _ => $"{estimate} {unit} (one repeat)",
+    };
 
-    private static double Rank(List<double> sorted, double percent) => sorted[(int)Math.Ceiling(percent * sorted.Count / 100) - 1];
+    public static double Rank(List<double> sorted, double percent) => sorted[(int)Math.Ceiling(percent * sorted.Count / 100) - 1];
 
     private static List<double> LeaveOneRepeatOut(List<Sample> samples, Func<List<double>, double> statistic)
     {

@@ -2,7 +2,8 @@ using System.Collections.Concurrent;
 
 namespace MiniMilvus.Experiments;
 
-/// <param name="Seconds">The measured period. Requests of the warm-up before it are sent but not reported.</param>
+/// <param name="WarmUpSeconds">A lead-in that fills the queues and is not reported. It does not replace a <see cref="WarmUp"/>.</param>
+/// <param name="Seconds">The measured period.</param>
 internal sealed record Schedule(double PerSecond, double WarmUpSeconds, double Seconds);
 
 /// <param name="Index">Counts all requests from 0, including those of the warm-up.</param>

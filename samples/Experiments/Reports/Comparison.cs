@@ -36,8 +36,7 @@ internal static class Comparison
         string[] violations = [.. recordA.Violations.Select(v => $"A: {v}"), .. recordB.Violations.Select(v => $"B: {v}")];
         string[] runs = [$"A: {a} ({Report.Summary(recordA, samplesA.Count)})", $"B: {b} ({Report.Summary(recordB, samplesB.Count)})"];
         var summary = Summarize(common, onlyA, onlyB);
-        var changes = common.Where(d => d.Verdict is Verdict.ExceedsNoise or Verdict.ConstantButDifferent).OrderBy(d => d.Verdict)
-            .Select(Row).ToList();
+        var changes = common.Where(d => d.IsMeasurable).OrderBy(d => d.Verdict).Select(Row).ToList();
         var properties = DifferentProperties(recordA, recordB);
         var (title, page) = ($"MiniMilvus: {program}, A against B", Path.Combine(folder, Report.FileName));
         File.WriteAllText(page, Html.Page(title,

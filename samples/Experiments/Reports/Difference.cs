@@ -25,6 +25,8 @@ internal sealed record Difference(Cell Cell, double A, double B, int RepeatsA, i
 {
     private const double FalseDiscoveryRate = 0.05;
 
+    public bool IsMeasurable => Verdict is Verdict.ExceedsNoise or Verdict.ConstantButDifferent;
+
     /// <returns>The cells that both runs have, and the numbers of cells that only one has.</returns>
     public static (List<Difference> Common, int OnlyA, int OnlyB) Between(
         IReadOnlyList<Sample> a, IReadOnlyList<Sample> b, IReadOnlyList<Experiment> experiments)
@@ -35,12 +37,7 @@ internal sealed record Difference(Cell Cell, double A, double B, int RepeatsA, i
         var common = cellsA.Where(cell => cellsB.Contains(cell.Key)).Select(cell => Test(cell.Key, [.. cell], [.. cellsB[cell.Key]]))
             .OrderBy(d => d.Cell.Experiment).ThenBy(d => d.Cell.Setup.Label).ThenBy(d => d.Cell.Metric).ThenBy(d => d.Cell.Series)
             .ThenBy(d => d.Cell.X).ToList();
-
-        // Benjamini-Hochberg: the threshold is the largest p-value that is at most its rank's share of the rate.
-        var tested = common.Select(d => d.P).Where(double.IsFinite).Order().ToList();
-        var threshold = tested.Where((p, rank) => p <= FalseDiscoveryRate * (rank + 1) / tested.Count).LastOrDefault(-1);
-        return (common.ConvertAll(d => d.P <= threshold ? d with { Verdict = Verdict.ExceedsNoise } : d),
-            cellsA.Count - common.Count, cellsB.Count - common.Count);
+        return (Judge(common), cellsA.Count - common.Count, cellsB.Count - common.Count);
 
         static ILookup<string, Setup> Setups(IReadOnlyList<Sample> run) =>
             run.DistinctBy(s => (s.Experiment, s.Setup)).ToLookup(s => s.Experiment, s => s.Setup);
@@ -54,6 +51,18 @@ internal sealed record Difference(Cell Cell, double A, double B, int RepeatsA, i
                 s.Experiment, paired.GetValueOrDefault(s.Experiment, s.Setup), s.Series,
                 timelines.Contains(s.Experiment) ? null : s.X, s.Metric));
         }
+    }
+
+    /// <summary>Tests the pairs that one finding compares. Each side needs at least one sample.</summary>
+    public static List<Difference> Between(IEnumerable<(List<Sample> A, List<Sample> B)> pairs) =>
+        Judge([.. from pair in pairs let s = pair.A[0] select Test(new(s.Experiment, s.Setup, s.Series, s.X, s.Metric), pair.A, pair.B)]);
+
+    /// <summary>Benjamini-Hochberg: the threshold is the largest p-value that is at most its rank's share of the rate.</summary>
+    private static List<Difference> Judge(List<Difference> all)
+    {
+        var tested = all.Select(d => d.P).Where(double.IsFinite).Order().ToList();
+        var threshold = tested.Where((p, rank) => p <= FalseDiscoveryRate * (rank + 1) / tested.Count).LastOrDefault(-1);
+        return all.ConvertAll(d => d.P <= threshold ? d with { Verdict = Verdict.ExceedsNoise } : d);
     }
 
     private static Difference Test(Cell cell, List<Sample> samplesA, List<Sample> samplesB)

@@ -13,7 +13,12 @@ internal static class Report
     private static readonly string[] Method =
     [
         "Load is open-loop: requests are sent on a schedule, whether or not earlier ones have been answered, and each is timed from when "
-            + "it was due. A stall therefore counts against every request that it delays. Requests of the warm-up are not reported.",
+            + "it was due. A stall therefore counts against every request that it delays.",
+        "Before latency is measured, a warm-up repeats the same kinds of requests until their latency is stable and the JIT compiler is "
+            + "idle. A footnote names the setups on which it reached its time limit first. A restarted process is measured cold.",
+        "A finding states a difference only if Welch's t-test on the repeats shows it, with false discoveries held to 5 %. "
+            + "\"No difference was measurable\" does not mean that there is none. A median from one repeat is given as the range of the "
+            + "medians of its four quarters; another repeat may fall outside that range.",
         "Each repeat visits the setups in a new random order, so a machine that slows down widens the intervals instead of biasing "
             + "one setup.",
         "Error bars and numbers in brackets are 95 % confidence intervals. Unless a caption says otherwise, they come from the variation "
@@ -108,7 +113,7 @@ internal static class Report
             ("cores", machine.Cores), ("memory (GiB)", Statistics.Format(machine.MemoryBytes / Math.Pow(2, 30))),
             ("runtime", machine.Runtime), ("seed", run.Seed), ("repeats", run.Repeats), ("quick", run.IsQuick ? "yes" : "no"),
             ("experiments", string.Join(", ", run.Experiments)), ("backends", string.Join(", ", run.Backends)),
-            ("address", run.Address), ("S3 endpoint", run.S3),
+            ("warm-up limit (s)", run.WarmUpSecondsMax), ("address", run.Address), ("S3 endpoint", run.S3),
             ("simulated bucket latency (ms)", run.Backends.Contains(Backends.SimulatedBucket) ? run.BucketLatencyMs : null),
             .. run.Set.Select(s => ($"--set {s.Key}", s.Value)),
             .. run.Sweep.Select(s => ($"--sweep {s.Key}", string.Join(", ", s.Value))),
@@ -127,6 +132,11 @@ internal static class Report
 
     private static IEnumerable<string> Footnotes(List<Sample> samples, RunRecord[] runs)
     {
+        if (runs.SelectMany(run => run.UnstableSetups.GetValueOrDefault(samples[0].Experiment, [])).Distinct().ToList() is [_, ..] unstable)
+        {
+            yield return $"The warm-up did not stabilize on {string.Join("; ", unstable)}, so the results may include startup costs.";
+        }
+
         if (samples.Exists(s => s.Setup.Backend == Backends.SimulatedBucket))
         {
             var latencies = runs.Where(run => runs.Length == 1 || run.Settings.Backends.Contains(Backends.SimulatedBucket))

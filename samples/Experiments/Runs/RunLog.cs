@@ -8,6 +8,7 @@ internal sealed class RunLog
     private readonly List<string> _violations = [];
     private readonly OrderedDictionary<string, string> _notes = [];
     private readonly Dictionary<string, SortedSet<string>> _changed = [];
+    private readonly HashSet<(string Experiment, string Setup)> _unstable = [];
 
     public List<Sample> Samples { get; } = [];
 
@@ -39,6 +40,16 @@ internal sealed class RunLog
         }
     }
 
+    public void Unstable(Experiment experiment, Setup setup)
+    {
+        lock (_lock)
+        {
+            _unstable.Add((experiment.Name, setup.Label));
+            _notes["warm-up"] = $"not stable within its time limit in {string.Join(", ", _unstable.Select(u => u.Experiment).Distinct())}, "
+                + "so those results may include startup costs; raise --warm-up";
+        }
+    }
+
     public RunRecord Complete(RunRecord record)
     {
         lock (_lock)
@@ -47,6 +58,7 @@ internal sealed class RunLog
             {
                 Violations = [.. _violations],
                 Notes = [.. _notes.Select(note => $"{note.Key}: {note.Value}")],
+                UnstableSetups = _unstable.GroupBy(u => u.Experiment, u => u.Setup).ToDictionary(g => g.Key, g => g.ToArray()),
                 ExperimentSettings = _changed.Where(c => c.Value.Count > 0).ToDictionary(c => c.Key, c => c.Value.ToArray()),
             };
         }

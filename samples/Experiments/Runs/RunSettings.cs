@@ -9,6 +9,9 @@ internal sealed record RunSettings
 
     public int Repeats { get; init; } = 1;
 
+    /// <summary>The time limit of each <see cref="WarmUp"/>.</summary>
+    public int WarmUpSecondsMax { get; init; }
+
     public IReadOnlyList<string> Experiments { get; init; } = [];
 
     public IReadOnlyList<string> Backends { get; init; } = [];

@@ -1,5 +1,3 @@
-using MiniMilvus.Client;
-
 namespace MiniMilvus.Experiments;
 
 /// <summary>The servers of one setup in one repeat. Only one runs at a time, so they do not compete for the processor.</summary>
@@ -9,16 +7,11 @@ internal sealed class ServerPool(RunSettings run, string backend, IReadOnlyDicti
 {
     private Server? _shared;
 
-    public async Task<Server> SharedAsync(CancellationToken ct)
-    {
-        if (_shared is null)
-        {
-            _shared = backend == Backends.External ? new Server(run.Address!) : await StartAsync(new Dictionary<string, string>(), ct);
-            await WarmUpAsync(_shared, run.IsQuick ? 1 : 3, ct);
-        }
+    /// <summary>Whether the warm-up of the shared server became stable; null before it has run.</summary>
+    public bool? IsSharedStable { get; set; }
 
-        return _shared;
-    }
+    public async Task<Server> SharedAsync(CancellationToken ct) =>
+        _shared ??= backend == Backends.External ? new Server(run.Address!) : await StartAsync(new Dictionary<string, string>(), ct);
 
     public async Task<OwnServer> StartAsync(IReadOnlyDictionary<string, string> own, CancellationToken ct)
     {
@@ -46,19 +39,7 @@ internal sealed class ServerPool(RunSettings run, string backend, IReadOnlyDicti
     public async ValueTask DisposeAsync()
     {
         var shared = _shared;
-        _shared = null;
+        (_shared, IsSharedStable) = (null, null);
         await (shared?.DisposeAsync() ?? ValueTask.CompletedTask);
-    }
-
-    /// <summary>Lets the JIT compiler optimize the paths of inserts and searches in both processes.</summary>
-    private async Task WarmUpAsync(Server server, double seconds, CancellationToken ct)
-    {
-        await using var collection = await TestCollection.CreateAsync(server, run.Seed, rows: 0, ct);
-        await new OpenLoop(Clock.Real, run.Seed).RunAsync(new(300, seconds, 0), async _ =>
-        {
-            var (key, timestamp) = await collection.InsertAsync(1, ct);
-            await collection.UpsertAsync(key, 1, ct);
-            return await collection.FindsAsync(key, ConsistencyLevel.Strong, timestamp, ct);
-        }, ct);
     }
 }

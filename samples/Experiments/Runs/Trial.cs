@@ -1,3 +1,6 @@
+using System.Runtime;
+using MiniMilvus.Client;
+
 namespace MiniMilvus.Experiments;
 
 /// <summary>One repeat of one experiment on one setup: gives the experiment its server and takes its measurements.</summary>
@@ -19,10 +22,36 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
 
     public IReadOnlyList<Sample> Samples => _samples;
 
-    /// <summary>A warmed-up server that other trials also use. The run disposes of it.</summary>
-    public Task<Server> SharedServerAsync(CancellationToken ct) => servers.SharedAsync(ct);
+    /// <summary>A server that other trials also use, warmed up with inserts, upserts and searches. The run disposes of it.</summary>
+    public async Task<Server> SharedServerAsync(CancellationToken ct)
+    {
+        var server = await servers.SharedAsync(ct);
+        if (!(servers.IsSharedStable ??= await WarmUpSharedAsync(server, ct)))
+        {
+            log.Unstable(experiment, setup);
+        }
 
-    /// <summary>A new server with further settings. The experiment disposes of it.</summary>
+        return server;
+    }
+
+    /// <summary>Runs a <see cref="WarmUp"/> and returns whether it became stable. If not, the report says so.</summary>
+    /// <param name="server">Its compiler is watched if it is an <see cref="OwnServer"/>.</param>
+    /// <param name="round">Starts one load for each path that will be measured, to run for the given seconds.</param>
+    public async Task<bool> WarmUpAsync(Server? server, Func<double, Task<LoadResult>[]> round, CancellationToken ct)
+    {
+        var isStable = await new WarmUp(Clock, run.WarmUpSecondsMax, CompiledMethodsAsync).RunAsync(round);
+        if (!isStable)
+        {
+            log.Unstable(experiment, setup);
+        }
+
+        return isStable;
+
+        async Task<long> CompiledMethodsAsync() =>
+            JitInfo.GetCompiledMethodCount() + (server is OwnServer own ? await own.GaugeAsync("dotnet.jit.compiled_methods", ct) : 0);
+    }
+
+    /// <summary>A new server with further settings. The experiment warms it up and disposes of it.</summary>
     public Task<OwnServer> StartServerAsync(IReadOnlyDictionary<string, string> settings, CancellationToken ct)
     {
         log.Changed(experiment, settings);
@@ -70,4 +99,26 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
 
     /// <summary>Tells the reader of the report about a limitation. Repeats of a subject on a setup are suppressed.</summary>
     public void Note(string subject, string text) => log.Note($"{experiment.Name}, {setup.Label}: {subject}", text);
+
+    private async Task<bool> WarmUpSharedAsync(Server server, CancellationToken ct)
+    {
+        const int Rows = 2_000, BatchRows = 20;
+        ConsistencyLevel[] levels =
+            [ConsistencyLevel.Strong, ConsistencyLevel.BoundedStaleness, ConsistencyLevel.Session, ConsistencyLevel.Eventually];
+        await using var scratch = await TestCollection.CreateAsync(server, Seed, Rows, ct);
+        return await WarmUpAsync(
+            server, seconds => [LoadAsync(new(200, 0, seconds), ProbeAsync, ct), LoadAsync(new(100, 0, seconds), RewriteAsync, ct, 1)], ct);
+
+        async Task<bool> ProbeAsync(Request request)
+        {
+            var (key, timestamp) = await scratch.InsertAsync(1, ct);
+            return await scratch.FindsAsync(key, levels[request.Index % levels.Length], timestamp, ct);
+        }
+
+        async Task<bool> RewriteAsync(Request request)
+        {
+            await scratch.UpsertAsync(request.Index * BatchRows % Rows, BatchRows, ct);
+            return true;
+        }
+    }
 }
