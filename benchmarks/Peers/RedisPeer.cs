@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Experiments;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.Peers;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using MiniMilvus.Benchmarks.Peers;
+using MiniMilvus.Experiments;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
@@ -65,7 +66,8 @@ internal sealed class RedisServer(PeerProcess process, RespConnection[] connecti
     {
         var options = $"COUNT {k} EF {ef} {mode}";
         byte[][] commands = [.. Enumerable.Range(0, Dataset.Queries).Select(query => Command("VSIM", data.Query(query), options))];
-        return Task.FromResult<VectorSearch>((client, query) => connections[client].CallForIntegersAsync(commands[query]));
+        return Task.FromResult<VectorSearch>(async (client, query) =>
+            [.. (await connections[client].CallForValuesAsync(commands[query], replies: 1))[0].Select(int.Parse)]);
     }
 
     public ValueTask DisposeAsync()

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.Measuring;
+using ProcessTree = MiniMilvus.Experiments.ProcessTree;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
 

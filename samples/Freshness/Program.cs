@@ -1,4 +1,5 @@
 using MiniMilvus.Freshness;
+using MiniMilvus.Freshness.Runbooks;
 
 return await new SampleProgram(
     "Freshness",
@@ -8,4 +9,5 @@ return await new SampleProgram(
     RunOptions.Text(Saturation.RatesOption, "A,B,C", "saturation: the rates to offer, in rows/s (default: rising until saturation)"))
 {
     Validate = Saturation.Validate,
+    Commands = [new RunbookCommand()],
 }.RunAsync(args);

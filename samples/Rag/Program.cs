@@ -3,10 +3,13 @@ using Grpc.Core;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag;
+using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Terminal;
 using Spectre.Console;
 
-return await RagOptions.Command(DefaultDataFolder(), RunAsync).Parse(args).InvokeAsync();
+return args is [FolderEmbedding.Option, var documents, var file]
+    ? await FolderEmbedding.RunAsync(documents, file, Console.Error)
+    : await RagOptions.Command(DefaultDataFolder(), RunAsync).Parse(args).InvokeAsync();
 
 // In a checkout its own data folder, which git ignores; elsewhere one in the working folder.
 static string DefaultDataFolder()

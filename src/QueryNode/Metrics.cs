@@ -53,6 +53,9 @@ internal sealed class QueryNodeMetrics : IDisposable
             "{segment}", "flushed segments that are in memory or mapped");
         _meter.CreateObservableGauge("minimilvus_querynode_cold_segments", () => shards().Sum(s => (long)s.Cold.Length),
             "{segment}", "flushed segments that are read on demand");
+        _meter.CreateObservableGauge(
+            "minimilvus_querynode_deleted_rows", () => shards().SelectMany(s => s.Segments).Sum(s => (long)s.Deletes.Count),
+            "{row}", "deleted rows that growing and resident segments still hold");
     }
 
     /// <summary>The lag of the slowest shard behind the clock.</summary>

@@ -59,4 +59,11 @@ internal sealed record Dots(string Label, IReadOnlyList<Point> Points) : Mark(La
 internal sealed record Bars(string Label, IReadOnlyList<Estimate?> Values) : Mark(Label);
 
 /// <summary>Vertical lines that mark moments in a timeline.</summary>
-internal sealed record Events(string Label, IReadOnlyList<double> Times) : Mark(Label);
+internal sealed record Events(string Label, IReadOnlyList<double> Times) : Mark(Label)
+{
+    /// <summary>Off for frequent events, which then have only a marker at the top.</summary>
+    public bool HasRules { get; init; } = true;
+}
+
+/// <summary>Shaded periods of a timeline.</summary>
+internal sealed record Bands(string Label, IReadOnlyList<(double From, double To)> Periods) : Mark(Label);

@@ -67,11 +67,11 @@ internal static class FigureSvg
             foreach (var mark in entry.DistinctBy(mark => mark.GetType()))
             {
                 var (color, fill, center) = (palette.Color(mark), palette.Fill(mark), x + (key / 2));
-                if (mark is Bars)
+                if (mark is Bars or Bands)
                 {
                     canvas.DrawRectangle(new(center - 6, middle - 6, 12, 12), fill, color, 0.8, Mode);
                 }
-                else if (mark is Line or Events)
+                else if (mark is Line or Events { HasRules: true })
                 {
                     ScreenPoint[] ends = mark is Line
                         ? [new(x, middle), new(x + key, middle)]
@@ -79,9 +79,9 @@ internal static class FigureSvg
                     canvas.DrawLine(ends, color, mark is Line ? 1.8 : 1, Mode, mark is Line ? palette.Dashes(mark) : null, LineJoin.Round);
                 }
 
-                if (mark is not (Bars or Line { HasMarkers: false }))
+                if (mark is not (Bars or Bands or Line { HasMarkers: false }))
                 {
-                    var at = new ScreenPoint(center, mark is Events ? middle - 4 : middle);
+                    var at = new ScreenPoint(center, mark is Events { HasRules: true } ? middle - 4 : middle);
                     canvas.DrawMarker(at, palette.Shape(mark), null, 2.8, fill, color, 1, Mode);
                 }
             }

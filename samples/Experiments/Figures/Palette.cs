@@ -49,8 +49,8 @@ internal sealed class Palette(IReadOnlyList<Mark> marks)
     public MarkerType Shape(Mark mark) => Shapes[(Hue(mark) + (Dash(mark) / 2)) % Shapes.Length];
 
     /// <summary>Bars and markers have no dash pattern: bars become paler instead, and markers hollow.</summary>
-    public OxyColor Fill(Mark mark) =>
-        mark is Bars ? OxyColor.FromAColor(Opacities[Dash(mark)], Color(mark)) : Dash(mark) % 2 == 0 ? Color(mark) : Paper;
+    public OxyColor Fill(Mark mark) => mark is Bands ? OxyColor.FromAColor(26, Color(mark))
+        : mark is Bars ? OxyColor.FromAColor(Opacities[Dash(mark)], Color(mark)) : Dash(mark) % 2 == 0 ? Color(mark) : Paper;
 
     private int Dash(Mark mark) => Math.Max(0, _dashes.IndexOf(mark.Dash)) % Patterns.Length;
 

@@ -66,7 +66,7 @@ internal sealed class PanelPlot
             Axes = { _x, _y }, Padding = new(0), PlotMargins = new(LabelSpace), PlotAreaBorderThickness = new(0),
             TextColor = Palette.Ink, DefaultFontSize = SvgCanvas.FontSize,
         };
-        _panel.Marks.OrderBy(mark => mark is not Events).SelectMany(SeriesOf).ToList().ForEach(model.Series.Add);
+        _panel.Marks.OrderBy(mark => mark is not (Events or Bands)).SelectMany(SeriesOf).ToList().ForEach(model.Series.Add);
         var isEmpty = _bars.Count == 0 && !_points.Exists(p => Place(p).IsDefined());
         if (isEmpty)
         {
@@ -134,7 +134,17 @@ internal sealed class PanelPlot
                 var rules = new LineSeries { Color = OxyColor.FromAColor(150, color), StrokeThickness = 1 };
                 rules.Points.AddRange(times.SelectMany(x => new[] { new(x, _y.Minimum), new(x, _y.Maximum), DataPoint.Undefined }));
                 line.Points.AddRange(times.Select(x => new DataPoint(x, _y.Maximum)));
-                return [rules, line];
+                return events.HasRules ? [rules, line] : [line];
+            case Bands bands:
+                // Adjacent periods are joined, because their edges would show.
+                var (starts, ends) = (bands.Periods.Select(p => p.From).ToList(), bands.Periods.Select(p => p.To).ToList());
+                var shade = new RectangleBarSeries { FillColor = fill, StrokeThickness = 0 };
+                foreach (var (from, to) in starts.Except(ends).Zip(ends.Except(starts)))
+                {
+                    shade.Items.Add(new(_x.Place(from), _y.Minimum, _x.Place(to), _y.Maximum) { Title = "" });
+                }
+
+                return [shade];
             case Bars:
                 var bars = new RectangleBarSeries { FillColor = fill, StrokeColor = color, StrokeThickness = 0.8 };
                 foreach (var bar in _bars.Where(b => ReferenceEquals(b.Mark, mark) && !double.IsNaN(_x.Place(b.End.Value))))

@@ -4,24 +4,24 @@ namespace MiniMilvus.Experiments;
 /// A vector for every key, computed from the key and a seed, so that any row can be verified without storing it. Like real embeddings, the
 /// vectors have a low intrinsic dimension.
 /// </summary>
-internal sealed class SyntheticVectors(int seed)
+internal sealed class SyntheticVectors(int seed, int dimension = SyntheticVectors.Dimension)
 {
     public const int Dimension = 128;
     private const int IntrinsicDimension = 24;
 
-    private readonly float[] _basis = [.. Enumerable.Range(0, IntrinsicDimension * Dimension).Select(i => Noise(seed, -1, i))];
+    private readonly float[] _basis = [.. Enumerable.Range(0, IntrinsicDimension * dimension).Select(i => Noise(seed, -1, i))];
 
     /// <summary>The vectors of consecutive keys, one after the other.</summary>
     public float[] Of(long firstKey, int count = 1)
     {
-        var vectors = new float[count * Dimension];
+        var vectors = new float[count * dimension];
         for (var row = 0; row < count; row++)
         {
-            var vector = vectors.AsSpan(row * Dimension, Dimension);
+            var vector = vectors.AsSpan(row * dimension, dimension);
             for (var axis = 0; axis < IntrinsicDimension; axis++)
             {
                 System.Numerics.Tensors.TensorPrimitives.MultiplyAdd(
-                    _basis.AsSpan(axis * Dimension, Dimension), Noise(seed, firstKey + row, axis), vector, vector);
+                    _basis.AsSpan(axis * dimension, dimension), Noise(seed, firstKey + row, axis), vector, vector);
             }
         }
 

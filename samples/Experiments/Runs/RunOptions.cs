@@ -111,7 +111,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
         return names;
     }
 
-    private static int? Number(ParseResult parsed, Option<string> option, int min, int max) =>
+    public static int? Number(ParseResult parsed, Option<string> option, int min, int max) =>
         parsed.GetValue(option) is { } text ? Number(option, text, min, max) : null;
 
     private static int Number(Option option, string text, int min, int max) =>
@@ -119,7 +119,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
             ? number
             : throw MiniMilvusException.Invalid($"{option.Name}: expected a whole number from {min} to {max}, found '{text}'");
 
-    private static void Require(bool holds, string message)
+    public static void Require(bool holds, string message)
     {
         if (!holds)
         {

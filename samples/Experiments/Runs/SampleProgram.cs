@@ -15,7 +15,7 @@ namespace MiniMilvus.Experiments;
 internal sealed class SampleProgram(
     string name, string description, Func<RunSettings, IReadOnlyList<Sample>, IEnumerable<string>> summary, params Option<string>[] own)
 {
-    private const int Violated = 1, BadInput = 2, Failed = 3, Interrupted = 130;
+    public const int Violated = 1, BadInput = 2, Failed = 3, Interrupted = 130;
     private static readonly TimeSpan s_cleanUpTimeMax = TimeSpan.FromMinutes(2);
 
     public IReadOnlyList<Experiment> Experiments { get; init; } =
@@ -26,6 +26,9 @@ internal sealed class SampleProgram(
 
     /// <summary>Checks the program's own options; throws if one is invalid.</summary>
     public Action<RunSettings> Validate { get; init; } = _ => { };
+
+    /// <summary>The program's own subcommands.</summary>
+    public List<Command> Commands { get; init; } = [];
 
     public Task<int> RunAsync(string[] args)
     {
@@ -56,6 +59,7 @@ internal sealed class SampleProgram(
         var root = new RootCommand($"{description}\nExit codes: 0 success; 1 a row was lost or duplicated, or a read broke its guarantee; "
             + "2 invalid input; 3 a trial failed; 130 interrupted") { output, compare };
         options.All.ToList().ForEach(root.Options.Add);
+        Commands.ForEach(root.Add);
         root.SetAction((parsed, ct) => MeasureAsync(options.Read(parsed), parsed.GetValue(output)!, ct));
         compare.SetAction(parsed => Comparison.Run(
             name, Experiments, parsed.GetValue(first)!, parsed.GetValue(second)!, parsed.GetValue(output)!, Console.Out));

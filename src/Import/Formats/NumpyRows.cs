@@ -106,7 +106,7 @@ internal sealed class NumpyRows : IRowSource
         }
     }
 
-    private static Sequence ReadList(NumpyHeader header, ReadOnlySpan<byte> row)
+    public static Sequence ReadList(NumpyHeader header, ReadOnlySpan<byte> row)
     {
         switch (header.Kind, header.Size)
         {

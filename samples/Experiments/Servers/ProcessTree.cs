@@ -1,22 +1,22 @@
 using System.Globalization;
 
-namespace MiniMilvus.Benchmarks.VectorServers;
+namespace MiniMilvus.Experiments;
 
-/// <summary>The CPU time and memory of a process and its descendants, from Linux's /proc.</summary>
+/// <summary>The CPU time and memory of a process and its descendants, from Linux's /proc. Elsewhere they are NaN.</summary>
 internal sealed class ProcessTree(int root)
 {
     private const double TicksPerSecond = 100;
 
     /// <summary>Includes children that have exited, such as PostgreSQL's parallel workers. The resolution is 10 ms.</summary>
-    public double CpuSeconds => Members(root).Select(id => Read(id, "stat")).Sum(stat =>
+    public double CpuSeconds => !OperatingSystem.IsLinux() ? double.NaN : Members(root).Select(id => Read(id, "stat")).Sum(stat =>
         stat[(stat.LastIndexOf(')') + 1)..].Split(' ').Skip(12).Take(4).Sum(Number)) / TicksPerSecond;
 
     /// <summary>Includes mapped files. Memory that several of the processes share counts once.</summary>
-    public double ResidentBytes =>
-        Members(root) is { Count: > 1 } all ? all.Sum(id => Bytes(id, "smaps_rollup", "Pss:")) : Bytes(root, "status", "VmRSS:");
+    public double ResidentBytes => !OperatingSystem.IsLinux() ? double.NaN
+        : Members(root) is { Count: > 1 } all ? all.Sum(id => Bytes(id, "smaps_rollup", "Pss:")) : Bytes(root, "status", "VmRSS:");
 
     /// <summary>The kernel records a peak only for each process, so callers sample this while there are several.</summary>
-    public double PeakBytes => Math.Max(ResidentBytes, Bytes(root, "status", "VmHWM:"));
+    public double PeakBytes => !OperatingSystem.IsLinux() ? double.NaN : Math.Max(ResidentBytes, Bytes(root, "status", "VmHWM:"));
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 

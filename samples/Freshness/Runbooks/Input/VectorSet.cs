@@ -1,0 +1,78 @@
+using System.Diagnostics;
+using System.Numerics.Tensors;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Launcher;
+
+namespace MiniMilvus.Freshness.Runbooks;
+
+/// <summary>The vectors and queries of a run.</summary>
+internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
+{
+    private const int SyntheticDimension = 384, QueriesMax = 300, Topics = 32;
+
+    public SimilarityMetricType Metric { get; init; } = SimilarityMetricType.L2;
+
+    public int Dimension => Rows[0].Length;
+
+    /// <summary>All three metrics rank unit vectors in the same order.</summary>
+    public bool HasUnitVectors => Array.TrueForAll(Rows, row => Math.Abs(TensorPrimitives.Norm(row) - 1) < 1e-3);
+
+    /// <summary>A built-in runbook that runs out of vectors reuses them under new keys.</summary>
+    public float[] this[int row] => Rows[row % Rows.Length];
+
+    public static VectorSet Synthetic(int rows)
+    {
+        if (4L * rows * SyntheticDimension > GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2)
+        {
+            throw MiniMilvusException.Invalid($"{rows:N0} synthetic vectors need more than half of this machine's memory");
+        }
+
+        var source = new SyntheticVectors(seed: 1, SyntheticDimension);
+        var all = Enumerable.Range(0, rows + QueriesMax).AsParallel().AsOrdered().Select(key => source.Of(key)).ToArray();
+        Array.ForEach(all, Normalize);
+        return new("synthetic", all[..rows], all[rows..]);
+    }
+
+    /// <summary>Without a file of queries, some of the vectors are held out as queries.</summary>
+    public static async Task<VectorSet> ReadAsync(string vectors, string? queries, int rowsMax, CancellationToken ct)
+    {
+        var rows = await VectorFile.ReadAsync(vectors, queries is null ? int.MaxValue : rowsMax, ct);
+        var asked = queries is null
+            ? Spread(rows, Math.Clamp(rows.Length / 10, 1, QueriesMax))
+            : await VectorFile.ReadAsync(queries, int.MaxValue, ct);
+        return asked[0].Length == rows[0].Length
+            ? new(Path.GetFileName(vectors), [.. rows.Except(asked)], asked)
+            : throw MiniMilvusException.Invalid($"{queries}: expected dimension {rows[0].Length} as in {vectors}, found {asked[0].Length}");
+    }
+
+    /// <summary>Runs the RAG sample, because a reference to its model would add 250 MB of packages to this program's build.</summary>
+    public static async Task EmbedAsync(string folder, string file, CancellationToken ct)
+    {
+        var project = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../../Rag"));
+        var start = new ProcessStartInfo("dotnet", ["run", "-c", "Release", "--project", project, "--", "--embed", folder, file]);
+        await using var embedder = new BackgroundProcess("the RAG sample", start, linesMax: 0, Console.WriteLine);
+        await embedder.Exited.WaitAsync(ct);
+        if (embedder.Process.ExitCode != 0)
+        {
+            throw MiniMilvusException.Invalid($"--text: {embedder.LastError}");
+        }
+    }
+
+    /// <summary>Up to <paramref name="count"/> vectors at equal intervals.</summary>
+    public static float[][] Spread(float[][] vectors, int count) =>
+        count >= vectors.Length ? vectors : [.. Enumerable.Range(0, count).Select(i => vectors[(long)i * vectors.Length / count])];
+
+    public static void Normalize(float[] vector) =>
+        TensorPrimitives.Divide(vector, Math.Max(TensorPrimitives.Norm(vector), float.Epsilon), vector);
+
+    /// <summary>Smaller is nearer. For cosine, the vectors have been normalized.</summary>
+    public float Distance(float[] a, float[] b) =>
+        Metric == SimilarityMetricType.L2 ? TensorPrimitives.Distance(a, b) : -TensorPrimitives.Dot(a, b);
+
+    /// <summary>Orders the rows by the nearest of some sampled centroids, so that they arrive cluster by cluster.</summary>
+    public VectorSet ByTopic()
+    {
+        var centroids = Spread(Rows, Topics);
+        return this with { Rows = [.. Rows.GroupBy(row => centroids.MinBy(centroid => Distance(row, centroid))).SelectMany(g => g)] };
+    }
+}
