@@ -6,7 +6,7 @@ public sealed class WarmUpTests : ReportFixture
     private const int SecondsMax = 30;
     private readonly VirtualClock _clock = new();
     private readonly Random _random = new(1);
-    private double _compilesUntil;
+    private Func<double, double> _compiled = _ => 0;
 
     [Fact]
     public async Task Warm_server_needs_only_two_windows()
@@ -27,19 +27,28 @@ public sealed class WarmUpTests : ReportFixture
     [Fact]
     public async Task Plateau_while_the_compiler_is_busy_is_not_stable()
     {
-        _compilesUntil = 10;
-        Assert.True(await WarmUpAsync(_ => _clock.Now < _compilesUntil ? 8 : 2));
+        _compiled = time => 500 * Math.Min(time, 10);
+        Assert.True(await WarmUpAsync(_ => _clock.Now < 10 ? 8 : 2));
         Assert.InRange(_clock.Now, 10, 20);
     }
 
     [Fact]
-    public async Task Server_that_rejects_every_request_is_not_stable() => Assert.False(await WarmUpAsync(_ => null));
+    public async Task Server_that_rejects_every_request_is_given_up_at_the_limit()
+    {
+        Assert.False(await WarmUpAsync(_ => null));
+        Assert.InRange(_clock.Now, SecondsMax, SecondsMax + 1);
+    }
 
     [Fact]
-    public async Task Latency_that_keeps_growing_ends_at_the_limit()
+    public async Task Latency_that_keeps_doubling_is_not_stable() =>
+        Assert.False(await WarmUpAsync(_ => Math.Pow(2, _clock.Now - 20)));
+
+    [Fact]
+    public async Task Growing_data_and_bursts_of_compilation_do_not_prolong_the_warm_up()
     {
-        Assert.False(await WarmUpAsync(_ => _clock.Now * _clock.Now / 10));
-        Assert.InRange(_clock.Now, SecondsMax, SecondsMax + 1);
+        _compiled = time => (500 * Math.Min(time, 10)) + (400 * Math.Floor(time / 2));
+        Assert.True(await WarmUpAsync(_ => _clock.Now));
+        Assert.InRange(_clock.Now, 10, 14);
     }
 
     [Fact]
@@ -57,7 +66,7 @@ public sealed class WarmUpTests : ReportFixture
     }
 
     private Task<bool> WarmUpAsync(params Func<Request, double?>[] paths) => _clock.DriveAsync(() =>
-        new WarmUp(_clock, SecondsMax, () => Task.FromResult((long)(500 * Math.Min(_clock.Now, _compilesUntil))))
+        new WarmUp(_clock, SecondsMax, () => Task.FromResult((long)_compiled(_clock.Now)))
             .RunAsync(round => Array.ConvertAll(paths, path => LoadAsync(round, path))));
 
     /// <param name="latencyMs">Null rejects the request.</param>

@@ -9,30 +9,32 @@ internal sealed class WarmUp(Clock clock, double secondsMax, Func<Task<long>> co
 {
     private const double RoundSeconds = 0.5;
 
-    /// <summary>A busy compiler finishes several hundred methods per second.</summary>
-    private const int MethodsPerSecondMax = 50;
+    /// <summary>A busy compiler finishes hundreds of methods per round.</summary>
+    private const int IdleMethodsMax = 25;
 
-    /// <summary>The factor by which a percentile may differ between two windows. The tail varies more by chance.</summary>
-    private static readonly (int Percent, double Factor)[] s_tolerances = [(50, 1.2), (90, 1.5)];
+    /// <summary>The factors by which a percentile may change between two windows. It may rise more, because writes add data.</summary>
+    private static readonly (int Percent, double Fall, double Rise)[] s_tolerances = [(50, 1.2, 1.5), (90, 1.5, 2)];
 
     /// <param name="round">Starts one load for each path, to run for the given seconds. Every path must become stable.</param>
     /// <returns>False if the time limit was reached first.</returns>
     public async Task<bool> RunAsync(Func<double, Task<LoadResult>[]> round)
     {
-        var rounds = new List<(LoadResult[] Paths, double End, long Methods)>();
+        var rounds = new List<(LoadResult[] Paths, long Compiled)>();
         for (var end = clock.Now + secondsMax; clock.Now < end;)
         {
-            rounds.Add((await Task.WhenAll(round(RoundSeconds)), clock.Now, await compiledMethods()));
+            var compiled = await compiledMethods();
+            rounds.Add((await Task.WhenAll(round(RoundSeconds)), await compiledMethods() - compiled));
 
             // The windows grow with the warm-up, which averages out periodic work and exposes a slow drift.
-            var window = Math.Max(2, rounds.Count / 5);
+            var window = Math.Clamp(rounds.Count / 5, 2, 6);
             if (rounds.Count < 2 * window)
             {
                 continue;
             }
 
+            // Rare work, such as a seal, causes short bursts of compilation for minutes, so a majority of idle rounds is enough.
             var (before, after) = (rounds[^(2 * window)..^window], rounds[^window..]);
-            if (after[^1].Methods - before[^1].Methods <= MethodsPerSecondMax * (after[^1].End - before[^1].End)
+            if (after.Count(r => r.Compiled <= IdleMethodsMax) > window / 2
                 && Enumerable.Range(0, after[0].Paths.Length)
                     .All(path => Agree(before.ConvertAll(r => r.Paths[path]), after.ConvertAll(r => r.Paths[path]))))
             {
@@ -45,7 +47,7 @@ internal sealed class WarmUp(Clock clock, double secondsMax, Func<Task<long>> co
 
     private static bool Agree(List<LoadResult> before, List<LoadResult> after) => Array.TrueForAll(s_tolerances, tolerance =>
         Latency(before, tolerance.Percent) is { } a && Latency(after, tolerance.Percent) is { } b
-        && Math.Max(a, b) <= tolerance.Factor * Math.Min(a, b));
+        && b >= a / tolerance.Fall && b <= a * tolerance.Rise);
 
     /// <summary>Null if no request succeeded: a server that rejects everything quickly is not warm.</summary>
     private static double? Latency(List<LoadResult> loads, int percent) =>

@@ -22,7 +22,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
     private readonly Option<string> _address = Text(
         "--address", "HOST:PORT", "Measure a running Milvus or MiniMilvus server; MILVUS_TOKEN holds user:password");
     private readonly Option<string> _repeats = Text("--repeats", "N", "How often each trial runs");
-    private readonly Option<string> _warmUp = Text("--warm-up", "S", "The limit of each warm-up in seconds (default 30; with --quick 2)");
+    private readonly Option<string> _warmUp = Text("--warm-up", "S", "The limit of each warm-up in seconds (default 40; with --quick 2)");
     private readonly Option<string> _seed = Text("--seed", "N", "Determines the data, the schedules and the order of trials (default 1)");
     private readonly Option<string[]> _set = new("--set") { HelpName = "NAME=VALUE", Description = "A server setting; repeatable" };
     private readonly Option<string[]> _sweep = new("--sweep")
@@ -46,7 +46,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
             IsQuick = isQuick,
             Seed = Number(parsed, _seed, 0, int.MaxValue) ?? 1,
             Repeats = Number(parsed, _repeats, 1, RepeatsMax) ?? (isQuick ? 2 : 5),
-            WarmUpSecondsMax = Number(parsed, _warmUp, 0, 3600) ?? (isQuick ? 2 : 30),
+            WarmUpSecondsMax = Number(parsed, _warmUp, 0, 3600) ?? (isQuick ? 2 : 40),
             Experiments = ReadExperiments(parsed),
             Backends = ReadBackends(parsed),
             Address = parsed.GetValue(_address),
