@@ -19,6 +19,7 @@ using MiniMilvus.Storage.Objects;
 
 // dotnet run -c Release --project benchmarks -- NAME [--json], with one of these names:
 //   ingest [--before OTHER/minimilvus.dll]
+//   strong [--before OTHER/minimilvus.dll]
 //   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
 //   index [rows] [--dimension N] [--data real] | ivf [rows] | filters
 //   vectors [rows] [--data real] [--rounds N] [--plot FILE.svg]
@@ -52,6 +53,7 @@ try
         case "segments": await SegmentsBenchmark.RunAsync(report, Rows(args, 5_000_000)); break;
         case "snapshots": await SnapshotBenchmark.RunAsync(report, Rows(args, 1_000_000), Dimension(args)); break;
         case "freshness": await FreshnessBenchmark.RunAsync(report); break;
+        case "strong": await StrongBenchmark.RunAsync(report, Values(args, "--before").FirstOrDefault()); break;
         case "ticks": await TicksBenchmark.RunAsync(report); break;
         case "index":
             var data = await SentenceData.OpenAsync(report, Values(args, "--data"), Rows(args), Dimension(args));
@@ -88,8 +90,9 @@ try
             break;
         default:
             Console.Error.WriteLine(
-                "expected one of ingest, keys, watched, search, segments, snapshots, freshness, ticks, index, ivf, filters, vectors, "
-                + $"recover, streaming, subscribe, upserts, window, memory, bucket, text, bm25, wal; found '{args.FirstOrDefault()}'");
+                "expected one of ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, ivf, filters, "
+                + "vectors, recover, streaming, subscribe, upserts, window, memory, bucket, text, bm25, wal; "
+                + $"found '{args.FirstOrDefault()}'");
             return 2;
     }
 }

@@ -32,7 +32,7 @@ internal sealed record Hunt(
             + "reached the guarantee timestamp (Q1).",
             [
                 new("src/QueryNode/Search/SafeTimeWaiter.cs", @"shards\.IsEmpty", "shards.Any(s => s.SafeTime.Value > guarantee)"),
-                new("src/QueryNode/Search/SafeTimeWaiter.cs", @" *// Every shard has reached.*\n", ""),
+                new("src/QueryNode/Search/SafeTimeWaiter.cs", @" *// Every shard outside.*\n", ""),
             ]),
 
         new(5, "A deleted row returns after a crash", "checkpoint-passes-a-delete-on-its-way",

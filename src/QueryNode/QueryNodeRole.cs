@@ -145,7 +145,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         using var view = await ViewAsync(
-            record, shards, request.Guarantee, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
+            record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
         using var segments = SourceOf(view, record, [request.VectorField], request.OutputFields);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
@@ -169,7 +169,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         using var view = await ViewAsync(
-            record, shards, request.Guarantee, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
+            record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
         using var segments = SourceOf(view, record, [], request.OutputFields);
         await _parts.Postings.WhenIndexedAsync(view, ct);
         _metrics.Searches.Add(1);
@@ -180,7 +180,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         CollectionId collection, ImmutableArray<VChannel> channels, Timestamp guarantee, CancellationToken ct)
     {
         var (_, shards) = await PrepareAsync(collection, 0, channels, ct);
-        return await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ct);
+        return await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ReadCut.None, ct);
     }
 
     public ValueTask<LoadStatus> GetLoadStatusAsync(CollectionId collection, CancellationToken ct)
@@ -226,12 +226,13 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     /// <summary>Waits for the guarantee and takes the snapshots. Below a compaction's purge, a read runs later or fails (Q7, Q6).</summary>
     private async ValueTask<ReadView> ViewAsync(
-        CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, bool isExact,
+        CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, bool isExact,
         ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, CancellationToken ct)
     {
+        isExact |= !cut.IsNone;
         for (var began = _parts.Eviction.Now; ;)
         {
-            var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ct);
+            var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, cut, ct);
             var residencyChanged = _parts.ResidencyChanged.Next;
             var view = Open(isExact ? guarantee : reached, _catalog.Current);
             if (view.IsCatalogOlder)
@@ -248,7 +249,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 continue;
             }
 
-            if (view.At >= view.Horizon)
+            if (view.Horizon == Timestamp.Zero)
             {
                 foreach (var segment in view.Segments)
                 {
@@ -265,7 +266,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(shards, partitions, ignoreGrowing, at, record.Schema, filter,
-            TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions);
+            TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
     }
 
     // A background loop never ends before it is told to: if one has, its failure is this role's.

@@ -22,4 +22,18 @@ public sealed class QueryWireTests
             Assert.Equal(options, QueryWire.FromWire(QueryWire.ToWire(request)).Options);
         });
     }
+
+    [Fact]
+    public void Cut_reaches_a_remote_query_node()
+    {
+        var cut = new ReadCut(ReadCut.None.Confirmed.Add(Core.VChannel.Of(new("p_0"), new(1), 0), new(7)));
+        var query = new RetrieveRequest { Collection = default, Channels = [], Guarantee = default, Cut = cut };
+        var search = new SearchRequest
+        {
+            Collection = default, Channels = [], VectorField = default, Metric = default, TopK = 1, Queries = default, QueryCount = 1,
+            Guarantee = default, Cut = cut,
+        };
+        Assert.Equal(cut.Confirmed.Single(), QueryWire.FromWire(QueryWire.ToWire(query)).Cut.Confirmed.Single());
+        Assert.Equal(cut.Confirmed.Single(), QueryWire.FromWire(QueryWire.ToWire(search)).Cut.Confirmed.Single());
+    }
 }

@@ -89,6 +89,42 @@ public sealed class RemoteStreamingHandlerTests
         Assert.Null((await AppendAsync(handler, delete, key with { IsLookup = true })).Earlier);
     }
 
+    [Fact]
+    public async Task Confirmed_tick_overtakes_a_pending_append()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.ConfigureKestrel(k => k.Listen(IPAddress.Loopback, 0, l => l.Protocols = HttpProtocols.Http2));
+        var owner = new SlowOwner();
+        builder.Services.AddSingleton<IStreamingHandler>(owner).AddGrpc();
+        await using var node = builder.Build();
+        node.MapGrpcService<HandlerGrpcService>();
+        await node.StartAsync();
+        using var connections = new Connections(shown: null);
+        using var handler = new RemoteStreamingHandler(connections.Connect(node.Urls.Single()), connections.Close);
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var append = AppendAsync(handler);
+        Assert.Equal(6UL, (await handler.GetConfirmedTickAsync(new PChannel("p_0"), new Term(1), new Timestamp(7), limit.Token)).Value);
+        owner.Ack.SetResult(new AppendResult(new Timestamp(8), default, []));
+        await append;
+    }
+
+    private sealed class SlowOwner : IStreamingHandler
+    {
+        public TaskCompletionSource<AppendResult> Ack { get; } = new();
+
+        public ValueTask<AppendResult> AppendAsync(PChannel pchannel, Term term, VChannel channel, ImmutableArray<MessageBody> messages,
+            AppendAttempt attempt, CancellationToken ct) => new(Ack.Task.WaitAsync(ct));
+
+        public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct) =>
+            new(new Timestamp(wanted.Value - 1));
+
+        public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
+            throw new NotSupportedException();
+
+        public ValueTask<TailSubscription> SubscribeAsync(PChannel channel, Core.LogPosition from, CancellationToken ct) =>
+            throw new NotSupportedException();
+    }
+
     /// <summary>Returns the condition of an append as its tick, and its receipt unless it is a lookup.</summary>
     internal sealed class ConditionEcho : IStreamingHandler
     {

@@ -268,7 +268,7 @@ public sealed class ConsistencyTests
         await using var world = new Harness();
         await world.LoadedAsync(Create("c"));
         world.Log.BeforeSignal = ct => Task.Delay(Timeout.Infinite, ct);
-        await GuaranteeOf(world, ConsistencyLevel.Strong, 0);
+        await GuaranteeOf(world, ConsistencyLevel.Bounded, 0);
         world.Log.BeforeSignal = _ => throw MiniMilvusException.Unavailable("no owner");
         await GuaranteeOf(world, ConsistencyLevel.Strong, 0);
         Assert.Contains(world.Lines.Lines, l => l.Text.Contains("no owner", StringComparison.Ordinal));

@@ -29,6 +29,9 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
 
     public Func<CancellationToken, Task> BeforeSignal { get; set; } = _ => Task.CompletedTask;
 
+    /// <summary>Gives the confirmed tick for a wanted one. If null, the log has no pending writes.</summary>
+    public Func<Timestamp, CancellationToken, ValueTask<Timestamp>>? Confirm { get; set; }
+
     public ImmutableArray<SegmentId> Sealed { get; set; } = [];
 
     public IEnumerable<ulong> Fingerprints => _repeats.Values.Select(r => r.Earlier!.Fingerprint);
@@ -72,6 +75,9 @@ internal sealed class FakeLog(FakeCoordinator coordinator) : IStreamingClient
         _repeats[key.Receipt.Key] = result with { Earlier = key.Receipt };
         return result;
     }
+
+    public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
+        Confirm?.Invoke(wanted, ct) ?? SignalAsync(channel, wanted, ct);
 
     public async ValueTask<Timestamp> SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct)
     {

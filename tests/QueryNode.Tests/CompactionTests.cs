@@ -119,6 +119,15 @@ public sealed class CompactionTests
         world.Tick(120);
         var answer = await read.WaitAsync(TimeSpan.FromSeconds(30));
         Assert.True(answer.Snapshot >= new Timestamp(world.Base + 100), $"{answer.Snapshot}");
+
+        Assert.Equal(new Timestamp(world.Base + 100), (await CountAtCutAsync(100)).Snapshot);
+        Assert.Equal(ErrorReason.NotRetained, (await Assert.ThrowsAsync<MiniMilvusException>(() => CountAtCutAsync(99))).Reason);
+
+        async Task<RetrieveResult> CountAtCutAsync(ulong tick) => await world.Node.RetrieveAsync(new RetrieveRequest
+        {
+            Collection = World.Collection, Channels = [first.Channel], CountOnly = true, Guarantee = new Timestamp(world.Base + 120),
+            Cut = new(ReadCut.None.Confirmed.Add(first.Channel, new Timestamp(world.Base + tick))),
+        }, default);
     }
 
     [Fact]

@@ -19,6 +19,7 @@ public sealed class GoldenTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData("tick")]
+    [InlineData("cut")]
     [InlineData("delete")]
     [InlineData("transaction")]
     [InlineData("handoff")]

@@ -14,10 +14,11 @@ public sealed partial class MutationTests
     private static readonly string[] s_everyRun =
     [
         "acks-out-of-order", "checkpoint-passes-a-buffer", "cold-index-ignores-the-buffer", "copy-ignores-a-compaction",
-        "data-flush-left-out", "delete-files-not-applied", "directory-flush-left-out", "epoch-file-not-raised", "epoch-not-checked",
-        "fork-inherits-a-later-ttl", "guarantee-not-waited-for", "handoff-forgets-buffered-deletes", "handoff-shows-both-forms",
-        "object-fence-not-put", "payload-crc-not-checked", "place-not-compared", "read-from-an-older-term-accepted",
-        "receipts-truncated-unsaved", "subscriber-ignores-slower-log", "token-of-a-lost-timeline-accepted",
+        "data-flush-left-out", "delete-files-not-applied", "deposed-owner-confirms", "directory-flush-left-out", "epoch-file-not-raised",
+        "epoch-not-checked", "fork-inherits-a-later-ttl", "guarantee-not-waited-for", "handoff-forgets-buffered-deletes",
+        "handoff-shows-both-forms", "object-fence-not-put", "payload-crc-not-checked", "place-not-compared",
+        "read-from-an-older-term-accepted", "receipts-truncated-unsaved", "subscriber-ignores-slower-log",
+        "token-of-a-lost-timeline-accepted",
     ];
 
     [Fact]

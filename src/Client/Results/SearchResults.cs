@@ -30,7 +30,7 @@ public sealed class SearchResults
     public long Limit { get; }
     /// <summary>Hits of each query.</summary>
     public IReadOnlyList<long> Limits { get; }
-    /// <summary>The snapshot that was read, where the server says.</summary>
+    /// <summary>The read timestamp, if the server reports it. A Strong read may omit unacknowledged writes below it.</summary>
     public ulong SessionTimestamp { get; }
 
     /// <summary>An output column by name.</summary>

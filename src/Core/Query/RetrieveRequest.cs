@@ -16,6 +16,8 @@ public sealed record RetrieveRequest
     public required Timestamp Guarantee { get; init; }
     /// <summary>To run at the guarantee itself: the pages of an iterator see the same rows.</summary>
     public bool IsExact { get; init; }
+    /// <summary>Shards to read below the guarantee. The read is then exact, and its result has the lowest timestamp of any shard.</summary>
+    public ReadCut Cut { get; init; } = ReadCut.None;
     /// <summary>At most this many rows after <see cref="Offset"/>; null = all.</summary>
     public long? Limit { get; init; }
     public long Offset { get; init; }

@@ -33,6 +33,8 @@ public sealed record SearchRequest
     /// rows.
     /// </summary>
     public bool IsExact { get; init; }
+    /// <summary>Shards to read below the guarantee. The read is then exact, and its result has the lowest timestamp of any shard.</summary>
+    public ReadCut Cut { get; init; } = ReadCut.None;
     public SearchOptions Options { get; init; }
 
     // Released shorthands. A new option belongs in SearchOptions only.

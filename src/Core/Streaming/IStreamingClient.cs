@@ -25,4 +25,11 @@ public interface IStreamingClient
     /// published.
     /// </summary>
     ValueTask<Timestamp> SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct);
+
+    /// <summary>
+    /// A signal that does not wait for the log (decision 25). Returns a published tick that covers every write acknowledged or read before
+    /// the call. It is below <paramref name="wanted"/> only if writes are pending.
+    /// </summary>
+    ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
+        SignalAsync(channel, wanted, ct);
 }

@@ -16,6 +16,10 @@ public interface IStreamingHandler
 
     ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct);
 
+    /// <summary>See <see cref="IStreamingClient.GetConfirmedTickAsync"/>. Fenced unless the term was current during the call.</summary>
+    ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct) =>
+        SignalAsync(channel, term, wanted, ct);
+
     /// <summary>
     /// Subscribes to the tail. When <paramref name="from"/> is still in the tail buffer the subscription starts there, else at the buffer's
     /// first position. A subscriber that falls behind by more than the buffer is cut off with Unavailable and goes on from the stored log

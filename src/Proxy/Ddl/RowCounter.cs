@@ -33,14 +33,16 @@ internal sealed class RowCounter(Catalog catalog, ReadTimestampResolver timestam
                 .Sum(s => s.Rows);
         }
 
-        var result = await retriever.RetrieveAsync(collection, new RetrieveRequest
+        var read = new RetrieveRequest
         {
             Collection = collection.Id,
             Channels = collection.Channels,
             Partitions = partition == PartitionId.All ? Catalog.AllPartitions(collection) : Catalog.WithParts(collection, partition),
             Guarantee = await timestamps.ResolveAsync(ConsistencyRequest.Strong, collection, ct),
             CountOnly = true,
-        }, ct);
+        };
+        var result = await timestamps.ReadAtCutAsync(ConsistencyRequest.Strong, collection, read.Guarantee,
+            cut => retriever.RetrieveAsync(collection, read with { Cut = cut }, ct), ct);
         return result.Count;
     }
 }

@@ -70,7 +70,7 @@ internal sealed class QueryHandler(Catalog catalog, ReadTimestampResolver timest
             CountOnly = isCount,
             IgnoreGrowing = parameters.Flag("ignore_growing"),
         };
-        var result = await level.ReadAsync(async isExact =>
+        var result = await timestamps.ReadAtCutAsync(level, collection, read.Guarantee, cut => level.ReadAsync(async isExact =>
         {
             if (level.IsExact && !isExact)
             {
@@ -83,11 +83,11 @@ internal sealed class QueryHandler(Catalog catalog, ReadTimestampResolver timest
                 };
             }
 
-            read = read with { IsExact = isExact };
+            read = read with { IsExact = isExact, Cut = cut };
             return await (order is null || isCount
                 ? retriever.RetrieveAsync(collection, read, ct)
                 : _ordered.RetrieveAsync(collection, read, order, limit, ct));
-        });
+        }), ct);
         if (level.IsIterator && !level.IsExact
             && await catalog.PartitionsSinceAsync(collection, request.PartitionNames, read.Partitions, result.Snapshot, ct) is { } more)
         {

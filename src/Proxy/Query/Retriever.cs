@@ -24,8 +24,9 @@ internal sealed class Retriever(QueryFanOut reader)
     /// it only counts.</param>
     public async ValueTask<RetrieveResult> RetrieveAsync(CollectionRecord collection, RetrieveRequest request, CancellationToken ct)
     {
+        var point = new ReadPoint(request.Guarantee, request.IsExact, request.Cut);
         // With several nodes the offset can be taken only after merging.
-        var results = await reader.ReadAsync(collection, new ReadPoint(request.Guarantee, request.IsExact), (target, at, token) =>
+        var results = await reader.ReadAsync(collection, point, (target, at, token) =>
         {
             var isWhole = target.Channels.Length == collection.Channels.Length;
             return target.Node.RetrieveAsync(request with
@@ -38,12 +39,10 @@ internal sealed class Retriever(QueryFanOut reader)
                 Limit = isWhole ? request.Limit : request.Limit + request.Offset,
             }, token);
         }, ct);
-        if (request.CountOnly)
-        {
-            return new RetrieveResult([], results.Sum(r => r.Count), Earliest(results));
-        }
-
-        return results.Length > 1 ? Merge(collection, request, results) : results[0];
+        var merged = request.CountOnly ? new RetrieveResult([], results.Sum(r => r.Count), Earliest(results))
+            : results.Length > 1 ? Merge(collection, request, results)
+            : results[0];
+        return request.Cut.IsNone ? merged : merged with { Snapshot = request.Guarantee };
     }
 
     internal static RetrieveResult Merge(CollectionRecord collection, RetrieveRequest request, ImmutableArray<RetrieveResult> results)

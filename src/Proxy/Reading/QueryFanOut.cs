@@ -12,18 +12,18 @@ namespace MiniMilvus.Proxy.Reading;
 
 /// <summary>
 /// Sends a read to the query nodes of a collection (<see cref="ReplicaReader"/>), and at the same time asks the owners of its pchannels for
-/// a tick at or above the guarantee (decision 6). An owner with no pending writes replies immediately, so a Strong read does not wait for a
-/// periodic tick. The signal is skipped if an earlier read has already reached the guarantee.
+/// a tick at or above the guarantee (decision 6). An owner with no pending writes replies immediately, so a read does not wait for a
+/// periodic tick. The signal is skipped if the tick is known to be published.
 /// </summary>
 internal sealed class QueryFanOut(
     IQueryRouter router, IStreamingClient streaming, ProxyOptions options, TimeProvider time, ILogger<QueryFanOut> logger)
 {
     /// <summary>
-    /// How long to wait before sending a skipped signal after all. A query node may have restarted since the earlier read.
+    /// How long to wait before sending a skipped signal after all. A query node may have restarted, or may not support cuts.
     /// </summary>
     private static readonly TimeSpan s_signalDelay = TimeSpan.FromMilliseconds(20);
 
-    // The highest timestamp at which a read has been served, per channel.
+    // The highest tick that is known to be published, per channel.
     private readonly ConcurrentDictionary<PChannel, Timestamp> _reached = [];
 
     private readonly ReplicaReader _replicas = new(router, options, time, new RetryLogger(logger, time));
@@ -37,11 +37,11 @@ internal sealed class QueryFanOut(
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         using var signalling = CancellationTokenSource.CreateLinkedTokenSource(bounded.Token);
         var isReached = guarantee <= Timestamp.Eventually
-            || collection.Channels.All(c => _reached.GetValueOrDefault(c.PChannel) >= guarantee);
+            || collection.Channels.All(c => _reached.GetValueOrDefault(c.PChannel) >= at.Cut.At(c, guarantee));
         var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, signalling.Token);
         try
         {
-            var reading = _replicas.ReadAsync(collection, at, read, bounded.Token);
+            var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : ReadAtCutAsync, bounded.Token);
             if (isReached && guarantee > Timestamp.Eventually && !reading.IsCompleted
                 && await Task.WhenAny(reading, Task.Delay(s_signalDelay, time, signalling.Token)) != reading)
             {
@@ -49,7 +49,12 @@ internal sealed class QueryFanOut(
             }
 
             var results = await reading;
-            Remember(collection, results.Min(r => r.Snapshot));
+            var reached = results.Min(r => r.Snapshot);
+            foreach (var channel in collection.Channels)
+            {
+                Remember(channel.PChannel, reached);
+            }
+
             return ImmutableCollectionsMarshal.AsImmutableArray(results);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
@@ -62,15 +67,67 @@ internal sealed class QueryFanOut(
             signalling.Cancel();
             await signals;
         }
+
+        // A node that ignores the cut returns later rows, which the other reads of the request might not see.
+        async ValueTask<T> ReadAtCutAsync(QueryTarget target, ReadPoint point, CancellationToken token) =>
+            await read(target, point, token) is var result && target.Channels.All(c => result.Snapshot <= point.Cut.At(c, guarantee))
+                ? result
+                : throw MiniMilvusException.Unavailable(ErrorReason.NotRetained, $"{target.Node} cannot read at confirmed ticks");
     }
 
-    private void Remember(CollectionRecord collection, Timestamp reached)
+    /// <summary>Asks the owners for their confirmed ticks (decision 25).</summary>
+    /// <param name="fresh">Granted before this call, so the ticks cover all that was acked before any write below it began.</param>
+    public async ValueTask<ReadCut> FindCutAsync(CollectionRecord collection, Timestamp fresh, CancellationToken ct)
     {
-        foreach (var channel in collection.Channels)
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var logs = collection.Channels.Select(c => c.PChannel).Distinct().ToList();
+        var asking = Task.WhenAll(logs.Select(log => GetConfirmedTickAsync(log, fresh, stop.Token)));
+        var reaching = Task.CompletedTask;
+        try
         {
-            _reached.AddOrUpdate(channel.PChannel, static (_, now) => now, static (_, known, now) => Timestamp.Later(known, now), reached);
+            if (!asking.IsCompleted && await Task.WhenAny(asking, Task.Delay(s_signalDelay, time, stop.Token)) != asking)
+            {
+                // An owner that this proxy cannot reach, or its successor, may still be sending ticks to the query nodes.
+                reaching = ReadAsync(collection, new ReadPoint(fresh, IsExact: true, ReadCut.None), ReachAsync, stop.Token).AsTask();
+                if (await Task.WhenAny(asking, reaching) == reaching)
+                {
+                    await reaching;
+                    return ReadCut.None;
+                }
+            }
+
+            var ticks = await asking;
+            var confirmed = collection.Channels.Select(c => KeyValuePair.Create(c, ticks[logs.IndexOf(c.PChannel)]));
+            return new ReadCut(confirmed.Where(c => c.Value < fresh).ToImmutableDictionary());
+        }
+        finally
+        {
+            stop.Cancel();
+            await Task.WhenAny(Task.WhenAll(asking, reaching));
+        }
+
+        async ValueTask<RetrieveResult> ReachAsync(QueryTarget target, ReadPoint at, CancellationToken token) =>
+            new([], 0, await target.Node.ReachAsync(collection.Id, target.Channels, at.Guarantee, token));
+    }
+
+    /// <summary>If the owner fails, its shards are read at the fresh timestamp, which is always correct.</summary>
+    private async Task<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp fresh, CancellationToken ct)
+    {
+        try
+        {
+            var tick = await streaming.GetConfirmedTickAsync(channel, fresh, ct);
+            Remember(channel, tick);
+            return tick;
+        }
+        catch (MiniMilvusException e)
+        {
+            Log.SignalFailed(logger, channel, e.Message);
+            return fresh;
         }
     }
+
+    private void Remember(PChannel channel, Timestamp reached) =>
+        _reached.AddOrUpdate(channel, static (_, now) => now, static (_, known, now) => Timestamp.Later(known, now), reached);
 
     private Task SignalAsync(CollectionRecord collection, Timestamp atLeast, CancellationToken ct) =>
         Task.WhenAll(collection.Channels.Select(c => c.PChannel).Distinct().Select(channel => SignalAsync(channel, atLeast, ct)));

@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 
@@ -48,7 +49,7 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
 /// asks for the default. Without a level, the timestamps 0, 1 and 2 mean Strong, Eventually and Bounded. Strong takes a fresh timestamp
 /// from the oracle.
 /// </summary>
-internal sealed class ReadTimestampResolver(ITimestampOracle oracle, ProxyOptions options, TimeProvider time)
+internal sealed class ReadTimestampResolver(ITimestampOracle oracle, QueryFanOut reader, ProxyOptions options, TimeProvider time)
 {
     public const ulong BoundedMark = 2;
     private readonly OracleClock _clock = new(oracle, time);
@@ -76,28 +77,52 @@ internal sealed class ReadTimestampResolver(ITimestampOracle oracle, ProxyOption
             .Aggregate(await ResolveLevelAsync(request, collection, ct), (at, part) => Timestamp.Later(at, part.CreatedAt));
     }
 
-    private async ValueTask<Timestamp> ResolveLevelAsync(ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
+    /// <summary>
+    /// Runs all reads of a request at one cut, so that a Strong request does not wait for unacknowledged writes (decision 25). Other
+    /// requests get no cut. Neither does an iterator, because its next page is identified by a single timestamp.
+    /// </summary>
+    /// <param name="guarantee">The result of <see cref="ResolveAsync"/>.</param>
+    public async ValueTask<T> ReadAtCutAsync<T>(
+        ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee, Func<ReadCut, ValueTask<T>> read,
+        CancellationToken ct)
     {
-        var level = request.UseDefault ? collection.Consistency : request.Level;
-        if (!request.UseDefault && level == ConsistencyLevel.Strong && request.Timestamp > 0)
+        var isStrong = request is { IsIterator: false, IsExact: false } && LevelOf(request, collection) == ConsistencyLevel.Strong;
+        var cut = isStrong ? await reader.FindCutAsync(collection, guarantee, ct) : ReadCut.None;
+        try
         {
-            level = request.Timestamp switch
+            return await read(cut);
+        }
+        catch (MiniMilvusException e) when (!cut.IsNone && e.Reason == ErrorReason.NotRetained)
+        {
+            return await read(ReadCut.None); // A compaction has passed the cut (Q7), or a query node does not support it.
+        }
+    }
+
+    private static ConsistencyLevel LevelOf(ConsistencyRequest request, CollectionRecord collection) =>
+        (request.UseDefault ? collection.Consistency : request.Level) switch
+        {
+            ConsistencyLevel.Strong when request is { UseDefault: false, Timestamp: > 0 } => request.Timestamp switch
             {
                 1 => ConsistencyLevel.Eventually,
                 BoundedMark => ConsistencyLevel.Bounded,
                 _ => ConsistencyLevel.Customized,
-            };
-        }
+            },
+            ConsistencyLevel.Session or ConsistencyLevel.Customized when request.Timestamp == 0 => ConsistencyLevel.Strong,
+            var level => level,
+        };
 
+    private async ValueTask<Timestamp> ResolveLevelAsync(ConsistencyRequest request, CollectionRecord collection, CancellationToken ct)
+    {
+        var level = LevelOf(request, collection);
         switch (level)
         {
             case ConsistencyLevel.Bounded:
                 return (await _clock.NowAsync(options.GracefulTime / 2, ct)).Minus(options.GracefulTime);
             case ConsistencyLevel.Eventually:
                 return Timestamp.Eventually;
-            case ConsistencyLevel.Session or ConsistencyLevel.Customized when request.Timestamp > 0:
+            case ConsistencyLevel.Session or ConsistencyLevel.Customized:
                 return await CheckedAsync("guarantee_timestamp", new Timestamp(request.Timestamp), ct);
-            case ConsistencyLevel.Strong or ConsistencyLevel.Session or ConsistencyLevel.Customized:
+            case ConsistencyLevel.Strong:
                 return (await oracle.AllocateTimestampsAsync(1, ct)).First;
             default:
                 throw MiniMilvusException.Invalid(

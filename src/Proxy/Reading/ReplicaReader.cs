@@ -6,10 +6,13 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Proxy.Reading;
 
 /// <param name="IsExact">Read exactly at the guarantee, not at a later timestamp.</param>
-internal readonly record struct ReadPoint(Timestamp Guarantee, bool IsExact);
+internal readonly record struct ReadPoint(Timestamp Guarantee, bool IsExact, ReadCut Cut)
+{
+    public bool IsExact { get; init; } = IsExact || !Cut.IsNone;
+}
 
 /// <summary>
-/// Reads each shard of a collection from one replica, all at the same timestamp (Q1). If a node fails or hangs, the read fails over to
+/// Reads each shard of a collection from one replica, at one timestamp or cut (Q1). If a node fails or hangs, the read fails over to
 /// another replica, which is safe because reads have no side effects. The result is either complete or an error (Q6).
 /// </summary>
 internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, TimeProvider time, ILogger logger)
@@ -105,7 +108,7 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
         {
             var reached = await AskAllAsync(
                 targets, (t, token) => t.Node.ReachAsync(collection.Id, t.Channels, at.Guarantee, token), failed, ct);
-            at = new ReadPoint(Timestamp.Later(at.Guarantee, reached.Min()), IsExact: true);
+            at = at with { Guarantee = Timestamp.Later(at.Guarantee, reached.Min()), IsExact = true };
         }
 
         return await AskAllAsync(targets, (t, token) => read(t, at, token), failed, ct);

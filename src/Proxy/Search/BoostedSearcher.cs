@@ -57,6 +57,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
             OutputFields = [key.Id],
             Guarantee = at,
             IsExact = true,
+            Cut = search.Cut,
         }, ct);
         search.Budget.Charge(found.Columns[0].Bytes);
         return Enumerable.Range(0, found.Columns[0].Count).Select(row => RowBatch.KeyOf(found.Columns[0], row)).ToHashSet();

@@ -79,6 +79,7 @@ internal sealed class NamedQueryRows
             OutputFields = [key.Id, _field.Id],
             Guarantee = guarantee,
             IsExact = isExact,
+            Cut = search.Cut,
         }, ct);
         var (keys, vectors) = (found.Columns.First(c => c.Field == key.Id), found.Columns.First(c => c.Field == _field.Id));
         var places = Enumerable.Range(0, keys.Count).ToDictionary(row => RowBatch.KeyOf(keys, row));

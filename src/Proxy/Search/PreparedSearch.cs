@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Query;
 
 namespace MiniMilvus.Proxy.Search;
 
@@ -18,6 +19,9 @@ internal sealed record PreparedSearch(
 {
     /// <summary>Whose vectors the queries are to be; null = they are there.</summary>
     public NamedQueryRows? Rows { get; init; }
+
+    /// <summary>The same for all reads of a request. Their results have the guarantee as their timestamp.</summary>
+    public ReadCut Cut { get; init; } = ReadCut.None;
 
     /// <summary>Shared by all searches of a request.</summary>
     public required SearchBudget Budget { get; init; }

@@ -80,24 +80,29 @@ internal sealed class SearchHandler(
         var fields = output.Ids.Union(plan.Order?.Fields ?? []).Union(decay is null ? [] : [decay.Field]).Union(highlighter?.Fields ?? []);
         var reach = decay is null ? plan : plan with { Limit = plan.Limit + plan.Offset, Offset = 0 };
         var search = new PreparedSearch(collection, reach, queries, filter, [.. fields], partitions) { Budget = budget };
-        if (rows is not null)
+        var isIterator = iterator is not null || parameters.Flag("iterator");
+        var result = await timestamps.ReadAtCutAsync(level with { IsIterator = isIterator }, collection, timestamp, async cut =>
         {
-            (search, timestamp) = await level.ReadAsync(isExact => rows.ReadAsync(search, retriever, timestamp, isExact, ct));
-        }
-
-        var result = await level.ReadAsync(async isExact =>
-        {
-            if (level.IsExact && !isExact && rows is null)
+            search = search with { Cut = cut };
+            if (rows is not null)
             {
-                // The iterator falls back to the present, so include everything imported since (S12).
-                search = search with { Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames) };
-                timestamp = Timestamp.Later(
-                    timestamp, await timestamps.ResolveAsync(level with { IsIterator = false }, collection, ct));
+                (search, timestamp) = await level.ReadAsync(isExact => rows.ReadAsync(search, retriever, timestamp, isExact, ct));
             }
 
-            return await ReadAsync(search, functions.Boosts, iterator, timestamp, isExact || rows is not null, ct);
-        });
-        if ((iterator is not null || parameters.Flag("iterator")) && !level.IsExact
+            return await level.ReadAsync(async isExact =>
+            {
+                if (level.IsExact && !isExact && rows is null)
+                {
+                    // The iterator falls back to the present, so include everything imported since (S12).
+                    search = search with { Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames) };
+                    timestamp = Timestamp.Later(
+                        timestamp, await timestamps.ResolveAsync(level with { IsIterator = false }, collection, ct));
+                }
+
+                return await ReadAsync(search, functions.Boosts, iterator, timestamp, isExact || rows is not null, ct);
+            });
+        }, ct);
+        if (isIterator && !level.IsExact
             && await catalog.PartitionsSinceAsync(collection, request.PartitionNames, partitions, result.Snapshot, ct) is { } more)
         {
             result = await ReadAsync(search with { Partitions = more }, functions.Boosts, iterator, result.Snapshot, isExact: true, ct);

@@ -35,17 +35,18 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             SchemaVersion = collection.Schema.Version,
             Guarantee = guarantee,
             IsExact = isExact,
+            Cut = search.Cut,
             Options = plan.Options,
         };
         Report(Station.SearchSent, collection, guarantee, collection.Channels.Length);
         var results = await reader.ReadAsync(
-            collection, new ReadPoint(guarantee, isExact), (target, at, token) => target.Node.SearchAsync(
+            collection, new ReadPoint(guarantee, isExact, search.Cut), (target, at, token) => target.Node.SearchAsync(
                 request with { Channels = target.Channels, Guarantee = at.Guarantee, IsExact = at.IsExact }, token), ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
         search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
         Report(Station.ResultReduced, collection, reduced.Snapshot, reduced.Keys.Count);
-        return reduced;
+        return search.Cut.IsNone ? reduced : reduced with { Snapshot = guarantee };
     }
 
     public void Report(Station station, CollectionRecord collection, Timestamp tick, long count)

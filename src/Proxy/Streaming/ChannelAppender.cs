@@ -100,7 +100,14 @@ public sealed class ChannelAppender(
         }
     }
 
-    public async ValueTask<Timestamp> SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct)
+    public ValueTask<Timestamp> SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct) =>
+        RequestTickAsync(channel, (owner, term, token) => owner.SignalAsync(channel, term, atLeast, token), ct);
+
+    public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Timestamp wanted, CancellationToken ct) =>
+        RequestTickAsync(channel, (owner, term, token) => owner.GetConfirmedTickAsync(channel, term, wanted, token), ct);
+
+    private async ValueTask<Timestamp> RequestTickAsync(
+        PChannel channel, Func<IStreamingHandler, Term, CancellationToken, ValueTask<Timestamp>> request, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(options.AppendTimeout, time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
@@ -111,7 +118,7 @@ public sealed class ChannelAppender(
                 var (assignment, handler) = await resolver.ResolveAsync(channel, bounded.Token);
                 try
                 {
-                    var tick = await handler.SignalAsync(channel, assignment.Term, atLeast, bounded.Token);
+                    var tick = await request(handler, assignment.Term, bounded.Token);
                     RememberTick(channel, tick);
                     return tick;
                 }

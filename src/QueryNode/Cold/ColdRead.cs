@@ -119,7 +119,7 @@ internal sealed class ColdRead : ISegmentSource
     /// <summary>Whether the catalog alone shows that every row of the segment is visible and passes the filter.</summary>
     public bool SeesAllOf(ColdPart part) => part.Stored.Files is { Record: var record } files
         && Resident.Filter is null && part.Buffered.IsEmpty && !files.Deletes.Any()
-        && record.MaxTick <= Resident.At && record.MaxTick < record.RowsUntil && record.MinTick > Resident.Expired;
+        && record.MaxTick <= Resident.TimestampOf(record.Id) && record.MaxTick < record.RowsUntil && record.MinTick > Resident.Expired;
 
     public async Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct)
     {

@@ -3,6 +3,7 @@ using MiniMilvus.Analysis;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -42,12 +43,16 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>An upper bound for the number of visible rows.</summary>
     public long Rows => Segments.Sum(s => (long)s.Rows) + Cold.Sum(p => p.Stored.Record.Rows);
 
+    /// <summary>The read's timestamp. The shards of a <see cref="ReadCut"/> are read below it: see <see cref="TimestampOf"/>.</summary>
     public Timestamp At { get; }
+
+    /// <summary>The lowest timestamp of any shard.</summary>
+    public Timestamp Earliest { get; private init; }
 
     /// <summary>Rows committed at or below this have outlived the collection's time to live; zero = none has.</summary>
     public Timestamp Expired { get; }
 
-    /// <summary>Compaction may have purged rows that were visible below this timestamp (Q7).</summary>
+    /// <summary>Zero, unless compaction may have purged rows of this view. A read from this timestamp on is complete (Q7).</summary>
     public Timestamp Horizon { get; }
 
     /// <summary>Whether a shard has dropped a partition that the given catalog still has. Others may have been dropped with it.</summary>
@@ -61,20 +66,35 @@ internal sealed class ReadView : ISegmentSource
     public bool IsShort => _predicate is null
         || Segments.Sum(s => _predicate.CountFew(s.Postings.FindValues, s.Rows) ?? s.Rows) <= FewRows;
 
+    /// <summary>The segments that are read below <see cref="At"/>.</summary>
+    private Dictionary<SegmentId, Timestamp>? CutSegments { get; init; }
+
     public static ReadView Of(IEnumerable<LoadedShard> shards, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, Timestamp at,
-        CollectionSchema schema, string filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default)
+        CollectionSchema schema, string filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default,
+        ReadCut? cut = null)
     {
         var parsed = FilterExpression.ParseWritten(filter, schema);
         var predicate = parsed is null ? null : ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf));
         var cold = new List<ColdPart>();
         var acquired = ImmutableArray.CreateBuilder<Segment>();
         var gone = new GonePartitions(known);
-        var horizon = Timestamp.Zero;
+        var (horizon, earliest) = (Timestamp.Zero, at);
+        Dictionary<SegmentId, Timestamp>? cutSegments = null;
         try
         {
             foreach (var shard in shards)
             {
-                horizon = Timestamp.Later(horizon, Acquire(shard, partitions, ignoreGrowing, acquired, cold, gone));
+                var snapshot = Acquire(shard, partitions, ignoreGrowing, acquired, cold, gone);
+                var shardAt = cut?.At(shard.Channel, at) ?? at;
+                horizon = snapshot.Horizon > shardAt ? Timestamp.Later(horizon, snapshot.Horizon) : horizon;
+                earliest = shardAt < earliest ? shardAt : earliest;
+                if (shardAt != at)
+                {
+                    foreach (var id in snapshot.Segments.Select(s => s.Id).Concat(snapshot.Cold.Select(s => s.Id)))
+                    {
+                        (cutSegments ??= [])[id] = shardAt;
+                    }
+                }
             }
         }
         catch
@@ -88,13 +108,16 @@ internal sealed class ReadView : ISegmentSource
         return new ReadView(left, at, expired, horizon, schema, parsed, predicate)
         {
             IsCatalogOlder = gone.IsCatalogOlder, Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition))],
+            Earliest = earliest, CutSegments = cutSegments,
         };
     }
 
     /// <summary>The same read over other segments, which the caller holds. The new view takes its own references.</summary>
     public ReadView Over(ImmutableArray<Segment> held) => held.All(s => s.TryAcquire())
-        ? new ReadView(held, At, Expired, Horizon, Schema, Filter, _predicate)
+        ? new ReadView(held, At, Expired, Horizon, Schema, Filter, _predicate) { Earliest = Earliest, CutSegments = CutSegments }
         : throw new InvalidOperationException("expected segments that the caller holds");
+
+    public Timestamp TimestampOf(SegmentId segment) => CutSegments?.GetValueOrDefault(segment, At) ?? At;
 
     public Task VisitAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
         visit(this, ct);
@@ -142,14 +165,14 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) => FindRows(null, searched, null, ct);
 
-    /// <summary>The rows of some keys that are inserted and not deleted at <see cref="At"/>.</summary>
+    /// <summary>The rows of some keys that are inserted and not deleted at the segment's timestamp.</summary>
     public List<int> RowsOf(Segment segment, ImmutableArray<PrimaryKey> keys, CancellationToken ct)
     {
-        var rows = new List<int>();
+        var (rows, at) = (new List<int>(), TimestampOf(segment.Id));
         foreach (var key in keys)
         {
             ct.ThrowIfCancellationRequested();
-            segment.FindKey(key, At.Plus(1), At, rows);
+            segment.FindKey(key, at.Plus(1), at, rows);
         }
 
         return rows;
@@ -166,12 +189,12 @@ internal sealed class ReadView : ISegmentSource
     private ImmutableArray<VisibleRows> FindRows(
         ColumnPredicate? predicate, FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
     [
-        .. Segments.Select(s => VisibleRows.At(s, At, predicate, Expired, keys is { } some ? RowsOf(s, some, ct) : null, ct))
+        .. Segments.Select(s => VisibleRows.At(s, TimestampOf(s.Id), predicate, Expired, keys is { } some ? RowsOf(s, some, ct) : null, ct))
             .Where(v => v.Rows > 0).Select(v => searched is { IsNullable: true } ? v.With(searched.Id) : v),
     ];
 
     // A segment that was freed before it could be acquired is in no newer snapshot: the next try takes that one.
-    private static Timestamp Acquire(
+    private static ShardSnapshot Acquire(
         LoadedShard shard, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ImmutableArray<Segment>.Builder acquired,
         List<ColdPart> cold, GonePartitions gone)
     {
@@ -184,7 +207,7 @@ internal sealed class ReadView : ISegmentSource
             {
                 AddCold(snapshot, buffered, partitions, cold);
                 gone.Add(snapshot);
-                return snapshot.Horizon;
+                return snapshot;
             }
 
             ReleaseAll(acquired.Skip(before));

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
 
@@ -11,9 +12,10 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class SafeTimeWaiter(
     QueryNodeOptions options, OracleClock oracle, TimeProvider time, QueryNodeMetrics metrics, IStationSink stations)
 {
-    public async ValueTask<Timestamp> WaitUntilReachedAsync(ImmutableArray<LoadedShard> shards, Timestamp guarantee, CancellationToken ct)
+    public async ValueTask<Timestamp> WaitUntilReachedAsync(
+        ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, CancellationToken ct)
     {
-        if (!shards.All(s => s.SafeTime.Value >= guarantee))
+        if (!shards.All(s => s.SafeTime.Value >= cut.At(s.Channel, guarantee)))
         {
             // Compare with the oracle, not the wall clock: any timestamp that the oracle has granted is valid.
             var ahead = await oracle.AheadAsync(guarantee, options.GuaranteeAheadMax, ct);
@@ -23,7 +25,7 @@ internal sealed class SafeTimeWaiter(
                     + $"of the current timestamp, found {ahead}");
             }
 
-            await WaitAsync(shards, guarantee, ct);
+            await WaitAsync(shards, guarantee, cut, ct);
         }
         else if (stations.IsEnabled)
         {
@@ -33,32 +35,32 @@ internal sealed class SafeTimeWaiter(
             }
         }
 
-        // Every shard has reached both timestamps, so it has all inserts and deletes at or below T.
+        // Every shard outside the cut has reached both timestamps, so it has all inserts and deletes at or below T.
         return Timestamp.Later(guarantee, shards.Min(s => s.SafeTime.Value));
     }
 
-    private async ValueTask WaitAsync(ImmutableArray<LoadedShard> shards, Timestamp guarantee, CancellationToken ct)
+    private async ValueTask WaitAsync(ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, CancellationToken ct)
     {
         var started = time.GetTimestamp();
         using var timeout = new CancellationTokenSource(options.GuaranteeTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         foreach (var shard in shards)
         {
-            var found = shard.SafeTime.Value;
+            var (found, needed) = (shard.SafeTime.Value, cut.At(shard.Channel, guarantee));
             try
             {
-                await shard.SafeTime.WaitAsync(guarantee, either.Token);
+                await shard.SafeTime.WaitAsync(needed, either.Token);
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
                 throw MiniMilvusException.Unavailable(
-                    $"{shard.Channel}: expected tSafe to reach the guarantee {guarantee} within {options.GuaranteeTimeout}, "
+                    $"{shard.Channel}: expected tSafe to reach the guarantee {needed} within {options.GuaranteeTimeout}, "
                     + $"found {shard.SafeTime.Value}");
             }
 
             if (stations.IsEnabled)
             {
-                Emit(shard, found, hasWaited: found < guarantee);
+                Emit(shard, found, hasWaited: found < needed);
             }
         }
 

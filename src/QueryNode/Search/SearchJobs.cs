@@ -91,7 +91,7 @@ internal sealed class SearchJobs(
             }
         }
 
-        return (rows, new SearchResult(counts, _output.KeysOf(rows), [.. scores], [], view.At, hits.Cost)
+        return (rows, new SearchResult(counts, _output.KeysOf(rows), [.. scores], [], view.Earliest, hits.Cost)
         {
             Elements = elements is null ? [] : [.. elements],
         });

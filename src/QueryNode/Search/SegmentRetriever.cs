@@ -33,7 +33,8 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         if (request.CountOnly)
         {
             return new RetrieveResult([], await segments.CountAsync(_keys, (part, token) => RunAsync(part, () =>
-                _keys is null ? part.FindVisibleRows(token).Sum(v => (long)v.Count) : LookUp(part, token).Count, token), ct), view.At);
+                _keys is null ? part.FindVisibleRows(token).Sum(v => (long)v.Count) : LookUp(part, token).Count, token), ct),
+                view.Earliest);
         }
 
         var rows = new List<FoundRow>();
@@ -55,7 +56,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
         rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
         var columns = await new OutputColumns(request.OutputFields, view, segments, node).ReadAsync(rows, request.PageBytes, ct);
-        return new RetrieveResult(columns, rows.Count, view.At);
+        return new RetrieveResult(columns, rows.Count, view.Earliest);
     }
 
     private Task<T> RunAsync<T>(ReadView part, Func<T> work, CancellationToken ct) =>

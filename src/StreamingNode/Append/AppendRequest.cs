@@ -19,7 +19,8 @@ internal sealed record AppendRequest(
     public bool IsRefusable => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
 }
 
-internal sealed record SignalRequest(Timestamp AtLeast, TaskCompletionSource<Timestamp> Done) : SequencerRequest;
+/// <param name="WaitsForLog">If false and writes are pending, the answer is the last published tick instead of a new one.</param>
+internal sealed record SignalRequest(Timestamp AtLeast, bool WaitsForLog, TaskCompletionSource<Timestamp> Done) : SequencerRequest;
 
 /// <summary>A tick that enters the log (<c>StreamingNode:TimeTickPersist</c> = All).</summary>
 internal sealed record StoredTickRequest : SequencerRequest;

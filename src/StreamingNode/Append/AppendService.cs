@@ -94,6 +94,12 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         return await owner.SignalAsync(atLeast, ct);
     }
 
+    public async ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct)
+    {
+        var owner = await OwnerAsync(channel, term, ct);
+        return await owner.GetConfirmedTickAsync(wanted, ct);
+    }
+
     public async ValueTask<TailSubscription> SubscribeAsync(PChannel channel, LogPosition from, CancellationToken ct)
     {
         var owner = await OwnerAsync(channel, Term.None, ct);

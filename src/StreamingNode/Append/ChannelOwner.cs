@@ -148,12 +148,10 @@ internal sealed class ChannelOwner : IAsyncDisposable
         return await done.Task.WaitAsync(ct);
     }
 
-    public async ValueTask<Timestamp> SignalAsync(Timestamp atLeast, CancellationToken ct)
-    {
-        var done = new TaskCompletionSource<Timestamp>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await SubmitAsync(new SignalRequest(atLeast, done), ct);
-        return await done.Task.WaitAsync(ct);
-    }
+    public ValueTask<Timestamp> SignalAsync(Timestamp atLeast, CancellationToken ct) => RequestTickAsync(atLeast, waitsForLog: true, ct);
+
+    public ValueTask<Timestamp> GetConfirmedTickAsync(Timestamp wanted, CancellationToken ct) =>
+        RequestTickAsync(wanted, waitsForLog: false, ct);
 
     /// <summary>Saves the receipts of all durable appends, so that the log can be truncated (S14).</summary>
     public async Task SaveReceiptsAsync(CancellationToken ct)
@@ -172,6 +170,13 @@ internal sealed class ChannelOwner : IAsyncDisposable
         await _writer.DisposeAsync();
         await Task.WhenAny(Checkpointer?.Saved ?? Task.CompletedTask); // A save in progress ends as cancelled.
         _stop.Dispose();
+    }
+
+    private async ValueTask<Timestamp> RequestTickAsync(Timestamp atLeast, bool waitsForLog, CancellationToken ct)
+    {
+        var done = new TaskCompletionSource<Timestamp>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await SubmitAsync(new SignalRequest(atLeast, waitsForLog, done), ct);
+        return await done.Task.WaitAsync(ct);
     }
 
     private async ValueTask SubmitAsync(SequencerRequest request, CancellationToken ct)
@@ -223,8 +228,8 @@ internal sealed class ChannelOwner : IAsyncDisposable
     private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, TimeProvider time, IStationSink stations)
     {
         var channel = _assignment.Channel;
-        var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests.Reader, _unacked.Writer, _options,
-            _throttle, _recent, _receipts, Checkpointer, time, stations);
+        var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests.Reader, _unacked.Writer, Tail,
+            _options, _throttle, _recent, _receipts, Checkpointer, time, stations);
         var tracker = new AckTracker(channel, _assignment.Term, _writer, _unacked.Reader, Tail, Backlog, stations);
         var loops =
             new List<Task> { sequencer.RunAsync(_stop.Token), tracker.RunAsync(_stop.Token), _writer.Stopped.WaitAsync(_stop.Token) };

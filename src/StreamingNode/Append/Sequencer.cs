@@ -7,6 +7,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.StreamingNode.Recovery;
+using MiniMilvus.StreamingNode.Tail;
 using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.StreamingNode.Append;
@@ -47,6 +48,7 @@ internal sealed class Sequencer(
     SegmentStage segments,
     ChannelReader<SequencerRequest> requests,
     ChannelWriter<UnackedItem> unacked,
+    TailBuffer tail,
     StreamingNodeOptions options,
     BacklogThrottle backlog,
     RecentAppends recent,
@@ -59,6 +61,7 @@ internal sealed class Sequencer(
     private readonly WriteConflicts _conflicts = new(options.RecentKeysMax, ticks.Last);
     private long _stampedAt;
     private long _placedAt;
+    private Timestamp _lastWritten;
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -166,6 +169,13 @@ internal sealed class Sequencer(
             return;
         }
 
+        // The grant proves that no newer owner had acked anything when the request arrived (T7).
+        if (!signal.WaitsForLog && tail.Tick is var confirmed && confirmed < _lastWritten)
+        {
+            signal.Done.TrySetResult(confirmed);
+            return;
+        }
+
         try
         {
             await unacked.WriteAsync(new UnackedTick(tick, signal.Done), ct);
@@ -236,6 +246,7 @@ internal sealed class Sequencer(
                 receipts.Add(receipt, messages[^1].TimeTick, request.Attempt.Key?.User);
             }
 
+            _lastWritten = messages[^1].TimeTick;
             await unacked.WriteAsync(written, ct);
         }
         catch (MiniMilvusException e) when (!isWritten

@@ -42,6 +42,18 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
 
     public long Bytes => _memory.Bytes;
 
+    /// <summary>The last published tick. No later message has been acked or delivered to a reader.</summary>
+    public Timestamp Tick
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _tick.Tick;
+            }
+        }
+    }
+
     /// <summary>Counts the messages until <see cref="Close"/>. Called after recovery, which drops buffers without closing them.</summary>
     public void CountIn(MemoryBudget budget) => _memory = budget.Charge(Bytes);
 

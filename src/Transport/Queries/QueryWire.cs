@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using MiniMilvus.Contracts.Internal.Query;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
@@ -27,6 +28,7 @@ internal static class QueryWire
             IsExact = r.IsExact, Probes = r.Probes, IsPage = r.IsPage, SchemaVersion = r.SchemaVersion, IsByElement = r.IsByElement,
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
+        AddCut(r.Cut, wire.Cut);
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.ByteQueries.AddRange(r.ByteQueries.Select(q => UnsafeByteOperations.UnsafeWrap(q)));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
@@ -71,6 +73,7 @@ internal static class QueryWire
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
         Guarantee = new Timestamp(r.Guarantee),
+        Cut = CutOf(r.Cut),
         Ef = r.Ef,
         Probes = r.Probes,
         RefineK = r.RefineK,
@@ -116,6 +119,7 @@ internal static class QueryWire
             IsExact = r.IsExact, IgnoreGrowing = r.IgnoreGrowing, SchemaVersion = r.SchemaVersion, PageBytes = r.PageBytes,
         };
         wire.Channels.AddRange(r.Channels.Select(c => c.Name));
+        AddCut(r.Cut, wire.Cut);
         wire.Partitions.AddRange(r.Partitions.Select(p => p.Value));
         wire.OutputFields.AddRange(r.OutputFields.Select(f => f.Value));
         if (r.Limit is { } limit)
@@ -135,6 +139,7 @@ internal static class QueryWire
         OutputFields = [.. r.OutputFields.Select(f => new FieldId(f))],
         SchemaVersion = r.SchemaVersion,
         Guarantee = new Timestamp(r.Guarantee),
+        Cut = CutOf(r.Cut),
         Limit = r.HasLimit ? r.Limit : null,
         Offset = r.Offset,
         PageBytes = r.PageBytes,
@@ -188,6 +193,17 @@ internal static class QueryWire
                 ? new MiniMilvusException((ErrorKind)f.Kind, (ErrorReason)f.Reason, f.Message)
                 : null,
         };
+
+    private static void AddCut(ReadCut cut, MapField<string, ulong> wire)
+    {
+        foreach (var (shard, tick) in cut.Confirmed)
+        {
+            wire.Add(shard.Name, tick.Value);
+        }
+    }
+
+    private static ReadCut CutOf(MapField<string, ulong> wire) =>
+        new(wire.ToImmutableDictionary(p => new VChannel(p.Key), p => new Timestamp(p.Value)));
 
     private static ByteString Encode(Column column)
     {

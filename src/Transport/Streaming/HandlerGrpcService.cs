@@ -115,8 +115,10 @@ internal sealed class HandlerGrpcService(IStreamingHandler handler) : HandlerSer
         {
             if (request.WhatCase == ProduceRequest.WhatOneofCase.Signal)
             {
-                response.Tick = (await handler.SignalAsync(
-                    channel, new Term(request.Term), new Timestamp(request.Signal.AtLeast), ct)).Value;
+                var (term, wanted) = (new Term(request.Term), new Timestamp(request.Signal.AtLeast));
+                response.Tick = (request.Signal.AcceptsConfirmed
+                    ? await handler.GetConfirmedTickAsync(channel, term, wanted, ct)
+                    : await handler.SignalAsync(channel, term, wanted, ct)).Value;
                 return response;
             }
 

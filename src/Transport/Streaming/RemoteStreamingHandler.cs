@@ -21,8 +21,10 @@ namespace MiniMilvus.Transport;
 internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInvoker>? close = null) : IStreamingHandler, IDisposable
 {
     private readonly HandlerService.HandlerServiceClient _client = new(invoker);
-    private readonly AsyncGate _gate = new();
-    private Producer? _producer;
+    private readonly Lane _appends = new();
+
+    // A stream is answered in order, so a read on the stream of the appends would wait for their acks.
+    private readonly Lane _reads = new();
     private long _number;
 
     public async ValueTask<AppendResult> AppendAsync(
@@ -46,7 +48,7 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
 
         append.Idempotency = attempt.Key is { } key ? StreamingWire.ToWire(key) : null;
         append.Messages.AddRange(messages.Select(m => StreamingWire.ToWire(channel, m)));
-        var response = await SendAsync(new ProduceRequest { Channel = pchannel.Name, Term = term.Value, Append = append }, ct);
+        var response = await SendAsync(_appends, new ProduceRequest { Channel = pchannel.Name, Term = term.Value, Append = append }, ct);
         return new AppendResult(new Timestamp(response.Tick), StreamingWire.FromWire(response.Position),
             [.. response.SealedSegments.Select(s => new SegmentId(s))])
         {
@@ -54,12 +56,11 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
         };
     }
 
-    public async ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct)
-    {
-        var response = await SendAsync(
-            new ProduceRequest { Channel = channel.Name, Term = term.Value, Signal = new Signal { AtLeast = atLeast.Value } }, ct);
-        return new Timestamp(response.Tick);
-    }
+    public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
+        RequestTickAsync(_appends, channel, term, new Signal { AtLeast = atLeast.Value }, ct);
+
+    public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct) =>
+        RequestTickAsync(_reads, channel, term, new Signal { AtLeast = wanted.Value, AcceptsConfirmed = true }, ct);
 
     public async ValueTask<TailSubscription> SubscribeAsync(PChannel channel, Core.LogPosition from, CancellationToken ct)
     {
@@ -83,7 +84,8 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
 
     public void Dispose()
     {
-        _producer?.Dispose();
+        _appends.Producer?.Dispose();
+        _reads.Producer?.Dispose();
         close?.Invoke(invoker);
     }
 
@@ -124,23 +126,34 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
         }
     }
 
-    private async ValueTask<ProduceResponse> SendAsync(ProduceRequest request, CancellationToken ct)
+    private async ValueTask<Timestamp> RequestTickAsync(Lane lane, PChannel channel, Term term, Signal signal, CancellationToken ct) =>
+        new((await SendAsync(lane, new ProduceRequest { Channel = channel.Name, Term = term.Value, Signal = signal }, ct)).Tick);
+
+    private async ValueTask<ProduceResponse> SendAsync(Lane lane, ProduceRequest request, CancellationToken ct)
     {
         Task<ProduceResponse> answer;
-        using (await _gate.EnterAsync(ct))
+        using (await lane.Gate.EnterAsync(ct))
         {
-            if (_producer is null or { IsBroken: true })
+            if (lane.Producer is null or { IsBroken: true })
             {
-                _producer?.Dispose();
-                _producer = new Producer(Begin(() => _client.Produce(cancellationToken: CancellationToken.None)));
+                lane.Producer?.Dispose();
+                lane.Producer = new Producer(Begin(() => _client.Produce(cancellationToken: CancellationToken.None)));
             }
 
-            request.Number = ++_number;
-            answer = await _producer.SendAsync(request);
+            request.Number = Interlocked.Increment(ref _number);
+            answer = await lane.Producer.SendAsync(request);
         }
 
         var response = await answer.WaitAsync(ct);
         return response.Failure is { } failure ? throw StreamingWire.FromWire(failure) : response;
+    }
+
+    /// <summary>Holds the current stream for one kind of request.</summary>
+    private sealed class Lane
+    {
+        public AsyncGate Gate { get; } = new();
+
+        public Producer? Producer { get; set; }
     }
 
     /// <summary>One Produce stream and what waits for its answers.</summary>

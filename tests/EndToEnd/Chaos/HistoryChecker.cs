@@ -1,7 +1,8 @@
 namespace MiniMilvus.EndToEnd.Chaos;
 
 /// <summary>
-/// Checks that every key of a history is a linearizable register, and that counts agree with the keys.
+/// Checks that every key of a history is a linearizable register, that queries are causally consistent across keys, and that counts agree
+/// with the keys.
 /// </summary>
 /// <remarks>
 /// Each key has one writer, which never writes it again after an unknown outcome. The states of a key therefore form a sequence: no row,
@@ -32,7 +33,17 @@ internal static class HistoryChecker
         var rows = query.Rows.ToLookup(row => row.Key, row => (long?)row.Version);
         return rows.Where(row => row.Count() > 1).Select(row => $"duplicate row: key {row.Key} appears {row.Count()} times in {query}")
             .Concat(rows.Where(row => !query.Keys.Contains(row.Key)).Select(row => $"row outside the filter: key {row.Key} in {query}"))
-            .Concat(registers.Select(register => register.Observe(query, rows[register.Key].FirstOrDefault())).OfType<string>());
+            .Concat(registers.Select(register => register.Observe(query, rows[register.Key].FirstOrDefault())).OfType<string>())
+            .Concat(CheckCausality(query, registers, rows));
+    }
+
+    /// <summary>A query that sees a write also sees every write acknowledged before that one began, on any shard (Q1).</summary>
+    private static IEnumerable<string> CheckCausality(Operation query, List<Register> registers, ILookup<long, long?> rows)
+    {
+        var effect = registers.SelectMany(r => r.Writes.Where(w => rows[r.Key].Contains(w.Value))).MaxBy(w => w.Begin);
+        return effect is null || effect.Begin <= query.Begin || effect.Begin > query.End ? [] : registers
+            .Where(r => !r.ValuesSince(effect.Begin, query).Contains(rows[r.Key].FirstOrDefault()))
+            .Select(r => $"effect without its cause: key {r.Key} in {query}{Lines(r.Writes.Append(effect))}");
     }
 
     /// <summary>A query returns each key once (Q5), so only a count reveals an insert that was applied twice.</summary>
@@ -74,6 +85,10 @@ internal static class HistoryChecker
 
         public IEnumerable<long?> ValuesFor(Operation read) => StatesFor(read).Select(ValueOf);
 
+        /// <summary>The values from the last write acknowledged before a time to the last one begun before the read ended.</summary>
+        public IEnumerable<long?> ValuesSince(TimeSpan time, Operation read) =>
+            Enumerable.Range(0, Begun(read) + 1).Skip(Acknowledged(read with { Begin = time })).Select(ValueOf);
+
         /// <summary>Must be called in the order in which the queries began.</summary>
         /// <returns>The violation, if any.</returns>
         public string? Observe(Operation query, long? found)
@@ -86,7 +101,7 @@ internal static class HistoryChecker
             }
 
             var kind = found is not null && !_applicable.Exists(w => w.Value == found && w.Begin <= query.End) ? "phantom write"
-                : Enumerable.Range(Acknowledged(query), Begun(query) - Acknowledged(query) + 1).Any(s => ValueOf(s) == found) ? "flip back"
+                : ValuesSince(query.Begin, query).Contains(found) ? "flip back"
                 : found is null ? "lost write"
                 : ValueOf(Acknowledged(query)) is null ? "resurrected row"
                 : "stale read";

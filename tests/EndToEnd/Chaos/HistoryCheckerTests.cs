@@ -47,6 +47,17 @@ public sealed class HistoryCheckerTests
         """.ReplaceLineEndings("\n"),
         Assert.Single(HistoryChecker.Check(Parse("0-1 insert 1; 2-3 upsert 2 ?; 4-5 query 2; 6-7 query 1"))));
 
+    [Theory]
+    [InlineData("1-2 insert 1", "effect without its cause")]
+    [InlineData("1-5 insert 1", null)]
+    [InlineData("1-2 insert 1 ?", null)]
+    public void Query_may_miss_a_write_only_if_it_saw_none_that_began_after_the_ack(string missed, string? violation)
+    {
+        var seen = Parse("3-4 insert 2").Single() with { Keys = [2] };
+        var query = Parse("0-9 query").Single() with { Keys = [1, 2], Rows = [(2, 2)] };
+        Assert.Equal(violation, HistoryChecker.Check([.. Parse(missed), seen, query]).SingleOrDefault()?.Split(':')[0]);
+    }
+
     [Fact]
     public void Row_outside_the_filter_and_unexpected_error_are_reported()
     {

@@ -79,6 +79,7 @@ internal static class Cases
         yield return ("old guarantee", r with { Guarantee = At(12) });
         yield return ("exactly at an insert", r with { Guarantee = At(12), IsExact = true });
         yield return ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true, TopK = 50 });
+        yield return ("cut", r with { Cut = Cut(0, 21), TopK = 50 });
         if (!r.IsByElement)
         {
             var page = r with { IsPage = true, TopK = 90 };
@@ -103,6 +104,8 @@ internal static class Cases
             ("old guarantee", r with { Guarantee = At(12) }),
             ("exactly at an insert", r with { Guarantee = At(12), IsExact = true }),
             ("exactly at an upsert", r with { Guarantee = At(21), IsExact = true }),
+            ("cut at an insert", r with { Cut = Cut(1, 12) }),
+            ("cut at an upsert", r with { Cut = Cut(0, 21) }),
         ];
         (string Name, RetrieveRequest Request)[] shapes =
         [
@@ -132,6 +135,8 @@ internal static class Cases
             ? r with { QueryCount = count, Queries = queries.SelectMany(q => q).ToArray() }
             : r with { QueryCount = count, ByteQueries = [.. queries.Select(q => Dataset.Encode(r.VectorField, q))] };
     }
+
+    private static ReadCut Cut(int shard, int second) => new(ReadCut.None.Confirmed.Add(Channels[shard], At(second)));
 
     private static Timestamp At(int second) => new(Dataset.TickOf(second));
 

@@ -31,7 +31,7 @@ public sealed class DifferentialTests
 
         await scenario.SetTimeToLiveAsync(Dataset.LastSecond - 21); // Expires one whole segment and half of each other one.
         await CompareAsync(scenario, Cases.Targets.Select(t => ($"{t.Metric} search", t)), Cases.Queries().Where(
-            q => q.Name.StartsWith("all,", StringComparison.Ordinal) || q.Name.StartsWith("count of all,", StringComparison.Ordinal)));
+            q => q.Name.Split(',')[0] is "all" or "count of all" or "cut at an upsert"));
         await scenario.AssertStateAsync();
     }
 

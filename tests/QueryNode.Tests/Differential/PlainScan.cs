@@ -26,7 +26,8 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     public IEnumerable<ScoredRow> Rank(SearchRequest request, int query)
     {
         var (field, sign) = (request.VectorField, Sign(request));
-        var live = Live(request.Channels, request.Partitions, request.IgnoreGrowing, request.IsExact ? request.Guarantee : null)
+        var live = Live(
+                request.Channels, request.Partitions, request.IgnoreGrowing, request.Cut, request.IsExact ? request.Guarantee : null)
             .Where(r => r.Vectors.GetValueOrDefault(field) is { Length: > 0 }).ToList();
         var vector = Cases.QueryOf(request, query);
         var score = request.Metric == MetricType.BM25
@@ -46,7 +47,8 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     public List<Row> Retrieve(RetrieveRequest request)
     {
         const int rowBytes = 12; // The size that a node assumes for a row without vectors or texts.
-        var rows = Live(request.Channels, request.Partitions, request.IgnoreGrowing, request.IsExact ? request.Guarantee : null)
+        var rows = Live(
+                request.Channels, request.Partitions, request.IgnoreGrowing, request.Cut, request.IsExact ? request.Guarantee : null)
             .Where(Cases.Filters[request.Filter]);
         var keys = rows.GroupBy(r => r.Key).OrderBy(key => key.Key).Skip((int)request.Offset).Take((int?)request.Limit ?? int.MaxValue);
         if (request.PageBytes == 0)
@@ -64,14 +66,18 @@ internal sealed record PlainScan(Row[] Rows, Deletion[] Deletions, int[] Growing
     }
 
     private IEnumerable<Row> Live(
-        ImmutableArray<VChannel> channels, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, Timestamp? exact)
+        ImmutableArray<VChannel> channels, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ReadCut cut, Timestamp? exact)
     {
         var now = exact is { } at ? at.UnixMilliseconds / 1000 : Dataset.LastSecond;
         var segments = Dataset.Segments.Where(s => channels.Contains(Cases.Channels[Dataset.ShardOf(s)])
             && (partitions.IsEmpty || partitions.Contains(Dataset.PartitionOf(s))) && !(ignoreGrowing && Growing.Contains(s))).ToList();
-        return Rows.Where(r => segments.Contains(r.Segment) && r.Second <= now && (SecondsToLive is null || now - r.Second < SecondsToLive)
-            && !Deletions.Any(d => r.Second < d.Second && d.Second <= now && d.Keys.Contains(r.Key)
+        return Rows.Where(r => segments.Contains(r.Segment) && r.Second <= Until(r)
+            && (SecondsToLive is null || now - r.Second < SecondsToLive)
+            && !Deletions.Any(d => r.Second < d.Second && d.Second <= Until(r) && d.Keys.Contains(r.Key)
                 && (d.Partition == PartitionId.All || d.Partition == Dataset.PartitionOf(r.Segment))));
+
+        long Until(Row row) =>
+            cut.Confirmed.TryGetValue(Cases.Channels[Dataset.ShardOf(row.Segment)], out var tick) ? tick.UnixMilliseconds / 1000 : now;
     }
 
     private static int Sign(SearchRequest request) =>

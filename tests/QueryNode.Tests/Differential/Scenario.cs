@@ -68,10 +68,10 @@ internal sealed class Scenario : IAsyncDisposable
     public Timestamp At(int second) => new(_world.Base + Dataset.TickOf(second));
 
     public ValueTask<SearchResult> SearchAsync(SearchRequest r) => Node.SearchAsync(
-        r with { Collection = _collection.Id, Channels = Own(r.Channels), Guarantee = new(_world.Base + r.Guarantee.Value) }, default);
+        r with { Collection = _collection.Id, Channels = Own(r.Channels), Guarantee = Own(r.Guarantee), Cut = Own(r.Cut) }, default);
 
     public ValueTask<RetrieveResult> RetrieveAsync(RetrieveRequest r) => Node.RetrieveAsync(
-        r with { Collection = _collection.Id, Channels = Own(r.Channels), Guarantee = new(_world.Base + r.Guarantee.Value) }, default);
+        r with { Collection = _collection.Id, Channels = Own(r.Channels), Guarantee = Own(r.Guarantee), Cut = Own(r.Cut) }, default);
 
     public Task SetTimeToLiveAsync(int seconds)
     {
@@ -133,6 +133,10 @@ internal sealed class Scenario : IAsyncDisposable
     private bool HasIndexFiles(int segment) => _state > State.Flushed && (_state != State.Mixed || segment != 4);
 
     private bool IsInherited(Deletion deletion) => IsFork && deletion.Second < Dataset.Rows[^1].Second;
+
+    private Timestamp Own(Timestamp tick) => tick.Plus(_world.Base);
+
+    private ReadCut Own(ReadCut cut) => new(cut.Confirmed.ToImmutableDictionary(p => Own([p.Key])[0], p => Own(p.Value)));
 
     private ImmutableArray<VChannel> Own(ImmutableArray<VChannel> channels) =>
         [.. channels.Select(c => _collection.Channels[Cases.Channels.IndexOf(c)])];

@@ -139,6 +139,10 @@ internal sealed class GoldenProbes(GoldenHolds holds, GoldenNames names) : SimSe
             probes.TrackAsync(
                 new InFlight(ProxyName, OwnerOf(term.Value), "tick request"), () => inner.SignalAsync(channel, term, atLeast, ct));
 
+        public ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct) =>
+            probes.TrackAsync(
+                new InFlight(ProxyName, OwnerOf(term.Value), "tick request"), () => inner.GetConfirmedTickAsync(channel, term, wanted, ct));
+
         public ValueTask<TailSubscription> SubscribeAsync(PChannel channel, LogPosition from, CancellationToken ct) =>
             inner.SubscribeAsync(channel, from, ct);
 

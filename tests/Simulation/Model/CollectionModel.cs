@@ -34,6 +34,14 @@ internal sealed class WriteOp(int shards, int generation)
     /// <summary>For Found: the snapshot at which it was found.</summary>
     public ulong FoundAt { get; set; }
 
+    /// <summary>When it was sent, on the clock of <see cref="CollectionModel.Now"/>.</summary>
+    public long BeganAt { get; init; }
+
+    public long? AckedAt { get; set; }
+
+    /// <summary>By shard, when a read first returned one of its rows.</summary>
+    public Dictionary<int, long> SeenAt { get; } = [];
+
     public int Shards => shards;
 
     /// <summary>The server's life to which it was sent: in a later one it cannot be on its way any more.</summary>
@@ -41,7 +49,7 @@ internal sealed class WriteOp(int shards, int generation)
 }
 
 /// <summary>What may be seen of one key: null = no row.</summary>
-internal sealed class KeyHistory
+internal sealed class KeyHistory(long key)
 {
     private readonly List<(WriteOp Op, long? Value)> _writes = [];
 
@@ -55,18 +63,21 @@ internal sealed class KeyHistory
     public bool IsUncertain => _writes.Count > 0 && _writes[^1].Op.Outcome is Outcome.Unknown or Outcome.Pending;
 
     /// <summary>The values that a read at a snapshot may show.</summary>
-    public HashSet<long?> At(ulong snapshot)
+    public HashSet<long?> At(ulong snapshot) => At(new ModelRead(snapshot));
+
+    public HashSet<long?> At(ModelRead read)
     {
-        var values = new HashSet<long?> { null };
+        var (values, snapshot) = (new HashSet<long?> { null }, read.Timestamp);
         foreach (var (op, value) in _writes)
         {
             switch (op.Outcome)
             {
-                case Outcome.Done when op.Tick <= snapshot:
+                case Outcome.Done when op.Tick <= snapshot && read.MustSee is null:
+                case Outcome.Done or Outcome.Pending or Outcome.Unknown when read.MustSee?.Invoke(key, op) == true:
                     values = [value];
                     break;
-                case Outcome.Done when op.Shards > 1:
-                    values.Add(value); // This row's shard may have been before the last of them.
+                case Outcome.Done when op.Tick <= snapshot || op.Shards > 1:
+                    values.Add(value); // It was pending, or this row's shard may have been before the last of them.
                     break;
                 case Outcome.Found when op.FoundAt <= snapshot:
                     values = [value];
@@ -88,6 +99,7 @@ internal sealed class KeyHistory
 internal sealed class CollectionModel(string name, int shards, Violations violations)
 {
     private readonly SortedDictionary<long, KeyHistory> _keys = [];
+    private long _clock;
 
     public string Name => name;
 
@@ -102,7 +114,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
     {
         if (!_keys.TryGetValue(key, out var history))
         {
-            _keys[key] = history = new KeyHistory();
+            _keys[key] = history = new KeyHistory(key);
         }
 
         return history;
@@ -110,7 +122,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
 
     public WriteOp Begin(IReadOnlyList<(long Key, long? Value)> rows, int generation)
     {
-        var op = new WriteOp(rows.Select(r => ShardOf(r.Key)).Distinct().Count(), generation);
+        var op = new WriteOp(rows.Select(r => ShardOf(r.Key)).Distinct().Count(), generation) { BeganAt = Now() };
         foreach (var (key, value) in rows)
         {
             Of(key).Add(op, value);
@@ -122,8 +134,34 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
     public void Acked(WriteOp op, ulong tick)
     {
         op.Outcome = Outcome.Done;
-        op.Tick = tick;
+        (op.Tick, op.AckedAt) = (tick, Now());
         LastAcked = Math.Max(LastAcked, tick);
+    }
+
+    /// <summary>Orders the events that clients observe.</summary>
+    public long Now() => ++_clock;
+
+    /// <summary>
+    /// Records the rows that a read returned, and derives what else it had to see if it was Strong (Q1): the writes that were acked or
+    /// read before it began, those acked before a write that it saw began, and those that precede such a write on its shard.
+    /// </summary>
+    public ModelRead Observe(bool isStrong, long began, ulong timestamp, IReadOnlyList<(long Key, long Value)> rows)
+    {
+        var seen = rows.SelectMany(row => (_keys.GetValueOrDefault(row.Key)?.Writes ?? [])
+            .Where(w => w.Value == row.Value && (w.Op.Tick <= timestamp || w.Op.Shards > 1)).Take(1)
+            .Select(w => (w.Op, Shard: ShardOf(row.Key)))).ToHashSet();
+        var (ackedBefore, ticks) = (began, new ulong[shards]);
+        foreach (var (op, shard) in seen)
+        {
+            op.SeenAt.TryAdd(shard, Now());
+            ackedBefore = Math.Max(ackedBefore, op.BeganAt);
+            ticks[shard] = Math.Max(ticks[shard], op.Shards == 1 ? op.Tick : 0);
+        }
+
+        return new ModelRead(timestamp, isStrong ? MustSee : null);
+
+        bool MustSee(long key, WriteOp op) => op.AckedAt < ackedBefore || op.SeenAt.GetValueOrDefault(ShardOf(key), began) < began
+            || seen.Contains((op, ShardOf(key))) || (op.Outcome == Outcome.Done && op.Tick <= ticks[ShardOf(key)]);
     }
 
     /// <summary>Milvus routes a row by the hash of its key; the hash is a contract of the format (PrimaryKey.StableHash).</summary>
@@ -134,7 +172,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
     }
 
     /// <summary>Checks a read that must show every row of the collection that passes its filter.</summary>
-    public void CheckWhole(string what, ulong snapshot, RowFilter filter, IReadOnlyList<(long Key, long Value)> rows)
+    public void CheckWhole(string what, ModelRead snapshot, RowFilter filter, IReadOnlyList<(long Key, long Value)> rows)
     {
         var found = CheckRows(what, snapshot, filter, rows);
         foreach (var (key, history) in _keys)
@@ -149,7 +187,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
 
     /// <summary>Checks that every row shown may be there, once, and passes the filter.</summary>
     private SortedDictionary<long, long> CheckRows(
-        string what, ulong snapshot, RowFilter filter, IReadOnlyList<(long Key, long Value)> rows)
+        string what, ModelRead snapshot, RowFilter filter, IReadOnlyList<(long Key, long Value)> rows)
     {
         var found = new SortedDictionary<long, long>();
         foreach (var (key, value) in rows)
@@ -179,7 +217,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
         return found;
     }
 
-    public void CheckCount(string what, ulong snapshot, RowFilter filter, long count)
+    public void CheckCount(string what, ModelRead snapshot, RowFilter filter, long count)
     {
         var (least, most) = (0L, 0L);
         foreach (var (key, history) in _keys)
@@ -197,7 +235,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
     }
 
     /// <summary>Checks a search's best hits against the model: right scores, best first, nothing better left out.</summary>
-    public void CheckSearch(string what, ulong snapshot, RowFilter filter, float[] query, int topK,
+    public void CheckSearch(string what, ModelRead snapshot, RowFilter filter, float[] query, int topK,
         IReadOnlyList<(long Key, long Value)> rows, IReadOnlyList<float> scores)
     {
         var found = CheckRows(what, snapshot, filter, rows);
@@ -245,7 +283,7 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
             }
 
             var seen = found.GetValueOrDefault(key);
-            var before = new HashSet<long?>(Before(history));
+            var before = new HashSet<long?>(Before(key, history));
             if (before.Count == 1 && before.Contains(last.Value))
             {
                 continue; // A delete of nothing: no way to tell, and no matter.
@@ -281,9 +319,9 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
         history.ReplaceLast(own, value);
     }
 
-    private static IEnumerable<long?> Before(KeyHistory history)
+    private static IEnumerable<long?> Before(long key, KeyHistory history)
     {
-        var before = new KeyHistory();
+        var before = new KeyHistory(key);
         foreach (var (op, value) in history.Writes.Take(history.Writes.Count - 1))
         {
             before.Add(op, value);

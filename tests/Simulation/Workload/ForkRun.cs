@@ -234,7 +234,7 @@ internal sealed class ForkRun
             rows = answer.FieldsData.Count == 0 ? [] : [.. answer.FieldsData.Longs("id").Zip(answer.FieldsData.Longs("v"))];
             return answer.Status;
         });
-        source.CheckWhole($"{fork.Name} as a fork", at, RowFilter.None, rows);
+        source.CheckWhole($"{fork.Name} as a fork", new ModelRead(at), RowFilter.None, rows);
         fork.Acked(fork.Begin([.. rows.Select(r => (r.Key, (long?)r.Value))], _world.Generation), 1);
         _collections.Add(fork);
         Happened.Shared.Add(source.Name == "original" ? "the original was forked" : ForkOfFork);

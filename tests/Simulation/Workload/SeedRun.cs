@@ -50,7 +50,7 @@ internal sealed class SeedRun
         [
             Happened.HandoffBesideRead, Happened.TailFellBehind, Happened.AppendRepeated, Happened.ClockSet, Happened.FilteredRead,
             Happened.DeleteByExpression, "a delete file was committed", "delete files were merged", "segments were compacted",
-            "a sealed segment got its index", "a segment was released",
+            Happened.ReadAtCut, "a sealed segment got its index", "a segment was released",
             "a growing buffer was let go and read again", "a truncated log segment was collected", "an append was slowed",
             "an append was refused for want of room",
             "a shard waited for room for growing rows", "insert was refused with code 8",

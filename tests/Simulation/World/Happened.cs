@@ -23,6 +23,7 @@ internal sealed class Happened : IDisposable
     public const string ColdRead = "a read included a cold segment";
     public const string SegmentPromoted = "a cold segment became resident";
     public const string SegmentEvicted = "a resident segment was evicted";
+    public const string ReadAtCut = "a Strong read did not wait for a pending write";
     public const string FilteredRead = "a filtered read was answered";
 
     public const string ImportBegunAnew = "an import that was interrupted was begun anew";

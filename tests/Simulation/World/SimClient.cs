@@ -87,7 +87,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
     public async Task<bool> QueryAsync(CollectionModel model, ConsistencyLevel level, RowFilter? filter = null)
     {
         var (cluster, passing) = (await world.ClusterAsync(), filter ?? RowFilter.None);
-        var floor = Floor(model, level, cluster);
+        var (floor, began, isStrong) = (Floor(model, level, cluster), model.Now(), IsStrong(level));
         var reply = await ReadAsync(
             cluster, model, "query", (service, call) =>
                 service.Query(Wire.Query(model.Name, passing.Text, level, Guarantee(level), count: false).Sent(), call), m => m.Status);
@@ -100,7 +100,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         var rows = fields.Count == 0 ? [] : fields.Longs("id").Zip(fields.Longs("v")).ToList();
         CheckFloor("query", model, level, floor, reply.Message.SessionTs);
         CheckVectors(model, rows, fields.Count == 0 ? [] : fields.First(f => f.FieldName == "vec").Vectors.FloatVector.Data);
-        model.CheckWhole($"{level} query of {passing.Text}", reply.Message.SessionTs, passing, rows);
+        model.CheckWhole($"{level} query of {passing.Text}", model.Observe(isStrong, began, reply.Message.SessionTs, rows), passing, rows);
         if (filter is not null)
         {
             Happened.Shared.Add(Happened.FilteredRead);
@@ -116,7 +116,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
     public async Task<bool> CountAsync(CollectionModel model, ConsistencyLevel level, RowFilter? filter = null)
     {
         var (cluster, passing) = (await world.ClusterAsync(), filter ?? RowFilter.None);
-        var floor = Floor(model, level, cluster);
+        var (floor, began, isStrong) = (Floor(model, level, cluster), model.Now(), IsStrong(level));
         var reply = await ReadAsync(
             cluster, model, "count", (service, call) => service.Query(
                 Wire.Query(model.Name, filter?.Text ?? "", level, Guarantee(level), count: true).Sent(), call), m => m.Status);
@@ -126,15 +126,15 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         }
 
         CheckFloor("count", model, level, floor, reply.Message!.SessionTs);
-        model.CheckCount(
-            $"{level} count of {passing.Text}", reply.Message.SessionTs, passing, reply.Message.FieldsData.Longs("count(*)")[0]);
+        var read = model.Observe(isStrong, began, reply.Message.SessionTs, []);
+        model.CheckCount($"{level} count of {passing.Text}", read, passing, reply.Message.FieldsData.Longs("count(*)")[0]);
         return true;
     }
 
     public async Task<bool> SearchAsync(CollectionModel model, ConsistencyLevel level, int topK, RowFilter? filter = null)
     {
         var (cluster, passing) = (await world.ClusterAsync(), filter ?? RowFilter.None);
-        var floor = Floor(model, level, cluster);
+        var (floor, began, isStrong) = (Floor(model, level, cluster), model.Now(), IsStrong(level));
         var query = Wire.Vector(random.Next(1000), random.Next(1000));
         var reply = await ReadAsync(
             cluster, model, "search", (service, call) => service.Search(
@@ -150,7 +150,8 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
             : [];
         var rows = keys.Count == 0 ? [] : keys.Zip(results.FieldsData.Longs("v")).ToList();
         CheckFloor("search", model, level, floor, reply.Message.SessionTs);
-        model.CheckSearch($"{level} search of {passing.Text}", reply.Message.SessionTs, passing, query, topK, rows, [.. results.Scores]);
+        var read = model.Observe(isStrong, began, reply.Message.SessionTs, rows);
+        model.CheckSearch($"{level} search of {passing.Text}", read, passing, query, topK, rows, [.. results.Scores]);
         if (filter is not null)
         {
             Happened.Shared.Add(Happened.FilteredRead);
@@ -230,6 +231,8 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         ConsistencyLevel.Session => _lastWrite,
         _ => 0,
     };
+
+    private bool IsStrong(ConsistencyLevel level) => level is ConsistencyLevel.Strong or ConsistencyLevel.Session && Guarantee(level) == 0;
 
     private ulong Guarantee(ConsistencyLevel level) => level == ConsistencyLevel.Session ? _lastWrite : 0;
 

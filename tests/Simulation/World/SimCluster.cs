@@ -358,6 +358,17 @@ internal sealed class SimCluster(int generation, SimProcess process, IDisk disk,
         public ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct) =>
             inner.SignalAsync(channel, term, atLeast, ct);
 
+        public async ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct)
+        {
+            var tick = await inner.GetConfirmedTickAsync(channel, term, wanted, ct);
+            if (tick < wanted)
+            {
+                Happened.Shared.Add(Happened.ReadAtCut);
+            }
+
+            return tick;
+        }
+
         public async ValueTask<TailSubscription> SubscribeAsync(PChannel channel, LogPosition from, CancellationToken ct)
         {
             var subscription = await inner.SubscribeAsync(channel, from, ct);
