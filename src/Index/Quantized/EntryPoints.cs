@@ -28,15 +28,16 @@ internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockB
         return nodes[found];
     }
 
-    /// <summary>Takes some of the first rows, evenly.</summary>
+    /// <summary>Takes the covering rows, which reach isolated groups, and an even sample, which favors dense regions.</summary>
     /// <param name="centre">A code of zeros with its numbers: the centre as a node.</param>
     /// <param name="linkedAt">Of each place among those rows, the one that is linked for it.</param>
-    public void Choose<TKernels>(in QuantizedRecords records, int rows, byte* centre, Func<int, int> linkedAt)
+    public void Choose<TKernels>(in QuantizedRecords records, int rows, ReadOnlySpan<int> covering, byte* centre, Func<int, int> linkedAt)
         where TKernels : struct, IGraphKernels
     {
+        int sampled = Math.Max(count / 2, count - covering.Length);
         for (int i = 0; i < count; i++)
         {
-            nodes[i] = linkedAt((int)((i + 0.5) * rows / count));
+            nodes[i] = i < sampled ? linkedAt((int)((i + 0.5) * rows / sampled)) : covering[i - sampled];
             byte* block = blocks + ((nint)i / QuantizedRecords.BlockSlots * blockBytes);
             TKernels.Link(centre, records.Code(nodes[i]), records.Padded, records.Coded, block, i % QuantizedRecords.BlockSlots);
         }

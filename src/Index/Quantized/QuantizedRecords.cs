@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
@@ -73,6 +75,24 @@ internal readonly unsafe struct QuantizedRecords
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public NodeNumbers* Numbers(int node) => (NodeNumbers*)(Code(node) + Padded);
+
+    /// <summary>Copies a node's int8 vector as signed bytes, the form that one operand of a dot product needs.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void CopySigned(int node, sbyte* to)
+    {
+        byte* code = Code(node);
+        for (int i = 0; i < Padded; i += 16) (Vector128.Load(code + i) ^ Vector128.Create((byte)128)).Store((byte*)to + i);
+    }
+
+    /// <summary>The squared distance, including both weights, between a node and a copy from <see cref="CopySigned"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public float Distance<TKernels>(int node, sbyte* copy, in NodeNumbers other)
+        where TKernels : struct, IGraphKernels
+    {
+        NodeNumbers* numbers = Numbers(node);
+        int product = TKernels.Dot(Code(node), copy, Padded) - (128 * other.Sum);
+        return numbers->Norm + other.Norm - (2 * numbers->Scale * other.Scale * product);
+    }
 
     /// <summary>Neighbors; −1 = free.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

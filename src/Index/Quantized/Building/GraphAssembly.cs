@@ -42,11 +42,13 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly bool _isGrowing;
     private readonly MergedLinks? _merged;
     private readonly LinkOrder _order;
+    private readonly CoveringRows<TKernels> _covering;
     private NodeLinker<TKernels>[] _linkers = [];
     private LinkedRows? _begun;
     private EntryPoints _entries;
     private byte[] _entryMemory = [];
     private int _entryRows;
+    private int _coveredRows;
     private float _growth;
     private int _next;
 
@@ -88,6 +90,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         _encoder = new Int8Encoder(_layout.Metric, statistics.Centre, _layout.Padded, _layout.Seed, _layout.QueryLength);
         (_counted, _kept) = (new ulong[Room], new ulong[Room]);
         _search = new NeighborSearch<TKernels>(_records, _order, equal, merged, _layout.EfConstruction);
+        (_covering, _coveredRows) = (previous?._covering ?? new(), previous?._coveredRows ?? 0);
         if (previous is not null) CopyFrom(previous);
     }
 
@@ -220,6 +223,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
 
         (Linked, BegunRows, _begun) = (BegunRows, 0, null);
+        if (Cover(Linked) && _entryRows > 0) WriteEntries();
     }
 
     /// <summary>Begins the next batch; false when there is none up to the end.</summary>
@@ -293,6 +297,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
         Linked = To;
         IsWhole = true;
+        if (Cover(Linked)) WriteEntries();
     }
 
     /// <summary>What searches see of the first rows.</summary>
@@ -397,16 +402,36 @@ internal sealed unsafe class GraphAssembly<TKernels>
         return linker.Chosen.ToArray();
     }
 
-    // In memory of their own: searches on their way keep the ones that they began with.
     private void ChooseEntries(int rows)
     {
-        int count = QuantizedLayout.EntriesOf(rows);
-        _entryMemory = GC.AllocateArray<byte>(count * (sizeof(int) + (_layout.BlockBytes / QuantizedRecords.BlockSlots)), pinned: true);
-        byte* start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(_entryMemory, 0);
-        _entries = EntriesAt((int*)start, start + (count * sizeof(int)), count, rows);
         _entryRows = rows;
+        Cover(rows);
+        WriteEntries();
         var records = new QuantizedRecords(_layout, _start, rows, isGrowing: false);
         if (_isGrowing) _growth = WalkReach.GrowthOf<TKernels>(_source, _encoder, records, _entries);
+    }
+
+    /// <summary>Returns whether the newly linked rows changed the covering rows.</summary>
+    private bool Cover(int rows)
+    {
+        bool hasChanged = false;
+        for (; _coveredRows < rows; _coveredRows++)
+        {
+            int row = _order.RowAt(_coveredRows);
+            if (_equal.First[row] == row) hasChanged |= _covering.Offer(row, _records);
+            if (_coveredRows % LinkedPerYield == 0) Thread.Yield();
+        }
+
+        return hasChanged;
+    }
+
+    // Allocates new memory, because running searches still read the previous entry points.
+    private void WriteEntries()
+    {
+        int count = QuantizedLayout.EntriesOf(_entryRows);
+        _entryMemory = GC.AllocateArray<byte>(count * (sizeof(int) + (_layout.BlockBytes / QuantizedRecords.BlockSlots)), pinned: true);
+        byte* start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(_entryMemory, 0);
+        _entries = EntriesAt((int*)start, start + (count * sizeof(int)), count, _entryRows);
     }
 
     private EntryPoints EntriesAt(int* nodes, byte* blocks, int count, int rows)
@@ -415,7 +440,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         byte* centre = stackalloc byte[_layout.Padded + NodeNumbers.Bytes];
         new Span<byte>(centre, _layout.Padded).Fill(128);
         *(NodeNumbers*)(centre + _layout.Padded) = default;
-        entries.Choose<TKernels>(_records, rows, centre, place => _equal.First[_order.RowAt(place)]);
+        entries.Choose<TKernels>(_records, rows, _covering.Rows, centre, place => _equal.First[_order.RowAt(place)]);
         return entries;
     }
 }

@@ -169,9 +169,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Choose(int node)
     {
-        byte* code = records.Code(node);
-        sbyte* to = Codes + (ChosenCount * records.Padded);
-        for (int i = 0; i < records.Padded; i += sizeof(ulong)) *(ulong*)(to + i) = *(ulong*)(code + i) ^ 0x8080_8080_8080_8080;
+        records.CopySigned(node, Codes + (ChosenCount * records.Padded));
         _numbers[ChosenCount] = *records.Numbers(node);
         _chosen[ChosenCount++] = node;
     }
@@ -189,11 +187,5 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     /// <summary>The distance from a node to one of the chosen.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private float Between(int node, int chosen)
-    {
-        NodeNumbers* numbers = records.Numbers(node);
-        ref NodeNumbers other = ref _numbers[chosen];
-        int product = TKernels.Dot(records.Code(node), Codes + (chosen * records.Padded), records.Padded) - (128 * other.Sum);
-        return numbers->Norm + other.Norm - (2 * numbers->Scale * other.Scale * product);
-    }
+    private float Between(int node, int chosen) => records.Distance<TKernels>(node, Codes + (chosen * records.Padded), _numbers[chosen]);
 }
