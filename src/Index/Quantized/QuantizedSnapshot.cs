@@ -116,9 +116,7 @@ internal sealed unsafe class QuantizedSnapshot
         // Some of the nearest may be hidden ones.
         int wanted = isPlain && allowed < Count ? Math.Min(ef, heap.K + (heap.K / 16) + 1) : heap.K;
         WalkReach reach = WalkReach.Of(wanted, ef, Growth);
-        // Each allowed node costs many others: where they are hard to tell from others, a scan is soon better.
-        if (!isPlain) reach = reach with { Width = width };
-        // On the way to ef allowed nodes a walk passes as many others as the filter leaves out, and some more where it follows the vectors.
+        // On average, the frontier holds as many allowed nodes as the beam of an unfiltered walk.
         int frontier = isPlain ? 0 : (int)Math.Clamp(2L * width * Count / allowed, width, Math.Max(width, FrontierMax)) / 8 * 8;
         memory.Prepare(_records, reach.Width, frontier);
         QuantizedQuery coded = QuantizedQuery.Of(query, _encoder, _records, memory);

@@ -75,8 +75,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     }
 
     /// <summary>
-    /// As <see cref="Nearest"/>, but only allowed nodes enter the beam; all are walked through, by way of the frontier, until the nearest
-    /// one that is left is farther than the last in the beam.
+    /// As <see cref="Nearest"/>, but only allowed nodes enter the beam. The frontier holds the nearest nodes, allowed or not, and
+    /// bounds the walk. If it fills up with excluded nodes, as for a query about a deleted topic, the walk gives up early.
     /// </summary>
     /// <param name="entry">A node near the query.</param>
     /// <param name="room">Keys in the frontier.</param>
@@ -91,13 +91,13 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         SortedKeys near = new(beam, reach.Width), passed = new(frontier, room);
         int* fresh = scratch.Fresh, pending = scratch.Pending;
         ulong* keys = stackalloc ulong[Together];
-        int waiting = 0;
+        int waiting = 0, allowedMin = Math.Max(reach.K, reach.Width / 4);
         long hops = 0, measured = 0;
         scratch.TryMark(entry);
         pending[waiting++] = entry;
         for (ulong current = None; ;)
         {
-            ulong limit = reach.Limit(beam, _query.Rounding), chosen = passed.Take(limit);
+            ulong limit = Math.Min(reach.Limit(beam, _query.Rounding), frontier[room - 1]), chosen = passed.Take(limit);
             if (chosen != None) _records.PrefetchLinks(BeamKey.Node(chosen));
             int found = 0;
             if (current != None)
@@ -118,7 +118,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
                 }
             }
 
-            if (hops > budget) break;
+            // The first hops only approach the query, and say little about its surroundings.
+            if (hops > budget || (hops >= allowedMin && IsCrowdedOut(reach, allowedMin, frontier[room - 1]))) break;
             if (chosen == None && found == 0 && waiting == 0)
             {
                 if (beam[reach.K - 1] != None || !scratch.TryMark(0)) break;
@@ -134,9 +135,13 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
 
         stats.Hops += hops;
         stats.DistanceComputations += measured;
-        // Whoever fell out of the frontier was farther than its last one.
-        return hops <= budget && (!passed.IsCut || reach.Limit(beam, _query.Rounding) <= frontier[room - 1]);
+        return hops <= budget && !IsCrowdedOut(reach, allowedMin, frontier[room - 1]);
     }
+
+    /// <summary>Whether the frontier ends short of the reach and holds too few allowed nodes for a reliable result.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool IsCrowdedOut(in WalkReach reach, int allowedMin, ulong frontierEnd) =>
+        frontierEnd < scratch.Beam[allowedMin - 1] && frontierEnd < reach.Limit(scratch.Beam, _query.Rounding);
 
     /// <summary>
     /// Goes from node to node, each nearer than the one before. On this way neighbors that lie farther than the node itself are not worth

@@ -21,9 +21,6 @@ internal unsafe struct SortedKeys(ulong* keys, int room)
     // All before it were walked to.
     private int _next;
 
-    /// <summary>Whether one that was near enough fell out, for want of room.</summary>
-    public bool IsCut { get; private set; }
-
     /// <summary>The nearest that was not walked to; none where it is beyond the limit, which only ever falls.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong Take(ulong limit)
@@ -41,12 +38,7 @@ internal unsafe struct SortedKeys(ulong* keys, int room)
     public void Insert<TKernels>(ulong key, ulong limit)
         where TKernels : struct, IGraphKernels
     {
-        if (keys[_used - 1] < limit)
-        {
-            if (_used < room) _used += Step;
-            else IsCut = true;
-        }
-
+        if (keys[_used - 1] < limit && _used < room) _used += Step;
         if (key < keys[_used - 1]) _next = Math.Min(_next, TKernels.Insert(keys, _used, key));
     }
 }
