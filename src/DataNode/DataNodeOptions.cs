@@ -63,6 +63,9 @@ public sealed record DataNodeOptions
     /// <summary>… or this age.</summary>
     public TimeSpan DeleteAgeMax { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>They are written earlier if they could start a compaction that frees this many bytes.</summary>
+    internal long DeletedBytesMin { get; init; } = 8 << 20;
+
     /// <summary>At most one checkpoint per shard in this time, unless a ManualFlush waits for it.</summary>
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -58,6 +58,10 @@ public sealed record StreamingNodeOptions
     [Range(1L, 10_000_000L)]
     public long SegmentReplacedRowsMin { get; init; } = 100_000;
 
+    /// <summary>A growing segment of this size is sealed when a fifth of its rows are deleted.</summary>
+    [Range(1L, 1L << 40)]
+    public long SegmentReplacedBytesMin { get; init; } = 32L << 20;
+
     /// <summary>Log bytes above the lowest checkpoint at which appends are refused with a retriable error (Q8).</summary>
     public long BacklogBytesMax { get; init; } = 8L << 30;
 

@@ -30,6 +30,22 @@ public sealed partial class CompactionTests
     }
 
     [Fact]
+    public async Task Deletes_of_a_fifth_of_the_flushed_rows_are_written_without_a_flush()
+    {
+        await using var world = new World();
+        world.Options = world.Options with { DeletedBytesMin = 1 };
+        await using var node = world.Start();
+        var shard = await world.CreateCollectionAsync(10);
+        var segment = await world.CreateSegmentAsync(shard);
+        world.Log.Append(shard, World.Insert(shard, segment, Keys(0, 100)));
+        await world.ManualFlushAsync(shard, segment);
+        world.Log.Append(shard, World.Delete(shard, Keys(0, 20)));
+
+        var snapshot = await world.UntilAsync(s => !s.DeleteFilesOf(shard).IsEmpty);
+        Assert.Equal(20, Assert.Single(snapshot.DeleteFilesOf(shard).Values).Deletes);
+    }
+
+    [Fact]
     public async Task Segment_is_not_rewritten_while_recent_deletes_cover_most_of_the_rest()
     {
         await using var world = Compacting(Eager with { IsAutomatic = false });

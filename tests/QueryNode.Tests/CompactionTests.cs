@@ -40,6 +40,25 @@ public sealed class CompactionTests
         Assert.Equal([2, 3], await world.KeysAsync(51, node: fresh));
     }
 
+    [Theory, InlineData(6), InlineData(5)]
+    public async Task Output_of_evicted_inputs_is_skipped_only_if_all_were_empty(int deleted)
+    {
+        await using var world = await World.ReadyAsync();
+        var (first, second) = await TwoAsync(world);
+        world.Delete(20, [.. Enumerable.Range(1, deleted).Select(k => (long)k)]);
+        var live = await world.KeysAsync(20);
+        await Cold.LazyNode.UntilAsync(() =>
+        {
+            world.Time.Advance(TimeSpan.FromMinutes(1));
+            return world.Node.SealedBytes == 0;
+        });
+        await world.FlipAsync(await world.WriteCompactedAsync(10, [1, 2]), first, second);
+        await world.Journal.WaitAsync(6003, 3);
+
+        world.Files.IsAway = _ => live.Count == 0;
+        Assert.Equal(live, await world.KeysAsync(20));
+    }
+
     [Fact]
     public async Task Compacted_segment_replaces_an_input_that_is_still_growing_here()
     {

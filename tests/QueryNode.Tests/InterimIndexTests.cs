@@ -74,9 +74,9 @@ public sealed class InterimIndexTests
         Assert.True(file.IsDisposed);
     }
 
-    [Theory, InlineData(31, true), InlineData(32, false)]
+    [Theory, InlineData(55, true), InlineData(56, false)]
     [Trait("Speed", "Slow")]
-    public async Task Interim_index_ends_when_half_of_the_rows_are_deleted(int deleted, bool isKept)
+    public async Task Interim_index_ends_when_an_eighth_of_the_rows_is_left(int deleted, bool isKept)
     {
         var growing = GrowingSegment.Create(
             new SegmentId(1), World.Partition, World.Schema, _ => new GrowingSearch(MetricType.L2, new()), s_options);

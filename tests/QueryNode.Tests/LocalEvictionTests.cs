@@ -44,6 +44,25 @@ public sealed class LocalEvictionTests
     }
 
     [Fact]
+    public async Task Segment_without_live_rows_is_evicted_at_once_and_loaded_only_for_a_read_of_the_past()
+    {
+        await using var world = await LoadedAsync(new QueryNodeOptions { SegmentIdleTimeout = TimeSpan.FromDays(1000) });
+        world.Delete(60, [.. Enumerable.Range(1, 299).Select(k => (long)k)]);
+        world.Delete(70, [0]);
+        await LazyNode.UntilAsync(() =>
+        {
+            world.Time.Advance(EvictionPolicy.EmptyTimeout);
+            return world.Node.SealedBytes == 0;
+        });
+
+        Assert.Empty(await world.KeysAsync(70));
+        Assert.Equal((2, 0), (world.Files.Opened, world.Files.Mapped));
+        var cut = new ReadCut(ReadCut.None.Confirmed.Add(world.Record.Channels[0], new Timestamp(69)));
+        Assert.Equal([0], await world.KeysAsync(70, change: r => r with { Cut = cut }));
+        Assert.Equal(2, world.Files.Mapped);
+    }
+
+    [Fact]
     public async Task File_lost_during_an_eviction_is_reported_and_replayed_from_the_log()
     {
         await using var world = await LoadedAsync();

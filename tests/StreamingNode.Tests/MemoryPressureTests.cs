@@ -31,6 +31,18 @@ public sealed class MemoryPressureTests
         await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(1, 1)], default);
     }
 
+    [Theory, InlineData(1, 1_200, 1), InlineData(1, 400, 0), InlineData(1 << 30, 1_200, 0)]
+    public async Task Large_growing_segment_is_flushed_when_a_fifth_of_its_rows_are_deleted(long bytesMin, int deleted, int flushes)
+    {
+        await using var world = new OwnerWorld { Options = new StreamingNodeOptions { SegmentReplacedBytesMin = bytesMin } };
+        var owner = await world.OpenAsync();
+        await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(0, 4_000)], default);
+        await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Delete([.. Enumerable.Range(0, deleted).Select(k => (long)k)])], default);
+        await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(4_000, 1)], default);
+
+        Assert.Equal(flushes, (await world.StoredAsync()).Count(m => m.Body is FlushBody));
+    }
+
     /// <summary>An upsert of new rows deletes keys that are not there.</summary>
     [Theory]
     [InlineData(true, true, 2)]

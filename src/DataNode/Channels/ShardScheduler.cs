@@ -23,7 +23,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     public void StartDueWork(Shard shard, ResumePoint consumed, long now)
     {
         var open = shard.Deletes;
-        if (open.Count > 0 && context.Time.GetElapsedTime(open.OldestAt, now) >= context.Options.DeleteAgeMax)
+        if (open.Count > 0 && (context.Time.GetElapsedTime(open.OldestAt, now) >= context.Options.DeleteAgeMax || HasManyDeletes(shard)))
         {
             shard.DeletesDue = true;
         }
@@ -167,6 +167,15 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
 
             return new JobOutcome.SealAsked(shard);
         });
+    }
+
+    /// <summary>Compaction knows only the deletes that are in files. Without these, it would keep or copy many deleted rows.</summary>
+    private bool HasManyDeletes(Shard shard)
+    {
+        var flushed = context.Catalog.Current.SegmentsOf(shard.Collection).Values
+            .Where(s => s.Channel == shard.Channel && s.State == SegmentState.Flushed).ToList();
+        var share = Math.Min(1, (double)shard.Deletes.Count / flushed.Sum(s => s.Rows));
+        return share >= context.Options.Compaction.DeletedShare && share * flushed.Sum(s => s.Bytes) >= context.Options.DeletedBytesMin;
     }
 
     private void StartCheckpoint(Shard shard, ResumePoint point, ResumePoint consumed, long now)

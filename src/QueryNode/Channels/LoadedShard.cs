@@ -341,6 +341,7 @@ internal sealed class LoadedShard(
         {
             (resident.Residency!.Shard, resident.Residency.Since) = (this, parts.Eviction.Now);
             resident.Postings.IndexValues(IndexedValues);
+            stored.ReportEmpty(resident.EmptyFrom);
             Swap(next with { Sealed = next.Sealed.Add(resident) });
             parts.Postings.Charge(resident);
             parts.Postings.Offer(resident);
@@ -427,6 +428,7 @@ internal sealed class LoadedShard(
             foreach (var segment in _snapshot.Segments)
             {
                 segment.Delete([logged], CancellationToken.None);
+                (segment as SealedSegment)?.Residency?.Stored.ReportEmpty(segment.EmptyFrom);
             }
         }
     }

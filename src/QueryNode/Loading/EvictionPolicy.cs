@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Catalog;
@@ -14,6 +15,9 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     /// </summary>
     public static readonly TimeSpan Hysteresis = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a segment without live rows stays resident for reads that began before its last delete.</summary>
+    public static readonly TimeSpan EmptyTimeout = TimeSpan.FromSeconds(1);
+
     private readonly long _started = time.GetTimestamp();
 
     public TimeSpan Now => time.GetElapsedTime(_started);
@@ -23,7 +27,10 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
         var now = Now;
         foreach (var segment in view.Segments)
         {
-            (segment as SealedSegment)?.Residency?.Stored.UsedAt = now;
+            if (segment is SealedSegment { Residency.Stored: var stored } && view.Earliest < stored.EmptyFrom)
+            {
+                stored.UsedAt = now;
+            }
         }
 
         foreach (var part in view.Cold)
@@ -53,8 +60,12 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     public bool HasExpired(TimeSpan since) =>
         since <= Now - options.SegmentIdleTimeout && !(store.IsLocal && options.SegmentIdleTimeout <= TimeSpan.Zero);
 
-    public bool IsIdle(Residency residency) =>
-        HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && (!store.IsLocal || CanBeRestored(residency));
+    public bool IsIdle(Residency residency) => IsEmpty(residency)
+        ? residency.Stored.UsedAt <= Now - EmptyTimeout
+        : HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && (!store.IsLocal || CanBeRestored(residency));
+
+    /// <summary>Whether all rows are deleted. A segment that a read of the past has brought back gets the usual timeout.</summary>
+    public static bool IsEmpty(Residency residency) => residency.Stored.EmptyFrom < Timestamp.Max && !residency.WasEmptyAtLoad;
 
     /// <summary>The segments to evict so that another one fits. Empty if all candidates together would not free enough.</summary>
     /// <param name="isPrewarm">If so, it also displaces other collections that are in use, unless they were prewarmed later.</param>

@@ -52,9 +52,10 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
                     continue;
                 }
 
-                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record))
+                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record)) // A cold shard needs no timer.
                 {
-                    timer.Change(EvictionPolicy.Hysteresis, Timeout.InfiniteTimeSpan); // A cold shard needs no timer.
+                    var hasEmpty = shard.Snapshot.Sealed.Any(s => EvictionPolicy.IsEmpty(s.Residency!));
+                    timer.Change(hasEmpty ? EvictionPolicy.EmptyTimeout : EvictionPolicy.Hysteresis, Timeout.InfiniteTimeSpan);
                 }
             }
 
@@ -102,7 +103,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             var isIdle = !wantsAll && Eviction.IsIdle(residency);
             if (isIdle || IsReleased(residency.Stored, record) || !residency.Skipped.SequenceEqual(SkippedOf(record)))
             {
-                freed += residency.Heap.Bytes;
+                freed += residency.Heap.Bytes + (residency.Segment!.Interim?.Growing.GraphBytes ?? 0);
                 shard.Evict(residency);
             }
         }

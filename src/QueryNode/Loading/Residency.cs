@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Disk;
@@ -19,6 +20,8 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
 
     /// <summary>Whether vectors and indexes are mapped files. Otherwise they are on the heap and bypass the cache.</summary>
     public bool IsMapped => isMapped;
+
+    public bool WasEmptyAtLoad { get; } = stored.EmptyFrom < Timestamp.Max;
 
     public Reservation Heap { get; } = budget.Heap.Charge();
 

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Compaction;
 
 namespace MiniMilvus.QueryNode.Loading;
@@ -55,6 +56,18 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
 
     /// <summary>An index whose cold index is unusable and has not been reported yet.</summary>
     public DamagedIndex? DamagedIndex { get; set; }
+
+    /// <summary>The tick at which its last row was deleted, if known. Reads at or above it skip the segment.</summary>
+    public Timestamp EmptyFrom { get; private set; } = Timestamp.Max;
+
+    public void ReportEmpty(Timestamp from)
+    {
+        if (from < EmptyFrom)
+        {
+            EmptyFrom = from;
+            requested.Pulse();
+        }
+    }
 
     public void RequestLoad()
     {

@@ -34,7 +34,7 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
     }
 
     /// <summary>Whether scanning the remaining rows costs less than keeping an interim graph.</summary>
-    public static bool IsMostlyDeleted(Segment segment) => 2 * segment.Deletes.Count >= segment.Rows;
+    public static bool IsMostlyDeleted(Segment segment) => segment.Rows - segment.Deletes.Count <= segment.Rows / 8;
 
     public bool Has(FieldId field) => fields.Contains(field);
 

@@ -6,6 +6,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Postings;
@@ -185,7 +186,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
         var ancestors = lineage.AncestorsOf(output);
         var shown = shard.Snapshot.Sealed.Where(s => ancestors.Contains(s.Id)).ToList();
-        var cold = shard.Snapshot.Cold.Where(s => ancestors.Contains(s.Id)).ToList();
+        var cold = shard.Snapshot.Cold.Where(s => ancestors.Contains(s.Id) && s.EmptyFrom == Timestamp.Max).ToList();
         if (cold.Exists(s => s.Files.Deletes.Any()))
         {
             return true; // Their delete files may be garbage-collected before the index is built.
@@ -253,6 +254,9 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             }
         }
 
+        // The output of empty inputs is empty too, even if the compaction had to retain some deleted rows.
+        stored.ReportEmpty(record.CompactedFrom.Select(id => snapshot.Stored.FirstOrDefault(s => s.Id == id)?.EmptyFrom ?? Timestamp.Max)
+            .DefaultIfEmpty(Timestamp.Max).Max());
         shard.PublishCold(stored);
         return null;
     }

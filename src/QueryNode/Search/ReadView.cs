@@ -107,8 +107,8 @@ internal sealed class ReadView : ISegmentSource
         ReleaseAll(acquired.Except(left));
         return new ReadView(left, at, expired, horizon, schema, parsed, predicate)
         {
-            IsCatalogOlder = gone.IsCatalogOlder, Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition))],
-            Earliest = earliest, CutSegments = cutSegments,
+            IsCatalogOlder = gone.IsCatalogOlder, Earliest = earliest, CutSegments = cutSegments,
+            Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition) && earliest < p.Stored.EmptyFrom)],
         };
     }
 

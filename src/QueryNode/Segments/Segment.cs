@@ -110,7 +110,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     /// <summary>Applies one delete message (S6: only to rows inserted before a timestamp, mostly its own tick).</summary>
     public void Delete(Column keys, Timestamp tick, Timestamp before)
     {
-        if (IsGoneBy(tick))
+        if (EmptyFrom <= tick)
         {
             return;
         }
@@ -140,7 +140,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     /// <summary>Applies the deletes of a file that concern this segment, in one step.</summary>
     public void Delete(DeleteBatch batch, CancellationToken ct)
     {
-        if (IsGoneBy(batch.MinTick))
+        if (EmptyFrom <= batch.MinTick)
         {
             return;
         }
@@ -162,8 +162,8 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
         Deletes.Publish();
     }
 
-    /// <summary>Nothing is left to delete. Where rows are replaced all the time, most segments soon come to this.</summary>
-    private bool IsGoneBy(Timestamp tick) => Deletes.Count == Rows && Deletes.Last <= tick;
+    /// <summary>The tick at which the last row was deleted, or Max while a row is left.</summary>
+    public Timestamp EmptyFrom => Deletes.Count == Rows ? Deletes.Last : Timestamp.Max;
 
     public LoadedSegment Describe() =>
         new(Id, Partition, IsGrowing, Rows, Bytes + Deletes.Bytes + Postings.Fields.Sum(f => f.Bytes), IsIndexed);

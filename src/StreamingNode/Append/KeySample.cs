@@ -17,7 +17,7 @@ internal sealed class KeySample(long inserted, long deleted, IEnumerable<uint> p
 
     public IReadOnlySet<uint> Present => _present;
 
-    public bool IsMostlyDeleted => Inserted > 0 && 2 * Deleted >= Inserted;
+    public double DeletedShare => (double)Deleted / Math.Max(1, Inserted);
 
     public KeySample Copy() => new(Inserted, Deleted, _present);
 

@@ -138,7 +138,7 @@ internal sealed class SegmentStage(
         if (growing is { Rows: > 0 }
             && (growing.Rows + insert.Rows.Count > options.SegmentRowsMax
                 || growing.Bytes + insert.Rows.Bytes > options.SegmentBytesMax
-                || IsMostlyReplaced(growing)))
+                || HasManyDeletedRows(growing)))
         {
             placed.Add(new FlushBody(shard.Collection, growing.Id));
             growing = null;
@@ -157,9 +157,10 @@ internal sealed class SegmentStage(
         return growing.Id;
     }
 
-    /// <summary>A segment of mostly deleted rows is sealed early, because compaction can reclaim only flushed rows.</summary>
-    private bool IsMostlyReplaced(GrowingAssignment growing) =>
-        growing.Rows >= options.SegmentReplacedRowsMin && growing.Keys.IsMostlyDeleted;
+    /// <summary>Deleted rows stay in memory and in the graph of a growing segment. Only flushed rows can be reclaimed.</summary>
+    private bool HasManyDeletedRows(GrowingAssignment growing) =>
+        (growing.Rows >= options.SegmentReplacedRowsMin && growing.Keys.DeletedShare >= 0.5)
+        || (growing.Bytes >= options.SegmentReplacedBytesMin && growing.Keys.DeletedShare >= 0.2);
 
     private ImmutableArray<SegmentId> SealAll(VChannel channel, ImmutableArray<MessageBody>.Builder placed)
     {
