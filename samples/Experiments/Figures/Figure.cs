@@ -5,6 +5,9 @@ namespace MiniMilvus.Experiments;
 /// <param name="Finding">What this run shows, computed from its samples.</param>
 internal sealed record Figure(string Name, string Title, string Caption, string Finding, IReadOnlyList<Panel> Panels)
 {
+    /// <summary>Lines below the title, for a plot that is shown without its report.</summary>
+    public IReadOnlyList<string> Subtitles { get; init; } = [];
+
     /// <summary>Panels per row. All panels share one legend.</summary>
     public int Columns { get; init; } = 2;
 

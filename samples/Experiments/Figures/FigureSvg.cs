@@ -20,6 +20,7 @@ internal static class FigureSvg
         }).ToList();
 
         var y = Paragraph(canvas, Margin, figure.Title, Palette.Ink, 17, FontWeights.Bold) + 6;
+        y = figure.Subtitles.Aggregate(y, (top, text) => Paragraph(canvas, top, text, Palette.Ink, SvgCanvas.FontSize) + 3);
         y = Legend(canvas, y, marks, palette) + 8;
         y = Grid(canvas, y, plots, columns);
         string[] own =
@@ -58,7 +59,7 @@ internal static class FigureSvg
         const double Row = 20, Key = 30;
         const EdgeRenderingMode Mode = EdgeRenderingMode.Automatic;
         var x = Margin;
-        foreach (var entry in marks.Where(mark => mark.Label.Length > 0).OrderBy(mark => mark is Events).GroupBy(mark => mark.Label))
+        foreach (var entry in marks.Where(mark => mark.Label.Length > 0).OrderBy(m => m is Events or Bands).GroupBy(m => m.Label))
         {
             var key = entry.Any(mark => mark is Line) ? Key : 12;
             var width = key + 6 + SvgCanvas.Width(entry.Key);

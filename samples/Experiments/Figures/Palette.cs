@@ -8,8 +8,11 @@ namespace MiniMilvus.Experiments;
 /// </summary>
 internal sealed class Palette(IReadOnlyList<Mark> marks)
 {
+    /// <summary>The color key of crashes.</summary>
+    public const string Alarm = "alarm";
+
     private static readonly (string Light, string Dark)[] Neutrals =
-        [("#ffffff", "#1b1f24"), ("#1d2126", "#e7e5e0"), ("#5f6773", "#9aa2ae"), ("#e9e7e2", "#2f353d")];
+        [("#ffffff", "#1b1f24"), ("#1d2126", "#e7e5e0"), ("#5f6773", "#9aa2ae"), ("#e9e7e2", "#2f353d"), ("#b3261e", "#f28b7d")];
 
     /// <summary>The first six belong to <see cref="Backends.All"/>.</summary>
     private static readonly (string Light, string Dark)[] Hues =
@@ -24,7 +27,7 @@ internal sealed class Palette(IReadOnlyList<Mark> marks)
     private static readonly MarkerType[] Shapes = [MarkerType.Circle, MarkerType.Square, MarkerType.Triangle, MarkerType.Diamond];
 
     private readonly List<string> _dashes = [.. marks.Where(m => m is not Events).Select(m => m.Dash).Distinct()];
-    private readonly List<string> _keys = [.. marks.Select(m => m.Color).Distinct().Except([.. Backends.All, ""])];
+    private readonly List<string> _keys = [.. marks.Select(m => m.Color).Distinct().Except([.. Backends.All, "", Alarm])];
     private readonly int[] _free = [.. HueOrder.Where(hue => !marks.Any(m => Array.IndexOf(Backends.All, m.Color) == hue))];
 
     public static OxyColor Paper { get; } = OxyColor.Parse(Neutrals[0].Light);
@@ -42,11 +45,12 @@ internal sealed class Palette(IReadOnlyList<Mark> marks)
         where svg.Contains($"{property}=\"{color.Light}\"", StringComparison.Ordinal)
         select $"[{property}=\"{color.Light}\"]{{{property}:{color.Dark}}}") + "}";
 
-    public OxyColor Color(Mark mark) => mark.Color.Length == 0 ? Soft : OxyColor.Parse(Hues[Hue(mark)].Light);
+    public OxyColor Color(Mark mark) =>
+        mark.Color.Length == 0 ? Soft : OxyColor.Parse((mark.Color == Alarm ? Neutrals[4] : Hues[Hue(mark)]).Light);
 
     public double[]? Dashes(Mark mark) => Patterns[Dash(mark)];
 
-    public MarkerType Shape(Mark mark) => Shapes[(Hue(mark) + (Dash(mark) / 2)) % Shapes.Length];
+    public MarkerType Shape(Mark mark) => mark.Color == Alarm ? MarkerType.Diamond : Shapes[(Hue(mark) + (Dash(mark) / 2)) % Shapes.Length];
 
     /// <summary>Bars and markers have no dash pattern: bars become paler instead, and markers hollow.</summary>
     public OxyColor Fill(Mark mark) => mark is Bands ? OxyColor.FromAColor(26, Color(mark))

@@ -70,6 +70,10 @@ internal sealed class SampleProgram(
                 ? throw MiniMilvusException.Invalid($"{parsed.Errors[0].Message} See --help.")
                 : await parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = s_cleanUpTimeMax });
         }
+        catch (OperationCanceledException)
+        {
+            return Interrupted;
+        }
         catch (Exception e) when (e is MiniMilvusException or IOException or UnauthorizedAccessException)
         {
             await Console.Error.WriteLineAsync($"{name}: {Runner.Describe(e)}");

@@ -30,7 +30,7 @@ internal sealed class RunbookCommand : Command
         _searchRate = Text("--search-rate", "N", "Searches/s during paced writes, rests and faults (default 200)"),
         _window = Text("--window", "N", $"Built-in runbooks: live rows (default: a quarter of the vectors, or {SyntheticWindow})"),
         _turnovers = Text("--turnovers", "N", "Built-in runbooks: how often the window is replaced at full speed (default 3)"),
-        _warmUp = Text("--warm-up", "SECONDS", "The duration of the warm-up (default 8)");
+        _warmUp = Text("--warm-up", "S", "The limit of each warm-up in seconds (default 30)");
 
     public RunbookCommand()
         : base("runbook", "Measure recall, latency, CPU time and memory while rows are inserted, deleted and replaced")
@@ -52,7 +52,7 @@ internal sealed class RunbookCommand : Command
             Repeats = Number(parsed, _repeats, 1, 100) ?? 1,
             Ef = Number(parsed, _ef, Scorer.K, 10_000) ?? 64,
             SearchRate = Number(parsed, _searchRate, 1, 100_000) ?? 200,
-            WarmUpSeconds = Number(parsed, _warmUp, 0, 600) ?? 8,
+            WarmUpSecondsMax = Number(parsed, _warmUp, 0, 3600) ?? 30,
             Output = parsed.GetRequiredValue<string>("--output"),
             Arguments = string.Join(' ', parsed.Tokens.Select(token => token.Value)),
         };

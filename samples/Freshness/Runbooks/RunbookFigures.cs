@@ -31,14 +31,20 @@ internal static class RunbookFigures
                 LiveVectors(PerRound(first, "live_mb", Enumerable.Last)),
             ]),
         ];
-        var finding = string.Join(' ', targets.Select(target =>
-            $"{target.Label}: recall {target.Median(t => t.MeanRecall):F3} (worst round {target.Median(t => t.WorstRecall):F3})"
-            + (target.Median(t => t.CpuSeconds) is >= 0 and var cpu ? $" for {Format(cpu)} s of CPU time." : ".")));
+        var findings = targets.ConvertAll(target =>
+            $"{target.Label}: mean recall {target.Median(t => t.MeanRecall):F3}, worst round {target.Median(t => t.WorstRecall):F3}"
+            + (target.Median(t => t.Values("cpu_s").Sum()) is >= 0 and var cpu
+                ? $", {Format(cpu)} s of CPU time, {target.Median(t => t.Values("peak_mb").Max()):N0} MB at peak"
+                : "")
+            + $" ({target.Info.Durability}).");
         var caption = $"Lines are medians over the repeats. Seals and faults are those of the first repeat on {targets[0].Label}.";
-        return new(runbook, $"Search while the data changes: {runbook}", caption, finding, WithData(panels));
+        return new(runbook, $"Search while the data changes: {runbook}", caption, string.Join(' ', findings), WithData(panels))
+        {
+            Subtitles = findings,
+        };
 
         List<Line> Lines(Func<TrialResult, IEnumerable<Point>> points) => targets.ConvertAll(target => Curve(
-            $"{target.Label}: {target.Info.Durability}",
+            target.Label,
             target.Trials.SelectMany(points).GroupBy(p => p.X, p => p.Y.Value).Select(g => new Point(g.Key, TrialResult.MedianOf(g)))));
 
         static IEnumerable<Point> Cpu(TrialResult trial)
@@ -76,8 +82,8 @@ internal static class RunbookFigures
         Events[] events =
         [
             new("seal", [.. trial.Seals.Select(xOfTime)]) { Color = "", HasRules = false },
-            new("freeze", [.. trial["freeze_s"].Select(s => xOfTime(s.X))]),
-            new("kill -9", [.. trial["kill_s"].Select(s => xOfTime(s.X))]),
+            new("freeze", [.. trial["freeze_s"].Select(s => xOfTime(s.X))]) { Color = "" },
+            new("kill -9", [.. trial["kill_s"].Select(s => xOfTime(s.X))]) { Color = Palette.Alarm },
         ];
         var concurrent = trial["step"].Index().Where(round => round.Item.Series is Player.DuringUpdates or Player.DuringFault)
             .Select(round => (xOfRoundEnd(round.Index), xOfRoundEnd(round.Index + 1))).ToList();
@@ -97,7 +103,7 @@ internal static class RunbookFigures
 
     private static Axis RecallAxis(List<Line> lines) => new("recall")
     {
-        Min = Math.Floor(lines.SelectMany(line => line.Points).Select(p => p.Y.Value).Append(0.9).Min() * 20) / 20, Max = 1.005,
+        Min = Math.Floor(lines.SelectMany(line => line.Points).Select(p => p.Y.Value).Append(0.95).Min() * 50) / 50, Max = 1.004,
     };
 
     private static Line Curve(string label, IEnumerable<Point> points)

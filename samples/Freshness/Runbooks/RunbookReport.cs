@@ -15,7 +15,7 @@ internal static class RunbookReport
         ["rate_share", "the share of its arrival rate that a step achieved"],
         ["live_mb", "the size of the live vectors as float32"],
         ["empty_mb, memory_mb, peak_mb", "resident memory: before the warm-up, now, and the highest since the process started"],
-        ["unindexed_rows, deleted_rows, seals", "from the /metrics page of MiniMilvus"],
+        ["unindexed_rows, deleted_rows, seals, compiled_methods", "from the /metrics page of MiniMilvus"],
         ["kill_s, freeze_s", "a fault, and the time until the server was ready again"],
     ];
 
@@ -23,7 +23,8 @@ internal static class RunbookReport
     [
         ("recall@10, mean", t => t.MeanRecall),
         ("recall@10, worst round", t => t.WorstRecall),
-        ("server CPU (s)", t => t.CpuSeconds),
+        ("server CPU, whole run (s)", t => t.Values("cpu_s").Sum()),
+        ("server CPU before faults (s)", t => t.CpuSecondsBeforeFaults),
         ("duration (s)", t => t.Seconds),
         .. from condition in new[] { Player.AfterUpdates, Player.DuringUpdates, Player.AtRest }
            from percent in (int[])[50, 99]
@@ -50,8 +51,8 @@ internal static class RunbookReport
             var (overview, table) = (RunbookFigures.Overview(runbook.Key, targets), Table(runbook.Key, targets));
             var live = targets[0].Median(t => t.Values("live_mb").Max()) / (4e-6 * data.Dimension);
             var setup = $"Up to {live:N0} live {data.Dimension}-dimensional vectors ({data.Name}), "
-                + $"ef {record.Settings.Options["--ef"][0]}. The client's machine has {record.Machine.Cores} cores.";
-            body.AddRange([Plot(overview, overview.Finding, setup), Html.Table(table)]);
+                + $"ef {record.Settings.Options["--ef"][0]}, {record.Machine.Cores} cores.";
+            body.AddRange([Plot(overview, setup), Html.Table(table)]);
             body.AddRange(targets.Select((t, i) => Plot(RunbookFigures.Timeline($"{runbook.Key}-{i + 1}", runbook.Key, t), setup)));
             summary.AddRange(targets.SelectMany(t => s_figures.Select(f => new object[] { runbook.Key, t.Label, f.Name, t.Median(f.Of) })));
             Console.WriteLine();
@@ -75,9 +76,9 @@ internal static class RunbookReport
         Terminal.Summarize(record, []);
         Console.WriteLine($"Written: {path}");
 
-        string Plot(Figure figure, params string[] footnotes)
+        string Plot(Figure figure, string footnote)
         {
-            var svg = FigureSvg.Render(figure, footnotes);
+            var svg = FigureSvg.Render(figure, [footnote]);
             File.WriteAllText(Path.Combine(folder, $"{figure.Name}.svg"), svg);
             return $"<figure>\n{svg}{Html.Element("figcaption", figure.Caption, "soft")}</figure>\n";
         }
@@ -89,8 +90,8 @@ internal static class RunbookReport
         rows.AddRange(s_figures.Select(figure => Row(figure.Name, target => Cell([.. target.Trials.Select(figure.Of)]))));
         if (targets.Count > 1)
         {
-            var reference = targets[0].Median(t => t.CpuSeconds);
-            rows.Add(Row($"CPU / that of {targets[0].Label}", target => Cell([target.Median(t => t.CpuSeconds) / reference])));
+            var reference = targets[0].Median(t => t.CpuSecondsBeforeFaults);
+            rows.Add(Row("CPU before faults / first target", target => Cell([target.Median(t => t.CpuSecondsBeforeFaults) / reference])));
         }
 
         return rows;
@@ -99,6 +100,5 @@ internal static class RunbookReport
     }
 
     private static string Cell(double[] values) => values.Any(double.IsNaN) ? "-"
-        : values is [var only] ? Format(only)
-        : new Estimate(TrialResult.MedianOf(values), values.Min(), values.Max()).ToString();
+        : Format(TrialResult.MedianOf(values)) + (values.Length > 1 ? $" [{Format(values.Min())}, {Format(values.Max())}]" : "");
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime;
 using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Freshness.Runbooks;
@@ -6,7 +7,7 @@ namespace MiniMilvus.Freshness.Runbooks;
 /// <summary>Plays each runbook on each target, one server at a time, and writes the report.</summary>
 internal sealed class RunbookRun
 {
-    private const int WarmUpRows = 4000;
+    private const int WarmUpRows = 3000;
     private readonly RunLog _log = new();
     private readonly Dictionary<string, TargetInfo> _described = [];
 
@@ -18,7 +19,7 @@ internal sealed class RunbookRun
 
     public int SearchRate { get; init; }
 
-    public int WarmUpSeconds { get; init; }
+    public int WarmUpSecondsMax { get; init; }
 
     public required string Output { get; init; }
 
@@ -35,7 +36,8 @@ internal sealed class RunbookRun
         var settings = new RunSettings
         {
             Repeats = Repeats, Experiments = plays.ConvertAll(p => p.Runbook.Name), Backends = [.. Targets.Select(t => t.Label)],
-            Options = new Dictionary<string, int[]> { ["--ef"] = [Ef], ["--search-rate"] = [SearchRate], ["--warm-up"] = [WarmUpSeconds] },
+            Options = new Dictionary<string, int[]> { ["--ef"] = [Ef], ["--search-rate"] = [SearchRate] },
+            WarmUpSecondsMax = WarmUpSecondsMax,
         };
         var record = new RunRecord("Runbook", ThisMachine.Commit, DateTimeOffset.UtcNow, ThisMachine.Describe(), settings);
         var folder = RunFolder.Create(Output, record.Program, record.Started);
@@ -84,7 +86,11 @@ internal sealed class RunbookRun
                 {
                     await OpenAsync(spec.Label, target, runbook, ct);
                     Record("", 0, "empty_mb", target.ResidentMegabytes);
-                    await WarmUpAsync(target, data, ct);
+                    if (!await WarmUpAsync(target, data, ct))
+                    {
+                        _log.Note($"warm-up of {spec.Label}", "not stable within --warm-up, so the results may include startup costs");
+                    }
+
                     player = new Player(runbook, data, target, SearchRate, Record);
                     await player.PlayAsync(Show, ct);
                 }
@@ -128,27 +134,45 @@ internal sealed class RunbookRun
     {
         await target.OpenAsync(ct);
         await target.ResetAsync(ct);
-        _described[label] = new(target.Description, target.Durability);
-        var skipped = runbook.Steps.Where(s => s.IsFault && !target.Supports(s.Operation)).Select(s => s.Operation).Distinct();
-        _log.Note(label, string.Join(
-            "; ", [target.Description, target.Durability, .. skipped.Select(fault => $"{fault} is skipped".ToLowerInvariant())]));
+        var skipped = runbook.Steps.Where(s => s.IsFault && !target.Supports(s.Operation))
+            .Select(s => s.Operation == Operation.Kill ? ", not killed" : ", not frozen").Distinct();
+        _described[label] = new(target.Description, target.Durability + string.Concat(skipped));
+        _log.Note(label, target.Description);
     }
 
-    /// <summary>Plays a small workload on a scratch collection, so that the JIT compiler optimizes the client and the server.</summary>
-    private async Task WarmUpAsync(Target target, VectorSet data, CancellationToken ct)
+    /// <summary>Slides a small window through a scratch collection. Returns whether latency became stable.</summary>
+    private async Task<bool> WarmUpAsync(Target target, VectorSet data, CancellationToken ct)
     {
-        var rows = Math.Min(WarmUpRows, data.Rows.Length);
-        Step[] steps =
-        [
-            new(Operation.Insert, 0, rows),
-            new(Operation.Insert, rows, rows + (rows / 4)) { Rate = rows / 4 },
-            new(Operation.Delete, 0, rows / 4) { Rate = rows / 4, IsConcurrent = true },
-            new(Operation.Search),
-        ];
-        var few = data with { Queries = VectorSet.Spread(data.Queries, 300) };
-        for (var end = Clock.Real.Now + WarmUpSeconds; Clock.Real.Now < end; await target.ResetAsync(ct))
+        var (inserted, deleted, searched) = (0, 0, 0);
+        while (WarmUpSecondsMax > 0 && inserted < WarmUpRows)
         {
-            await new Player(new("warm-up", steps), few, target, SearchRate, (_, _, _, _) => { }).PlayAsync(_ => { }, ct);
+            await InsertAsync(100);
         }
+
+        var isStable = await new WarmUp(Clock.Real, WarmUpSecondsMax, CompiledMethodsAsync).RunAsync(seconds =>
+        [
+            LoadAsync(new(100, 0, seconds), 1, () => InsertAsync(2)),
+            LoadAsync(new(100, 0, seconds), 2, () => target.DeleteAsync([deleted++, deleted++], ct)),
+            LoadAsync(new(200, 0, seconds), 3, () => target.SearchAsync(data.Queries[searched++ % data.Queries.Length], ct)),
+        ]);
+        await target.ResetAsync(ct);
+        return isStable;
+
+        Task InsertAsync(int count)
+        {
+            int[] keys = [.. Enumerable.Range(inserted, count)];
+            inserted += count;
+            return target.WriteAsync(keys, Array.ConvertAll(keys, key => data[key]), mayExist: inserted % 4 == 0, ct);
+        }
+
+        Task<LoadResult> LoadAsync(Schedule schedule, int seed, Func<Task> send) =>
+            new OpenLoop(Clock.Real, seed).RunAsync(schedule, async _ =>
+            {
+                await send();
+                return true;
+            }, ct);
+
+        async Task<long> CompiledMethodsAsync() =>
+            JitInfo.GetCompiledMethodCount() + (long)(await target.ObserveAsync(ct)).Find(g => g.Metric == "compiled_methods").Value;
     }
 }

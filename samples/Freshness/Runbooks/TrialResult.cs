@@ -18,7 +18,9 @@ internal sealed class TrialResult
 
     public double WorstRecall => Recalls.Min();
 
-    public double CpuSeconds => Values("cpu_s").Sum();
+    /// <summary>Comparable between a target that is killed and one that is not.</summary>
+    public double CpuSecondsBeforeFaults =>
+        this["cpu_s"].TakeWhile(s => s.Series != Player.DuringFault).Select(s => s.Value).DefaultIfEmpty(double.NaN).Sum();
 
     public double Seconds => this["live_mb"].Last().X;
 

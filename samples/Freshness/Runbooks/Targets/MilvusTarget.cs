@@ -10,6 +10,7 @@ internal sealed class MilvusTarget(TargetSpec spec, VectorSet data, int ef, stri
         ["minimilvus_querynode_rows_waiting_for_graph"] = "unindexed_rows",
         ["minimilvus_querynode_deleted_rows"] = "deleted_rows",
         ["milvus_datanode_flush_req_count"] = "seals",
+        ["dotnet_jit_compiled_methods"] = "compiled_methods",
     };
 
     private readonly HttpClient _http = new() { Timeout = TimeLimit };
@@ -32,11 +33,11 @@ internal sealed class MilvusTarget(TargetSpec spec, VectorSet data, int ef, stri
         }
         else
         {
-            Durability = "logs every write; syncing depends on its settings";
+            Durability = "logs every write, syncing unknown";
         }
 
         _server = new Server(address);
-        Description = $"{await _server.Reader.GetVersionAsync(ct)}, HNSW with default parameters, Strong reads";
+        Description = $"Milvus API {await _server.Reader.GetVersionAsync(ct)}, HNSW with default parameters, Strong reads";
         await (Name is null ? Task.CompletedTask : WaitForLoadAsync(ct));
     }
 

@@ -38,7 +38,7 @@ internal sealed class RedisTarget(TargetSpec spec, int ef, string folder) : Targ
         IsDurable = replies[1] is [_, "yes"];
         Durability = !IsDurable ? "not durable"
             : spec.Address is null || replies[2] is [_, "always"] ? "syncs every write"
-            : "logs every write; may acknowledge before syncing";
+            : "logs every write, may sync later";
 
         // Fails if the server has no vector sets.
         await CallAsync(_readers, [Command("VCARD runbook_probe")], ct);

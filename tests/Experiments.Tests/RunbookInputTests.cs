@@ -1,0 +1,149 @@
+using System.CommandLine;
+using MiniMilvus.Conformance.Support;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Freshness.Runbooks;
+using ParquetSharp;
+using Encoding = System.Text.Encoding;
+
+namespace MiniMilvus.Experiments.Tests;
+
+public sealed class RunbookInputTests : IDisposable
+{
+    private static readonly float[][] s_rows = [[1, 2], [3, 4.5f], [-5, 6]];
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Delete();
+
+    [Theory]
+    [InlineData("a.fbin")]
+    [InlineData("a.fvecs")]
+    [InlineData("a.npy")]
+    [InlineData("a.parquet")]
+    public async Task Vector_file_is_read_and_rejected_if_truncated(string name)
+    {
+        var path = WriteVectors(name, s_rows);
+        Assert.Equal(s_rows, await VectorFile.ReadAsync(path, int.MaxValue, default));
+        var bytes = await File.ReadAllBytesAsync(path);
+        foreach (var length in new[] { 0, 3, 9, bytes.Length - 4 })
+        {
+            await File.WriteAllBytesAsync(path, bytes[..length]);
+            Assert.Contains(name, (await Assert.ThrowsAsync<MiniMilvusException>(() => VectorFile.ReadAsync(path, 1, default))).Message);
+        }
+    }
+
+    [Fact]
+    public void Steps_of_the_chosen_data_set_are_read_in_numeric_order()
+    {
+        var path = WriteRunbook("""
+            small:
+              1: {operation: insert, start: 0, end: 1}
+            large:
+              max_pts: 30
+              2: {ids_end: 30, ids_start: 20, operation: replace, tags_end: 15, tags_start: 5, rate: 7}
+              1:
+                operation: "insert" # A comment.
+                start: 0
+                end: 20
+              3: {operation: freeze, after: 0.5, seconds: 2, concurrent: true}
+              gt_url: "none"
+            """);
+        Step[] expected =
+        [
+            new(Operation.Insert, 0, 20) { Number = 1 },
+            new(Operation.Replace, 5, 15) { Number = 2, FirstRow = 20, Rate = 7 },
+            new(Operation.Freeze) { Number = 3, After = 0.5, Seconds = 2, IsConcurrent = true },
+        ];
+        Assert.Equal(expected, RunbookFile.Read(path, "large").Steps);
+        Assert.Contains("--dataset: small, large", Assert.Throws<MiniMilvusException>(() => RunbookFile.Read(path, null)).Message);
+    }
+
+    [Theory]
+    [InlineData("2: {operation: insert, start: 2, end: 4}", "step 2: expected a range within the 3 vectors")]
+    [InlineData("2: {operation: replace, tags_start: 0, tags_end: 1, ids_start: 3, ids_end: 4}", "step 2: expected a range within")]
+    [InlineData("2: {operation: replace, tags_start: 0, tags_end: 2, ids_start: 2, ids_end: 3}", "step 2: expected as many ids")]
+    [InlineData("2: {operation: compact}", "step 2: expected insert, delete")]
+    [InlineData("2: {operation: delete, start: 2, end: 1}", "step 2: end: expected a number from 2")]
+    [InlineData("2: {operation: delete, start: 0}", "step 2: 'end' is missing")]
+    [InlineData("2: {operation: search, rate: 5}", "step 2: search has no argument 'rate'")]
+    [InlineData("2: {operation: delete, start: 1, end: 3, concurrent: true}", "step 2: cannot be concurrent with step 1")]
+    [InlineData("3: {operation: search}", "step 2: not found")]
+    [InlineData("1: {operation: search}", "line 3")]
+    [InlineData("2: {operation: sea", "runbook.yaml")]
+    public async Task Bad_step_is_rejected_before_the_run(string step, string message) =>
+        Assert.Contains(message, await RejectAsync(step, s_rows));
+
+    [Fact]
+    public async Task Bad_queries_are_rejected_before_the_run()
+    {
+        Assert.Contains("expected dimension 2", await RejectAsync("", [[1, 2, 3]]));
+        Assert.Contains("vector 1: expected 2 finite numbers", await RejectAsync("", [[1, 2], [1, float.NaN]]));
+    }
+
+    [Theory]
+    [InlineData(BuiltInRunbooks.SlidingWindow)]
+    [InlineData(BuiltInRunbooks.Expiry)]
+    [InlineData(BuiltInRunbooks.Replacement)]
+    public void Built_in_runbook_keeps_its_window_and_its_rate(string name)
+    {
+        var (runbook, live) = (new BuiltInRunbooks(Window: 800, Turnovers: 10, Rate: 200).Create(name), new HashSet<int>());
+        foreach (var step in runbook.Steps)
+        {
+            Assert.All(Enumerable.Range(step.Start, step.Count), k => Assert.True(
+                step.Operation switch { Operation.Insert => live.Add(k), Operation.Delete => live.Remove(k), _ => live.Contains(k) }));
+            Assert.InRange(live.Count, 0, 800);
+        }
+
+        Assert.Equal(800, live.Count);
+        Assert.Equal(11 * 800, runbook.Steps.Where(s => s is { Rate: 0, Operation: not Operation.Delete }).Sum(s => s.Count));
+        Assert.All(runbook.Phases()[^1].GroupBy(s => s.Operation), steps => Assert.Equal(200, steps.Sum(s => s.Rate)));
+    }
+
+    private async Task<string> RejectAsync(string step, float[][] queries)
+    {
+        var output = Path.Combine(_folder.Path, "out");
+        var parsed = new RootCommand { new Option<string>("--output") { Recursive = true }, new RunbookCommand() }.Parse(
+        [
+            "runbook", WriteRunbook($"data:\n  1: {{operation: insert, start: 0, end: 2}}\n  {step}"), "--output", output,
+            "--vectors", WriteVectors("a.fbin", s_rows), "--queries", WriteVectors("q.fvecs", queries), "--warm-up", "0",
+        ]);
+        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false }));
+        Assert.False(Directory.Exists(output));
+        return e.Message;
+    }
+
+    private string WriteRunbook(string text)
+    {
+        var path = Path.Combine(_folder.Path, "runbook.yaml");
+        File.WriteAllText(path, text);
+        return path;
+    }
+
+    private string WriteVectors(string name, float[][] rows)
+    {
+        var (path, dimension) = (Path.Combine(_folder.Path, name), BitConverter.GetBytes(rows[0].Length));
+        if (Path.GetExtension(name) == ".parquet")
+        {
+            using var writer = new ParquetFileWriter(path, [new Column<long[]>("neighbors"), new Column<float[]>("emb")]);
+            foreach (var chunk in rows.Chunk(2))
+            {
+                using var group = writer.AppendRowGroup();
+                group.NextColumn().LogicalWriter<long[]>().WriteBatch(Array.ConvertAll(chunk, _ => new long[] { 7, 8 }));
+                group.NextColumn().LogicalWriter<float[]>().WriteBatch(chunk);
+            }
+
+            writer.Close();
+            return path;
+        }
+
+        var values = rows.SelectMany(row => row);
+        var header = Encoding.ASCII.GetBytes($"{{'descr': '<f8', 'fortran_order': False, 'shape': ({rows.Length}, {rows[0].Length}), }}\n");
+        byte[] bytes = Path.GetExtension(name) switch
+        {
+            ".fbin" => [.. BitConverter.GetBytes(rows.Length), .. dimension, .. values.SelectMany(BitConverter.GetBytes)],
+            ".fvecs" => [.. rows.SelectMany(row => dimension.Concat(row.SelectMany(BitConverter.GetBytes)))],
+            _ => [0x93, .. "NUMPY"u8, 1, 0, (byte)header.Length, 0, .. header, .. values.SelectMany(v => BitConverter.GetBytes((double)v))],
+        };
+        File.WriteAllBytes(path, bytes);
+        return path;
+    }
+}
