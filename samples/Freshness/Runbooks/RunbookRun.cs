@@ -78,11 +78,12 @@ internal sealed class RunbookRun
             var (name, at) = ($"{runbook.Name}, {spec.Label}, repeat {repeat}", "warm-up");
             var scratch = Directory.CreateDirectory(Path.Combine(folder, "data"));
             var samples = new ConcurrentQueue<Sample>();
+            var target = CreateTarget(spec, data, Ef, scratch.FullName);
             Player? player = null;
             try
             {
                 progress((double)done / trials.Count, $"{name}, {at}");
-                await using (var target = CreateTarget(spec, data, Ef, scratch.FullName))
+                await using (target)
                 {
                     await OpenAsync(spec.Label, target, runbook, ct);
                     Record("", 0, "empty_mb", target.ResidentMegabytes);
@@ -106,7 +107,7 @@ internal sealed class RunbookRun
             {
                 status = RunStatus.Failed;
                 _log.Note($"failed in {name}, {at}", Runner.Describe(e));
-                await File.AppendAllTextAsync(Path.Combine(folder, "error.txt"), $"{name}: {e}\n", CancellationToken.None);
+                await File.AppendAllTextAsync(Path.Combine(folder, "error.txt"), $"{name}: {e}\n{target.Log}\n", CancellationToken.None);
             }
             finally
             {

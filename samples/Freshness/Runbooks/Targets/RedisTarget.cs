@@ -37,7 +37,7 @@ internal sealed class RedisTarget(TargetSpec spec, int ef, string folder) : Targ
         Description = $"{(garnet is null ? $"Redis {info["redis_version"].First()}" : $"Garnet {garnet}")}, vector set, {_index}";
         IsDurable = replies[1] is [_, "yes"];
         Durability = !IsDurable ? "not durable"
-            : spec.Address is null || replies[2] is [_, "always"] ? "syncs every write"
+            : replies[2] is [_, "always"] ? "syncs every write"
             : "logs every write, may sync later";
 
         // Fails if the server has no vector sets.

@@ -23,6 +23,9 @@ internal abstract class Target : IAsyncDisposable
 
     public double ResidentMegabytes => Usage?.ResidentBytes / 1e6 ?? double.NaN;
 
+    /// <summary>The latest output of a child process.</summary>
+    public string? Log => _process?.Log;
+
     protected bool IsDurable { get; set; }
 
     /// <summary>The name of the collection, or null if there is none.</summary>
@@ -90,5 +93,5 @@ internal abstract class Target : IAsyncDisposable
     protected abstract Task DropAsync(CancellationToken ct);
 
     protected BackgroundProcess Start(string folder, string[] command) =>
-        _process = new(command[0], new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = folder }, linesMax: 100);
+        _process = new(command[0], new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = folder }, linesMax: 200);
 }

@@ -6,7 +6,7 @@ namespace MiniMilvus.Freshness.Runbooks;
 /// <summary>An item of <c>--targets</c>: a command that starts a server, or the address of a running one.</summary>
 internal sealed record TargetSpec(string Label, bool IsRedis, string[] Command, Uri? Address = null)
 {
-    public const string Forms = "minimilvus, redis, redis-aof, garnet, garnet-aof, the minimilvus.dll of another build, "
+    public const string Forms = "minimilvus, redis, redis-aof, garnet, the minimilvus.dll of another build, "
         + "http[s]://HOST:PORT (Milvus) or redis://HOST:PORT (Redis or Garnet)";
 
     public static TargetSpec Parse(string text) => text switch
@@ -16,7 +16,6 @@ internal sealed record TargetSpec(string Label, bool IsRedis, string[] Command, 
         "redis" => new("Redis", true, [Find("redis-server"), "--save", ""]),
         "redis-aof" => new("Redis (AOF)", true, [.. Parse("redis").Command, "--appendonly", "yes", "--appendfsync", "always"]),
         "garnet" => new("Garnet", true, [Find("garnet-server"), "--enable-vector-set-preview"]),
-        "garnet-aof" => new("Garnet (AOF)", true, [.. Parse("garnet").Command, "--aof", "--aof-commit-wait", "--recover"]),
         _ when text.EndsWith(".dll", StringComparison.Ordinal) && File.Exists(text) =>
             new("other build", false, ["dotnet", Path.GetFullPath(text)]),
         _ when Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri is { Scheme: "http" or "https" or "redis", Port: > 0 } =>
