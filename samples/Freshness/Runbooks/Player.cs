@@ -209,7 +209,11 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     }
 
     private Task ObserveAsync(CancellationToken ct) =>
-        RetryAsync(async _ => (await target.ObserveAsync(ct)).ForEach(gauge => record("", Now, gauge.Metric, gauge.Value)), ct);
+        RetryAsync(async _ =>
+        {
+            var (gauges, time) = (await target.ObserveAsync(ct), Now);
+            gauges.ForEach(gauge => record("", time, gauge.Metric, gauge.Value));
+        }, ct);
 
     private async Task AuditAsync(Step step, CancellationToken ct)
     {

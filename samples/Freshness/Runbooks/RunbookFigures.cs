@@ -73,7 +73,9 @@ internal static class RunbookFigures
 
         Line Timed(string label, IEnumerable<Point> rounds) => Curve(label, rounds.Select(p => p with { X = trial.EndOf((int)p.X) }));
 
-        IEnumerable<Point> Gauge(string metric) => trial[metric].Select(sample => new Point(sample.X, sample.Value));
+        // A line has a gap while the server is down.
+        IEnumerable<Point> Gauge(string metric) => trial[metric].Select(sample => new Point(sample.X, sample.Value))
+            .Concat(trial["kill_s"].Where(_ => trial[metric].Any()).Select(kill => new Point(kill.X, double.NaN)));
     }
 
     /// <summary>Seals, faults, and the rounds in which searches and writes are concurrent.</summary>

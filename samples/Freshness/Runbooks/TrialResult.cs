@@ -26,9 +26,10 @@ internal sealed class TrialResult
 
     public double MemoryGrowth => Values("peak_mb").Max() - Values("empty_mb").Single();
 
-    /// <summary>The times at which the counter of seals rose. A kill resets it.</summary>
+    /// <summary>The times at which the counter of seals rose. A kill resets it, and its first reading belongs to the warm-up.</summary>
     public IEnumerable<double> Seals => this["seals"].Zip(this["seals"].Select(s => s.Value).Prepend(0))
-        .Where(pair => pair.First.Value != pair.Second && pair.First.Value > 0).Select(pair => pair.First.X);
+        .Where(pair => pair.First.Value != pair.Second && pair.First.Value > 0).Select(pair => pair.First.X)
+        .Where(time => time >= this["unindexed_rows"].ElementAtOrDefault(1)?.X);
 
     private IEnumerable<double> Recalls => ByRound("recall").Select(round => round.Average()).DefaultIfEmpty(double.NaN);
 
