@@ -27,7 +27,8 @@ using MiniMilvus.Storage.Objects;
 //   snapshots [rows] [--dimension N]
 //   search [rows] --before OTHER/minimilvus.dll [--dimension N]
 //   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
-//   bucket [cold|first|warm|restart|limit|idle …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
+//   bucket [cold|first|warm|restart|segments|limit|idle …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
+//          [--vectors FILE.fbin --queries FILE.fbin]
 //   subscribe [latency|catch-up|writers]
 //   text [rows] [--before OTHER/minimilvus.dll]
 //   bm25 --lucene lucene-core.jar [--before OTHER/minimilvus.dll]
@@ -82,7 +83,10 @@ try
             break;
         case "window": await WindowBenchmark.RunAsync(report, Rows(args, 10_000_000)); break;
         case "memory": await MemoryBenchmark.RunAsync(report, Plain(args), Values(args, "--before").FirstOrDefault()); break;
-        case "bucket": await BucketBenchmark.RunAsync(report, Plain(args), option => Integer(args, option)); break;
+        case "bucket":
+            await BucketBenchmark.RunAsync(
+                report, Plain(args), option => Integer(args, option), [.. Values(args, "--vectors"), .. Values(args, "--queries")]);
+            break;
         case "wal-receiver": BareReplicas.Receive(args[1]); return 0;
         case "wal":
             await WalBenchmark.RunAsync(

@@ -11,11 +11,12 @@ internal static class BucketBenchmark
 {
     /// <summary>The vectors alone then take just over ten times the memory limit.</summary>
     private const int LimitRowsPerMiB = 3_500;
-    private static readonly string[] s_parts = ["cold", "first", "warm", "restart", "limit", "idle"];
+    private static readonly string[] s_parts = ["cold", "first", "warm", "restart", "segments", "limit", "idle"];
 
     /// <param name="parts">All if empty.</param>
     /// <param name="option">The value of a numeric option, if given.</param>
-    public static async Task RunAsync(Report report, List<string> parts, Func<string, int?> option)
+    /// <param name="files">The .fbin files of the rows and of the queries, or none for synthetic vectors.</param>
+    public static async Task RunAsync(Report report, List<string> parts, Func<string, int?> option, List<string> files)
     {
         if (parts.Except(s_parts).FirstOrDefault() is { } unknown)
         {
@@ -38,6 +39,11 @@ internal static class BucketBenchmark
             await RunPartAsync("restart", searches.RestartAsync);
         }
 
+        await RunPartAsync("segments", async () =>
+        {
+            await using var remote = new Deployment("segments", proxy, minio.Options);
+            await new ManySegmentsBenchmark(report, remote, await WorkloadAsync(option("--rows") ?? 100_000)).RunAsync();
+        });
         await RunPartAsync("limit", async () =>
         {
             await using var remote = new Deployment("limit", proxy, minio.Options);
@@ -53,7 +59,12 @@ internal static class BucketBenchmark
 
         bool IsWanted(string part) => parts.Count == 0 || parts.Contains(part);
 
-        async Task<BucketWorkload> WorkloadAsync(int rows) => new(await Dataset.OpenAsync(report, [], rows), option("--ef"));
+        async Task<BucketWorkload> WorkloadAsync(int rows) => new(files switch
+        {
+            [] => await Dataset.OpenAsync(report, [], rows),
+            [var vectors, var queries] => Dataset.Read(vectors, queries, rows),
+            _ => throw new ArgumentException("bucket: expected both --vectors and --queries, or neither"),
+        }, option("--ef"));
 
         async Task RunPartAsync(string part, Func<Task> run)
         {

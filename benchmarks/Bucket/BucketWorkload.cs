@@ -19,31 +19,35 @@ internal sealed class BucketWorkload(Dataset data, int? ef)
     public Dataset Data => data;
 
     /// <summary>Leaves the first rows of the data set flushed and indexed, but not loaded.</summary>
-    public async Task IngestAsync(MilvusClient client, string name, int rows)
+    public Task IngestAsync(MilvusClient client, string name, int rows) =>
+        IngestAsync(client, name, Enumerable.Range(0, rows).Chunk(FlushRows), null);
+
+    /// <param name="hnsw">The parameters of an HNSW index, or null for AUTOINDEX.</param>
+    public async Task IngestAsync(MilvusClient client, string name, IEnumerable<int[]> segments, Dictionary<string, string>? hnsw)
     {
         var collection = await client.CreateCollectionAsync(name,
         [
             FieldSchema.Create<long>("id", isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", data.Dimension),
             FieldSchema.Create<int>("tag"), FieldSchema.CreateVarchar("title", 64),
         ]);
-        await collection.CreateIndexAsync("vector", IndexType.AutoIndex, SimilarityMetricType.Ip);
-        foreach (var batch in Enumerable.Range(0, rows).Chunk(BatchRows))
+        await collection.CreateIndexAsync(
+            "vector", hnsw is null ? IndexType.AutoIndex : IndexType.Hnsw, SimilarityMetricType.Ip, extraParams: hnsw);
+        foreach (var segment in segments)
         {
-            var vectors = data.Values.AsMemory(batch[0] * data.Dimension, batch.Length * data.Dimension);
-            await collection.InsertAsync(
-            [
-                FieldData.Create("id", Array.ConvertAll(batch, row => (long)row)),
-                FieldData.CreateFloatVector("vector", vectors, data.Dimension),
-                FieldData.Create("tag", Array.ConvertAll(batch, row => row % Tags)),
-                FieldData.CreateVarChar("title", Array.ConvertAll(batch, Title)),
-            ]);
-            if ((batch[^1] + 1) % FlushRows == 0)
+            foreach (var batch in segment.Chunk(BatchRows))
             {
-                await collection.FlushAsync(timeout: Deployment.Timeout);
+                await collection.InsertAsync(
+                [
+                    FieldData.Create("id", Array.ConvertAll(batch, row => (long)row)),
+                    FieldData.CreateFloatVector("vector", Array.ConvertAll(batch, data.Row)),
+                    FieldData.Create("tag", Array.ConvertAll(batch, row => row % Tags)),
+                    FieldData.CreateVarChar("title", Array.ConvertAll(batch, Title)),
+                ]);
             }
+
+            await collection.FlushAsync(TimeSpan.FromMilliseconds(20), Deployment.Timeout);
         }
 
-        await collection.FlushAsync(timeout: Deployment.Timeout);
         await collection.WaitForIndexBuildAsync("vector", timeout: Deployment.Timeout);
     }
 

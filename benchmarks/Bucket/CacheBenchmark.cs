@@ -14,7 +14,7 @@ internal sealed class CacheBenchmark(Report report, Deployment remote, BucketWor
     private const int ColdQueries = 50;
     private const int WarmRounds = 5;
 
-    private static readonly string[] s_keepNothing =
+    public static string[] KeepNothing =>
         ["--cache.diskBytesMax", "0", "--cache.memoryBytesMax", "0", "--queryNode.segmentIdleTimeout", "00:00:00"];
 
     public static async Task<CacheBenchmark> IngestAsync(Report report, Deployment remote, BucketWorkload workload)
@@ -40,7 +40,7 @@ internal sealed class CacheBenchmark(Report report, Deployment remote, BucketWor
         report.Add(Measurement.Info($"cold, restarted: recall@{K} of {Restarts} queries", searches.Average(s => s.Recall), ""));
         AddCosts("cold, restarted", searches);
         searches.Clear();
-        await remote.RestartAsync(s_keepNothing);
+        await remote.RestartAsync(KeepNothing);
         var collection = await remote.LoadAsync(Name);
         for (var query = 0; query < ColdQueries; query++)
         {

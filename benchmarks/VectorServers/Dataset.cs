@@ -1,4 +1,5 @@
 using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
 using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Measuring;
 
@@ -56,12 +57,41 @@ internal sealed class Dataset
             [.. Enumerable.Range(0, Queries).SelectMany(i => queries[i * queries.Length / Queries])]);
     }
 
+    /// <summary>Reads evenly spaced rows and queries from two .fbin files.</summary>
+    public static Dataset Read(string vectorFile, string queryFile, int rows)
+    {
+        var (values, queries) = (ReadFbin(vectorFile, rows), ReadFbin(queryFile, Queries));
+        return values.Length / rows == queries.Length / Queries
+            ? new Dataset($"vectors of {Path.GetFileName(vectorFile)}", values.Length / rows, values, queries)
+            : throw new InvalidDataException($"{queryFile}: expected {values.Length / rows} dimensions, found {queries.Length / Queries}");
+    }
+
     public ReadOnlyMemory<float> Row(int row) => Values.AsMemory(row * Dimension, Dimension);
 
     public ReadOnlyMemory<float> Query(int query) => _queries.AsMemory(query * Dimension, Dimension);
 
     /// <summary>The share of the k exact neighbors that are among the hits.</summary>
     public double Recall(int query, int k, int[] hits) => _neighbors[query].Take(k).Intersect(hits).Count() / (double)k;
+
+    private static float[] ReadFbin(string path, int count)
+    {
+        const int HeaderBytes = 8;
+        using var file = new BinaryReader(File.OpenRead(path));
+        var (rows, dimension) = ((long)file.ReadInt32(), file.ReadInt32());
+        if (rows < count || dimension < 1 || file.BaseStream.Length != HeaderBytes + (rows * dimension * sizeof(float)))
+        {
+            throw new InvalidDataException($"{path}: expected a complete .fbin file of at least {count} vectors");
+        }
+
+        var values = new float[count * dimension];
+        for (var i = 0; i < count; i++)
+        {
+            file.BaseStream.Position = HeaderBytes + (i * rows / count * dimension * sizeof(float));
+            file.BaseStream.ReadExactly(MemoryMarshal.AsBytes(values.AsSpan(i * dimension, dimension)));
+        }
+
+        return values;
+    }
 
     /// <summary>Each vector is a centroid plus an offset of equal size, so the clusters overlap.</summary>
     private static Dataset Synthetic(int rows, int dimension)

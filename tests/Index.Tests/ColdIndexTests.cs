@@ -137,8 +137,8 @@ public sealed class ColdIndexTests
     }
 
     [Theory]
-    [InlineData(64, 4097, true)]
-    [InlineData(64, 4096, false)]
+    [InlineData(64, 513, true)]
+    [InlineData(64, 512, false)]
     [InlineData(63, 5000, false)]
     [InlineData(64, 0, false)]
     public void Small_columns_and_low_dimensions_are_not_served(int dimension, int rows, bool expected) =>

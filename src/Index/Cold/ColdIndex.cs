@@ -7,76 +7,56 @@ namespace MiniMilvus.Index.Cold;
 
 /// <summary>
 /// The head of a cold index: the centroids and directory of inverted lists that stay in object storage. A search fetches the ranges of a
-/// <see cref="Probe"/>, scans them, and re-ranks the <see cref="ColdCandidates"/> with full-precision vectors. It is immutable and does
-/// no I/O. Damage or a mismatch throws <see cref="InvalidDataException"/>.
+/// <see cref="ColdPlan"/>, scans them, and re-ranks the <see cref="ColdCandidates"/> with full-precision vectors. It is immutable and
+/// does no I/O. Damage or a mismatch throws <see cref="InvalidDataException"/>.
 /// </summary>
 public sealed class ColdIndex
 {
-    private const int RangesMax = 4;
-    private const double ProbedShareMax = 0.4;
-    private const double ProbedRowsPerRoot = 100;
-    private const double ProbedRowsPerHit = 10;
-
     private readonly ColdLayout.Entry[] _directory;
     private readonly int[] _starts;
-    private readonly float[] _centroids;
+    private readonly byte[] _head;
 
     private ColdIndex(ReadOnlySpan<byte> head)
     {
         Layout = ColdLayout.Parse(head);
         _directory = MemoryMarshal.Cast<byte, ColdLayout.Entry>(head[ColdLayout.HeaderBytes..Layout.OriginAt]).ToArray();
         _starts = new int[Layout.Lists + 1];
-        _centroids = new float[Layout.Lists * Layout.Bits];
+        _head = head[..Layout.HeadBytes].ToArray();
         int rowsMax = Math.Min(Layout.Rows, (Array.MaxLength - Layout.HeadBytes) / Layout.RecordBytes);
         for (int list = 0; list < Layout.Lists; list++)
         {
             _starts[list + 1] = _starts[list] + Layouts.Within("rows of list", list, 1, rowsMax - _starts[list], _directory[list].Rows);
-            Layout.ReadCentroid(head, list, _centroids.AsSpan(list * Layout.Bits, Layout.Bits));
         }
     }
+
+    public ColdSource Source => new(Layout.Rows, Layout.ColumnChecksum);
 
     internal ColdLayout Layout { get; }
 
     /// <summary>Verifies a head and that it was built from the given column. The memory is not retained.</summary>
     public static ColdIndex Open(ReadOnlyMemory<byte> head, VectorSpace space, int rows, uint columnChecksum)
     {
-        var index = new ColdIndex(head.Span);
-        ColdLayout found = index.Layout;
-        if (found.Space != space) throw Layouts.Malformed("vector space", space, found.Space);
-        if (found.Rows != rows) throw Layouts.Malformed("rows", rows, found.Rows);
-        if (found.ColumnChecksum != columnChecksum)
-            throw Layouts.Malformed("column checksum", $"{columnChecksum:x8}", $"{found.ColumnChecksum:x8}");
+        ColdIndex index = Open(head, space);
+        index.Source.Verify(rows, columnChecksum);
         return index;
     }
 
-    /// <summary>Chooses the lists to scan. A higher effort chooses a superset.</summary>
-    /// <param name="queries">One or more raw vectors.</param>
-    /// <param name="k">Hits wanted per query.</param>
-    /// <param name="effort">Multiplies the rows probed: 1 is the default, and infinity probes all lists.</param>
-    public ColdProbe Probe(ReadOnlyMemory<float> queries, int k, double effort)
+    /// <summary>The same, but the caller verifies <see cref="Source"/>.</summary>
+    public static ColdIndex Open(ReadOnlyMemory<byte> head, VectorSpace space)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(k, 1);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(effort, 0);
-        int dimension = Layout.Space.Dimension, rows = _starts[^1];
-        if (queries.IsEmpty || queries.Length % dimension != 0)
-            throw new ArgumentException($"expected a positive multiple of {dimension} floats, found {queries.Length}", nameof(queries));
-        double wanted = effort * Math.Max(ProbedRowsPerHit * k, Math.Min(ProbedShareMax * rows, ProbedRowsPerRoot * Math.Sqrt(rows)));
-        var code = new ResidualCode(Layout);
-        var plans = new (float[] Query, int[] Lists)[queries.Length / dimension];
-        for (int i = 0; i < plans.Length; i++)
-        {
-            float[] rotated = new float[Layout.Bits];
-            ReadOnlySpan<float> query = queries.Span.Slice(i * dimension, dimension);
-            code.Rotate(query, Layout.Space.Metric == MetricType.Cosine ? InnerProduct.InverseNorm(query) : 1, rotated);
-            plans[i] = (rotated, ChooseLists(rotated, wanted));
-        }
-
-        return new ColdProbe(this, plans);
+        var index = new ColdIndex(head.Span);
+        return index.Layout.Space == space ? index : throw Layouts.Malformed("vector space", space, index.Layout.Space);
     }
+
+    /// <summary>The <see cref="ColdPlan"/> of this index alone. A higher effort chooses a superset of the lists.</summary>
+    public ColdProbe Probe(ReadOnlyMemory<float> queries, int k, double effort) =>
+        new ColdPlan([this], queries, k, effort, gapBytesMax: 0, CancellationToken.None).Probes[0];
+
+    internal int RowsOf(int fromList, int toList) => _starts[toList] - _starts[fromList];
 
     internal int OffsetOf(int list) => Layout.HeadBytes + (_starts[list] * Layout.RecordBytes);
 
-    internal ReadOnlySpan<float> Centroid(int list) => _centroids.AsSpan(list * Layout.Bits, Layout.Bits);
+    internal void ReadCentroid(int list, Span<float> centroid) => Layout.ReadCentroid(_head, list, centroid);
 
     internal void VerifyList(int list, ReadOnlySpan<byte> bytes) => ColdLayout.Verify($"list {list}", bytes, _directory[list].Checksum);
 
@@ -89,32 +69,19 @@ public sealed class ColdIndex
         return runs;
     }
 
-    /// <summary>Adds lists, nearest first. Whenever that makes too many ranges, the smallest gap between two is added as well.</summary>
-    private int[] ChooseLists(float[] query, double wantedRows)
+    /// <summary>The distance from a rotated query to each list. All indexes use the same rotation, so they are comparable.</summary>
+    internal float[] Distances(float[] query)
     {
-        int[] nearest = [.. Enumerable.Range(0, Layout.Lists).OrderBy(list => Distance(query, list))];
-        bool[] chosen = new bool[Layout.Lists];
-        for (int next = 0, rows = 0; next < nearest.Length && rows < wantedRows; next++)
+        float[] distances = new float[Layout.Lists], centroid = new float[Layout.Bits];
+        for (int list = 0; list < distances.Length; list++)
         {
-            if (chosen[nearest[next]]) continue;
-            rows += Choose(nearest[next], nearest[next] + 1);
-            var runs = Runs(chosen);
-            if (runs.Count <= RangesMax) continue;
-            int after = Enumerable.Range(1, RangesMax).MinBy(run => _starts[runs[run].From] - _starts[runs[run - 1].To]);
-            rows += Choose(runs[after - 1].To, runs[after].From);
+            ReadCentroid(list, centroid);
+            // The centroid of a diffuse list is short. Rescaling it to the norm of its vectors keeps the list from ranking too low.
+            distances[list] = Layout.Space.Metric == MetricType.L2
+                ? L2Squared.Compute(query, centroid)
+                : -InnerProduct.Compute(query, centroid) * InnerProduct.InverseNorm(centroid) * _directory[list].Norm;
         }
 
-        return Array.FindAll(nearest, list => chosen[list]);
-
-        int Choose(int from, int to)
-        {
-            chosen.AsSpan(from..to).Fill(true);
-            return _starts[to] - _starts[from];
-        }
+        return distances;
     }
-
-    // The centroid of a diffuse list is short. Rescaling it to the norm of its vectors keeps the list from ranking too low.
-    private float Distance(float[] query, int list) => Layout.Space.Metric == MetricType.L2
-        ? L2Squared.Compute(query, Centroid(list))
-        : -InnerProduct.Compute(query, Centroid(list)) * InnerProduct.InverseNorm(Centroid(list)) * _directory[list].Norm;
 }

@@ -12,7 +12,7 @@ namespace MiniMilvus.Index.Cold;
 public static class ColdIndexBuilder
 {
     private const int DimensionMin = 64;
-    private const int SmallColumnBytes = 1024 * 1024;
+    private const int SmallColumnBytes = 128 * 1024;
     private const double ListsPerRoot = 0.5;
     private const int SampleRowsPerList = 64;
     private const int OutlierFactor = 4;

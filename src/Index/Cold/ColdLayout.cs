@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Sealed;
@@ -40,7 +41,10 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
     {
         ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
         ReadOnlySpan<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidAt(list)..]);
-        for (int i = 0; i < centroid.Length; i++) centroid[i] = origin[i] + BitConverter.Int32BitsToSingle(offsets[i] << 16);
+        Span<uint> bits = MemoryMarshal.Cast<float, uint>(centroid);
+        TensorPrimitives.ConvertTruncating(offsets[..bits.Length], bits);
+        TensorPrimitives.ShiftLeft<uint>(bits, 16, bits);
+        TensorPrimitives.Add(origin[..bits.Length], centroid, centroid);
     }
 
     /// <summary>Writes the header, the directory, the checksum of the head, and the trailing checksum that a scrub verifies.</summary>

@@ -19,13 +19,17 @@ public sealed class ColdProbe
         (_index, _plans, _runs) = (index, plans, ColdIndex.Runs(chosen));
         Ranges = _runs.ConvertAll(run => ((long)index.OffsetOf(run.From), index.OffsetOf(run.To) - index.OffsetOf(run.From)));
         IsExhaustive = plans.All(plan => plan.Lists.Length == chosen.Length);
+        Seen = new int[plans.Length];
     }
 
-    /// <summary>The byte ranges of the file to fetch, ascending and coalesced. Empty if every vector is null.</summary>
+    /// <summary>The byte ranges of the file to fetch, ascending and coalesced. Empty if no list was chosen.</summary>
     public IReadOnlyList<(long Offset, int Bytes)> Ranges { get; }
 
     /// <summary>Whether every query scans every list.</summary>
     public bool IsExhaustive { get; }
+
+    /// <summary>The number of allowed rows that each query saw in the last scan.</summary>
+    internal int[] Seen { get; private set; }
 
     /// <summary>Verifies all ranges, then offers their rows. Damage throws <see cref="InvalidDataException"/>.</summary>
     /// <param name="ranges">The bytes of <see cref="Ranges"/>.</param>
@@ -39,18 +43,23 @@ public sealed class ColdProbe
         if (allowed is not null) ArgumentOutOfRangeException.ThrowIfNotEqual(allowed.Length, _index.Layout.Rows);
         ReadOnlyMemory<byte>[] lists = VerifiedLists(ranges);
         var query = new ResidualQuery(_index.Layout);
+        float[] centroid = new float[_index.Layout.Bits];
         int[] seen = new int[_plans.Length];
         for (int i = 0; i < _plans.Length; i++)
         {
             foreach (int list in _plans[i].Lists)
             {
-                query.Prepare(_plans[i].Query, _index.Centroid(list));
+                _index.ReadCentroid(list, centroid);
+                query.Prepare(_plans[i].Query, centroid);
                 seen[i] += ScanList(lists[list].Span, query, allowed, keyBase, perQuery[i]);
             }
         }
 
+        Seen = seen;
         return seen.Min();
     }
+
+    internal int RowsOf(int query) => _plans[query].Lists.Sum(list => _index.RowsOf(list, list + 1));
 
     private ReadOnlyMemory<byte>[] VerifiedLists(IReadOnlyList<ReadOnlyMemory<byte>> ranges)
     {

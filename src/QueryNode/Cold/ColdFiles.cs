@@ -41,10 +41,10 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     }
 
     /// <summary>Loads a private copy with keys, ticks, the wanted fields and deletes, but no index. The caller releases it.</summary>
-    public async Task<SealedSegment> LoadAsync(
-        StoredFiles files, ReadOnlyMemory<LoggedDelete> buffered, Func<FieldId, bool> wanted, MemoryQuota queue, CancellationToken ct)
+    public async Task<SealedSegment> LoadAsync(StoredFiles files, SegmentReader reader, ReadOnlyMemory<LoggedDelete> buffered,
+        Func<FieldId, bool> wanted, MemoryQuota queue, CancellationToken ct)
     {
-        var (record, reader) = (files.Record, await store.OpenAsync(files.Record, ct));
+        var record = files.Record;
         var columns = SegmentStore.ColumnsOf(reader.Manifest, wanted);
         var (heap, mappable) = (store.HeapBytes(columns, reader.Manifest.Rows), columns.Where(SegmentStore.IsMappable).Sum(f => f.Bytes));
         if (heap + (mappable > store.MappedBytesMax ? mappable : 0) is var needed && needed > options.SealedBytesMax)

@@ -1,21 +1,17 @@
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
-using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Scan;
 using MiniMilvus.Index.Vectors;
-using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Search;
-using MiniMilvus.Storage.Objects;
+using MiniMilvus.Storage.Cache;
 
 namespace MiniMilvus.QueryNode.Cold;
 
@@ -23,9 +19,11 @@ namespace MiniMilvus.QueryNode.Cold;
 //
 //   trip  reads                                        and, if some rows may be invisible
 //   1     each manifest and the centroids
-//   2     the nearest lists of 1-bit codes             the keys, the ticks, the delete files and the filter's columns
+//   2     the nearest lists of 1-bit codes overall     the keys, the ticks, the delete files and the filter's columns
 //   3     the vectors of the best candidates overall
 //   4     the keys and output fields of the top k
+//
+// With many segments, a manifest is read only when it is needed. That adds a round trip, but most segments need none.
 
 /// <summary>Searches the cold segments that have a cold index. Scores are exact, but a neighbor may be missed, as with a graph.</summary>
 internal sealed class ColdIndexSearch
@@ -33,8 +31,11 @@ internal sealed class ColdIndexSearch
     /// <summary>The approximate bytes of range reads for each hit. A search that would read more than all vectors scans them.</summary>
     private const long BytesPerHit = 64 << 10;
 
-    /// <summary>If deletes leave fewer rows per hit in the probed lists, all lists are read.</summary>
-    private const int RowsPerHitMin = 8;
+    /// <summary>Reading this many more bytes is cheaper than another request.</summary>
+    private const int GapBytesMax = 64 << 10;
+
+    /// <summary>About as many segments as a search has candidates, so most of their manifests will be needed.</summary>
+    private const int FewSegments = 32;
 
     private readonly ColdRead _read;
     private readonly SearchRequest _request;
@@ -42,7 +43,7 @@ internal sealed class ColdIndexSearch
     private readonly VectorSpace _space;
     private readonly double _effort;
     private readonly int _rerankedMin;
-    private readonly Target[] _targets = [];
+    private readonly ColdTarget[] _targets = [];
 
     public ColdIndexSearch(ColdRead read, SearchRequest request, CollectionRecord collection, QueryNodeOptions options, IComputePool pool)
     {
@@ -62,8 +63,9 @@ internal sealed class ColdIndexSearch
         _space = new VectorSpace(request.Metric, field.Dim);
         // A request for more than the default ef, or for more than an eighth of the IVF lists, gets proportionally more here too.
         _effort = Math.Max(1, Math.Max(8 * probed, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
-        var targets = read.Parts.SelectMany(
-            p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (p, i) => new Target(p, i)).ToArray();
+        var targets = read.Parts
+            .SelectMany(p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (part, file) => (part, file))
+            .Select((t, number) => new ColdTarget(read, t.part, t.file, (long)number << 32, pool)).ToArray();
         var vectorBytes = targets.Sum(t => t.Part.Stored.Record.Rows) * field.Dim * sizeof(float);
         _targets = probed < 1 && BytesPerHit * request.TopK * request.QueryCount < vectorBytes ? targets : [];
         _rerankedMin = request.TopK;
@@ -85,89 +87,76 @@ internal sealed class ColdIndexSearch
         }
 
         ColdCandidates[] best = [.. Enumerable.Range(0, _request.QueryCount).Select(_ => new ColdCandidates(_rerankedMin, _effort))];
-        await Concurrently.ForEachAsync(
-            _targets.Index(), ColdRead.SegmentsAtOnce, (t, token) => ProbeAsync(t.Item, (long)t.Index << 32, best, token), ct);
-        if (_targets.Any(t => t.IsDamaged))
+        foreach (var group in Groups())
         {
-            return false;
+            using var heads = await _read.Files.Centroids.ReserveAsync(group.Sum(t => t.OpenBytes), ct);
+            await ProbeAsync(group, best, ct);
+            group.ForEach(t => t.Close());
+            if (group.Exists(t => t.IsDamaged))
+            {
+                return false;
+            }
         }
 
         var queries = best.Select((found, query) =>
             found.Select().Select(key => new Candidate(_targets[key >> 32], (int)key, query)).ToList()).ToList();
         await Concurrently.ForEachAsync(queries.SelectMany(c => c).GroupBy(c => c.Target), ColdRead.SegmentsAtOnce, RerankAsync, ct);
         var cost = new SearchCost(queries.Sum(c => c.Count), _targets.Sum(t => t.Visible), 0, _targets.Length);
-        return await TryOfferAsync([.. queries.Select(Nearest)], cost, hits, ct) || await TryOfferAsync(queries, cost, hits, ct);
+        return !_targets.Any(t => t.IsDamaged)
+            && (await TryOfferAsync([.. queries.Select(Nearest)], cost, hits, ct) || await TryOfferAsync(queries, cost, hits, ct));
     }
 
-    private async Task ProbeAsync(Target target, long keyBase, ColdCandidates[] best, CancellationToken ct)
+    /// <summary>
+    /// Splits the segments into groups whose heads fit in memory and in one round trip. A group is reserved at once, because searches that
+    /// held some heads while waiting for others could deadlock.
+    /// </summary>
+    private IEnumerable<List<ColdTarget>> Groups()
     {
-        var stored = target.Part.Stored;
-        using var centroids = await _read.Files.Centroids.ReserveAsync(3L * target.File.ColdHeadBytes, ct); // As stored, and as floats.
-        var opening = _read.OpenAsync(stored, ct);
-        var filtering = FindVisibleAsync(target.Part, ct);
-        await Task.WhenAll(opening, filtering, TryScanAsync());
-        target.Visible = (await filtering)?.Count() ?? stored.Record.Rows;
-
-        async Task TryScanAsync()
+        var (group, bytes) = (new List<ColdTarget>(), 0L);
+        foreach (var target in _targets)
         {
-            try
+            bytes += target.OpenBytes;
+            if (group.Count > 0 && (bytes > _read.Files.Centroids.BytesMax || group.Count == CachingObjectStore.RequestsMax))
             {
-                await _read.Files.Store.RefetchingAsync(stored.Record, ScanAsync);
+                yield return group;
+                (group, bytes) = ([], target.OpenBytes);
             }
-            catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
-            {
-                target.IsDamaged = true;
-                stored.ReportDamage(new DamagedIndex(target.File, e.Message));
-            }
+
+            group.Add(target);
         }
 
-        async Task<int> ScanAsync()
-        {
-            try
-            {
-                var head = await _read.Files.Store.Objects.GetRangeAsync(target.Path, 0, target.File.ColdHeadBytes, ct);
-                var reader = await opening;
-                var index = ColdIndex.Open(head, _space, reader.Manifest.Rows, reader.Indexed(_request.VectorField).Checksum);
-                // The nearest rows that pass a filter may be in any list.
-                var (seen, isAll) = await ScanListsAsync(index, _read.Resident.Filter is null ? _effort : double.PositiveInfinity);
-                var isSparse = await filtering is { } allowed
-                    && (2 * allowed.Count() < allowed.Length || seen < RowsPerHitMin * _request.TopK);
-                return isSparse && !isAll ? (await ScanListsAsync(index, double.PositiveInfinity)).Seen : seen;
-            }
-            catch (InvalidDataException e)
-            {
-                throw MiniMilvusException.Corrupted($"{target.Path}: {e.Message}", e);
-            }
-        }
+        yield return group;
+    }
 
-        async Task<(int Seen, bool IsAll)> ScanListsAsync(ColdIndex index, double effort)
+    private async Task ProbeAsync(List<ColdTarget> group, ColdCandidates[] best, CancellationToken ct)
+    {
+        var hasFilter = _read.Resident.Filter is not null;
+        await Concurrently.ForEachAsync(group, group.Count, (target, token) => Task.WhenAll(
+            target.OpenAsync(_space, token),
+            hasFilter || _targets.Length <= FewSegments ? _read.OpenAsync(target.Part.Stored, token) : Task.CompletedTask), ct);
+
+        // The nearest rows that pass a filter, or that remain after many deletes, may be in any list.
+        var effort = hasFilter ? double.PositiveInfinity : _effort;
+        while (group.Count > 0 && !group.Exists(t => t.IsDamaged))
         {
-            var probe = await _pool.RunAsync(() => index.Probe(_request.Queries, _request.TopK, effort), ct);
-            using var lease = await _read.Files.Ranges.ReserveAsync(probe.Ranges.Sum(r => (long)r.Bytes), ct);
-            var lists = await Task.WhenAll(
-                probe.Ranges.Select(r => _read.Files.Store.Objects.GetRangeAsync(target.Path, r.Offset, r.Bytes, ct).AsTask()));
-            var allowed = await filtering;
-            return (await _pool.RunAsync(() => probe.Scan(lists, allowed, keyBase, best), ct), probe.IsExhaustive);
+            var plan = await _pool.RunAsync(
+                () => new ColdPlan([.. group.Select(t => t.Head!)], _request.Queries, _request.TopK, effort, GapBytesMax, ct), ct);
+            var probes = group.Zip(plan.Probes, (target, probe) => (Target: target, Probe: probe)).ToList();
+            await Concurrently.ForEachAsync(
+                probes.Where(p => p.Probe.Ranges.Count > 0), group.Count, (p, token) => p.Target.ScanAsync(p.Probe, best, token), ct);
+            group = plan.IsSparse() ? [.. probes.Where(p => !p.Probe.IsExhaustive).Select(p => p.Target)] : [];
+            effort = double.PositiveInfinity;
         }
     }
 
-    /// <returns>Null if all rows are visible.</returns>
-    private async Task<BitSet?> FindVisibleAsync(ColdPart part, CancellationToken ct)
+    private async Task RerankAsync(IGrouping<ColdTarget, Candidate> candidates, CancellationToken ct)
     {
-        if (_read.SeesAllOf(part))
+        await candidates.Key.VerifyAsync(ct);
+        if (candidates.Key.IsDamaged)
         {
-            return null;
+            return;
         }
 
-        using var view = await _read.LoadAsync(part, FilterFields.Of(_read.Resident.Filter), ct);
-        var rows = view.Segments[0].Rows;
-        return await view.RunAsync(_pool, false, () => view.FindVisibleRows(ct), ct) is [var visible]
-            ? visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false)
-            : new BitSet(rows);
-    }
-
-    private async Task RerankAsync(IGrouping<Target, Candidate> candidates, CancellationToken ct)
-    {
         int[] rows = [.. candidates.Select(c => c.Row).Distinct().Order()];
         var columns = await _read.ReadRowsAsync(candidates.Key.Part.Stored, [_request.VectorField], rows, ct);
         var vectors = ContiguousVectors.Of(_request.Metric, columns[0]);
@@ -213,16 +202,7 @@ internal sealed class ColdIndexSearch
         return true;
     }
 
-    private sealed class Target(ColdPart part, SegmentIndexRecord file)
-    {
-        public ColdPart Part => part;
-        public SegmentIndexRecord File => file;
-        public string Path { get; } = ObjectPaths.ColdIndexOf(file.Path);
-        public long Visible { get; set; }
-        public bool IsDamaged { get; set; }
-    }
-
-    private sealed record Candidate(Target Target, int Row, int Query)
+    private sealed record Candidate(ColdTarget Target, int Row, int Query)
     {
         public float Distance { get; set; }
 

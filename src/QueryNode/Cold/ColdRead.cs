@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
@@ -24,6 +25,11 @@ internal sealed record ColdPart(StoredSegment Stored, ReadOnlyMemory<LoggedDelet
     /// <summary>False if the segment's key range excludes all of the keys.</summary>
     public bool MayHave(IEnumerable<PrimaryKey>? keys) =>
         keys is null || Stored.Record.Keys is not { } range || keys.Any(k => k.Number >= range.First && k.Number <= range.Last);
+
+    /// <summary>False if every buffered delete is older than the segment or outside its key range.</summary>
+    public bool MayHaveBufferedDeletes() => MemoryMarshal.ToEnumerable(Buffered).Any(delete => delete.Tick > Stored.Record.MinTick
+        && (Stored.Record.Keys is not { } range || delete.Keys is not ScalarColumn<long> keys
+            || keys.Values.Span.ContainsAnyInRange(range.First, range.Last)));
 }
 
 /// <summary>
@@ -87,6 +93,7 @@ internal sealed class ColdRead : ISegmentSource
     public async Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct)
     {
         var indexed = new ColdIndexSearch(this, hits.Request, _collection, _node.Options, _node.Pool);
+        indexed.Parts.ToList().ForEach(p => _used.Enqueue(p.Stored)); // Even a head alone would cost each later search a round trip.
         var probing = indexed.TryRunAsync(hits, ct);
         await Task.WhenAll(probing, StreamAsync(Parts.Except(indexed.Parts), search, ct), search(Resident, ct));
         await StreamAsync(await probing ? [] : indexed.Parts, search, ct);
@@ -118,7 +125,7 @@ internal sealed class ColdRead : ISegmentSource
 
     /// <summary>Whether the catalog alone shows that every row of the segment is visible and passes the filter.</summary>
     public bool SeesAllOf(ColdPart part) => part.Stored.Files is { Record: var record } files
-        && Resident.Filter is null && part.Buffered.IsEmpty && !files.Deletes.Any()
+        && Resident.Filter is null && !files.Deletes.Any() && !part.MayHaveBufferedDeletes()
         && record.MaxTick <= Resident.TimestampOf(record.Id) && record.MaxTick < record.RowsUntil && record.MinTick > Resident.Expired;
 
     public async Task<SegmentReader> OpenAsync(StoredSegment stored, CancellationToken ct)
@@ -138,8 +145,11 @@ internal sealed class ColdRead : ISegmentSource
     public async Task<ReadView> LoadAsync(ColdPart part, ImmutableArray<FieldId> fields, CancellationToken ct)
     {
         _used.Enqueue(part.Stored);
-        var segment = await Files.Store.ReadAsync(
-            part.Stored, () => Files.LoadAsync(part.Stored.Files, part.Buffered, fields.Contains, _queue, ct));
+        var segment = await Files.Store.ReadAsync(part.Stored, async () =>
+        {
+            var reader = _readers.GetValueOrDefault(part.Stored.Id) ?? await Files.Store.OpenAsync(part.Stored.Record, ct);
+            return await Files.LoadAsync(part.Stored.Files, reader, part.Buffered, fields.Contains, _queue, ct);
+        });
         var view = Resident.Over([segment]);
         segment.Release();
         return view;

@@ -11,7 +11,7 @@ public sealed class BucketData : IAsyncLifetime
     /// <summary>The partition of the last segment.</summary>
     internal const string Archive = "archive";
 
-    // A segment gets a cold index only if it has more than 1 MiB of vectors.
+    // Large enough to be searched through the cold index.
     private const int SegmentRows = 2100, Dimension = 128, TopK = 5;
 
     private readonly DataFolder _folder = new(isUnderTest: false);

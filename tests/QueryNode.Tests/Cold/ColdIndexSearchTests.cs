@@ -16,9 +16,11 @@ namespace MiniMilvus.QueryNode.Tests.Cold;
 /// <summary>Two segments of clustered synthetic vectors. The reference is a node that scans them.</summary>
 public sealed class ColdIndexSearchTests
 {
-    private const int Dim = 256, Rows = 4000, Clusters = 400;
-    private static readonly FieldId s_wide = new(105);
+    internal const int Dim = 256;
+    private const int Rows = 4000, Clusters = 400;
     private static readonly float[][] s_vectors = [.. Enumerable.Range(0, 2 * Rows).Select(VectorOf)];
+
+    internal static FieldId Wide => new(105);
 
     [Theory]
     [InlineData(MetricType.L2)]
@@ -51,16 +53,17 @@ public sealed class ColdIndexSearchTests
     [Fact]
     public async Task Neighbors_that_share_a_key_still_give_k_hits()
     {
-        await using var world = await FilledAsync(MetricType.L2, row => row % 1000 == 0 ? row : -1);
+        await using var world = await FilledAsync(MetricType.L2, keyOf: row => row % 1000 == 0 ? row : -1);
         await using var lazy = await LazyNode.StartAsync(world, LazyNode.AlwaysCold);
         Assert.Equal(5, World.Keys((await SearchAsync(world, lazy, 50)).Keys).Distinct().Count());
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
+    [InlineData("zeroed")]
+    [InlineData("lost")]
+    [InlineData("of another column")]
     [Trait("Speed", "Slow")]
-    public async Task Damaged_cold_index_changes_no_result_and_is_rebuilt(bool isLost)
+    public async Task Damaged_cold_index_changes_no_result_and_is_rebuilt(string damage)
     {
         await using var world = await FilledAsync(MetricType.L2);
         await using var lazy = await LazyNode.StartAsync(world, LazyNode.AlwaysCold);
@@ -69,8 +72,14 @@ public sealed class ColdIndexSearchTests
         var path = ObjectPaths.ColdIndexOf(index.Path);
         var bytes = (await world.Objects.GetAsync(path, default)).ToArray();
         bytes.AsSpan(index.ColdHeadBytes).Clear();
+        if (damage == "of another column")
+        {
+            var source = new ContiguousVectors(new(MetricType.L2, Dim), s_vectors[..Rows].SelectMany(v => v).ToArray());
+            bytes = (await ColdIndexBuilder.BuildAsync(source, columnChecksum: 0, world.Pool, 1, default)).File.ToArray();
+        }
+
         await world.Objects.PutAsync(path, new ReadOnlySequence<byte>(bytes), PutCondition.Always, default);
-        if (isLost)
+        if (damage == "lost")
         {
             await world.Objects.DeleteAsync(path, default);
         }
@@ -83,7 +92,7 @@ public sealed class ColdIndexSearchTests
     private static Task<SearchResult> SearchAsync(
         World world, LazyNode lazy, ulong at, string filter = "", MetricType metric = MetricType.L2) => world.SearchAsync(
         at, VectorOf((2 * Rows) + 5), 5, filter,
-        r => r with { VectorField = s_wide, QueryCount = 1, Metric = metric, IsExact = true, OutputFields = [World.Meta] }, lazy.Node);
+        r => r with { VectorField = Wide, QueryCount = 1, Metric = metric, IsExact = true, OutputFields = [World.Meta] }, lazy.Node);
 
     private static float[] VectorOf(int row)
     {
@@ -91,31 +100,35 @@ public sealed class ColdIndexSearchTests
         return [.. Enumerable.Range(0, Dim).Select(_ => center.NextSingle() - 0.5f + (0.2f * (noise.NextSingle() - 0.5f)))];
     }
 
-    private static async Task<World> FilledAsync(MetricType metric, Func<int, long>? keyOf = null)
+    internal static async Task<World> FilledAsync(
+        MetricType metric, float[][]? vectors = null, int segments = 2, Func<int, long>? keyOf = null)
     {
+        vectors ??= s_vectors;
+        keyOf ??= row => row;
         var world = await World.StartAsync(run: false);
-        var field = new FieldSchema { Id = s_wide, Name = "w", Type = DataType.FloatVector, Dim = Dim };
+        var field = new FieldSchema { Id = Wide, Name = "w", Type = DataType.FloatVector, Dim = Dim };
         await world.PutAsync(world.Record with
         {
             Schema = World.Schema with { Fields = World.Schema.Fields.Add(field) },
-            Indexes = [new IndexRecord { Id = 10, Name = "w", Field = s_wide, IndexType = "HNSW", Metric = metric }],
+            Indexes = [new IndexRecord { Id = 10, Name = "w", Field = Wide, IndexType = "HNSW", Metric = metric }],
         });
-        for (var segment = 1; segment <= 2; segment++)
+        for (var segment = 1; segment <= segments; segment++)
         {
-            foreach (var (batch, rows) in Enumerable.Range((segment - 1) * Rows, Rows).Chunk(Rows * 3 / 4).Index())
+            int[] all = [.. Enumerable.Range((segment - 1) * vectors.Length / segments, vectors.Length / segments)];
+            foreach (var (batch, rows) in all.Chunk(Rows * 3 / 4).Index())
             {
-                var columns = World.Rows([.. rows.Select(keyOf ?? (r => r))]).Columns
-                    .Add(new FloatVectorColumn(s_wide, Dim, rows.SelectMany(r => s_vectors[r]).ToArray()));
-                world.Insert((ulong)((10 * segment) + batch), new RowBatch(World.Id, columns), segment: segment);
+                var columns = World.Rows([.. rows.Select(keyOf)]).Columns
+                    .Add(new FloatVectorColumn(Wide, Dim, rows.SelectMany(r => vectors[r]).ToArray()));
+                world.Insert((ulong)(10 + (40 / segments * (segment - 1)) + batch), new RowBatch(World.Id, columns), segment: segment);
             }
 
-            var record = await world.WriteFilesAsync(segment);
+            var record = await world.WriteFilesAsync(segment) with { Keys = new KeyRange(all.Min(keyOf), all.Max(keyOf)) };
             var reader = await SegmentReader.OpenAsync(world.Objects, record.ManifestPath, default);
-            var source = ContiguousVectors.Of(metric, await reader.ReadColumnAsync(s_wide, default));
-            var (file, head) = await ColdIndexBuilder.BuildAsync(source, reader.Indexed(s_wide).Checksum, world.Pool, 1, default);
+            var source = ContiguousVectors.Of(metric, await reader.ReadColumnAsync(Wide, default));
+            var (file, head) = await ColdIndexBuilder.BuildAsync(source, reader.Indexed(Wide).Checksum, world.Pool, 1, default);
             var path = ObjectPaths.IndexFile(World.Collection, World.Partition, record.Id, 10, 1);
             await world.Objects.PutAsync(ObjectPaths.ColdIndexOf(path), new ReadOnlySequence<byte>(file), PutCondition.Always, default);
-            record = record with { Indexes = [new(10, s_wide, path, 0) { ColdHeadBytes = head, ColdBytes = file.Length }] };
+            record = record with { Indexes = [new(10, Wide, path, 0) { ColdHeadBytes = head, ColdBytes = file.Length }] };
             await world.PutAsync(CatalogKeys.Segment(World.Collection, record.Id), CatalogCodec.Encode(record));
         }
 
