@@ -245,7 +245,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             if (!view.Cold.IsEmpty && _parts.Eviction.RequestReload(view.Cold.Select(p => p.Stored), began))
             {
                 view.Dispose();
-                await residencyChanged.WaitAsync(ct);
+                var left = TimeSpan.FromMilliseconds(Math.Max(1, (began + _options.LoadWait - _parts.Eviction.Now).TotalMilliseconds));
+                await Task.WhenAny(residencyChanged.WaitAsync(left, _time, ct));
+                ct.ThrowIfCancellationRequested();
                 continue;
             }
 

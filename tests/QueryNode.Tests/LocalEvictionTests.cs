@@ -87,6 +87,43 @@ public sealed class LocalEvictionTests
     }
 
     [Fact]
+    public async Task Read_does_not_wait_for_a_stalled_load_beyond_the_load_wait()
+    {
+        await using var world = await LoadedAsync();
+        await EvictAsync(world);
+        var stalled = world.Pool.Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var reading = world.KeysAsync(50, FirstKeys);
+        try
+        {
+            await world.Pool.Arrived;
+            world.Pool.Gate = null;
+            await AdvanceUntilAsync(world, () => reading.IsCompleted);
+        }
+        finally
+        {
+            stalled.SetResult();
+        }
+
+        Assert.Equal([0, 1, 2, 3], await reading);
+    }
+
+    [Fact]
+    public async Task Evicted_segment_keeps_its_share_of_the_limit_until_it_is_released()
+    {
+        await using var world = await LoadedAsync();
+        var record = world.Catalog.Current.SegmentsOf(World.Collection).Values.Single();
+        var parts = BareShard.PartsOf(new QueryNodeOptions { SealedBytesMax = world.Node.SealedBytes * 5 / 4 }, world, world.Files);
+        var (shard, segment) = (BareShard.Of(record.Channel, parts), await parts.LoadAsync(record));
+        shard.Publish(segment);
+        shard.Evict(segment.Residency!);
+
+        Assert.Equal((0, false), (parts.Sealed.Used, segment.Residency!.IsPublished));
+        Assert.Equal(ErrorReason.CapacityExceeded, (await Assert.ThrowsAsync<MiniMilvusException>(() => parts.LoadAsync(record))).Reason);
+        shard.Release(record.Id);
+        (await parts.LoadAsync(record)).Release();
+    }
+
+    [Fact]
     public async Task Prewarm_loads_an_evicted_segment()
     {
         await using var world = await LoadedAsync();

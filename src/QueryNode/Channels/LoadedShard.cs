@@ -255,7 +255,13 @@ internal sealed class LoadedShard(
             if (_snapshot.Sealed.Any(s => s.Residency == residency))
             {
                 (residency.Stored.IsRequested, residency.Stored.WasEvicted) = (false, true);
+                var bytes = residency.Heap.Bytes;
                 Publish(residency.Stored, null);
+                if (parts.Store.IsLocal)
+                {
+                    residency.Stored.Evicted = parts.Sealed.Evicted.Charge(Math.Max(0, bytes - residency.Heap.Bytes));
+                }
+
                 parts.Metrics.Evictions.Add(1);
             }
         }
@@ -365,6 +371,11 @@ internal sealed class LoadedShard(
         foreach (var gone in previous.Sealed.Except(next.Sealed))
         {
             gone.Release();
+        }
+
+        foreach (var stored in previous.Cold.Except(next.Cold))
+        {
+            stored.Evicted?.Dispose();
         }
 
         parts.ResidencyChanged.Pulse();

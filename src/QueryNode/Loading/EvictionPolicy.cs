@@ -84,7 +84,7 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
         return heap > 0 || disk > 0 ? [] : victims;
 
         // A local collection that does not fit is an error, and must not slow down the others.
-        bool IsEvictable(Residency other) => !store.IsLocal && other.Shard is not null && !IsPinned(OwnerOf(other)) && (isPrewarm
+        bool IsEvictable(Residency other) => !store.IsLocal && other.IsPublished && !IsPinned(OwnerOf(other)) && (isPrewarm
             ? (OwnerOf(other)?.Prewarm?.At ?? default) < OwnerOf(arriving)?.Prewarm?.At
             : other.Stored.UsedAt + Hysteresis < arriving.Stored.UsedAt);
 

@@ -33,6 +33,9 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
     /// <summary>The shard that has published the copy. Only then can it be evicted.</summary>
     public LoadedShard? Shard { get; set; }
 
+    /// <summary>False after an eviction, although a fork or a read may still hold the copy.</summary>
+    public bool IsPublished => Shard?.Snapshot.Sealed.Contains(Segment!) == true;
+
     /// <summary>When the copy was published.</summary>
     public TimeSpan Since { get; set; }
 

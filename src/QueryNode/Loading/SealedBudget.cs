@@ -22,6 +22,9 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
 
     public MemoryQuota Postings { get; } = memory.NewQuota();
 
+    /// <summary>The memory of evicted local segments. New segments cannot have it, because a restart loads them all.</summary>
+    public MemoryQuota Evicted { get; } = new(long.MaxValue);
+
     public MemoryQuota Disk { get; } = new(long.MaxValue);
 
     /// <summary>With a bucket, a quarter of the memory and of the disk cache remains for cold reads.</summary>
@@ -65,15 +68,15 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
 
                 if (!store.IsLocal || _loading.Count == 0)
                 {
-                    throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,
-                        $"segment {residency.Stored.Id}: expected capacity for {heap} bytes, found {Used} of {BytesMax} in use");
+                    throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded, $"segment {residency.Stored.Id}: "
+                        + $"expected capacity for {heap} bytes, found {Used + Evicted.Used} of {BytesMax} in use");
                 }
             }
 
             await settled.WaitAsync(ct); // A local load in progress may need less than it reserved.
         }
 
-        long HeapShort() => Heap.Used + heap - BytesMax;
+        long HeapShort() => heap == 0 ? 0 : Heap.Used + (residency.Stored.WasEvicted ? 0 : Evicted.Used) + heap - BytesMax;
         long DiskShort() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
     }
 

@@ -3,6 +3,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Compaction;
@@ -50,6 +51,9 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
     public bool IsRequested { get; set; }
 
     public bool WasEvicted { get; set; }
+
+    /// <summary>Its part of <see cref="SealedBudget.Evicted"/> while it is cold.</summary>
+    public Reservation? Evicted { get; set; }
 
     /// <summary>Why its column or delete files could not be read.</summary>
     public MiniMilvusException? Damage { get; private set; }
