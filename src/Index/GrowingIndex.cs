@@ -8,10 +8,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index;
 
-/// <summary>
-/// A graph that follows a source that grows. One writer adds rows in row order; any number of threads search meanwhile, without locks on
-/// either side.
-/// </summary>
+/// <summary>A graph over a growing source. One writer adds rows in order while any number of threads search, without locks.</summary>
 public abstract class GrowingIndex : VectorIndex
 {
     private protected GrowingIndex(VectorSource source)
@@ -20,15 +17,15 @@ public abstract class GrowingIndex : VectorIndex
     }
 
     /// <summary>
-    /// False once the index has met rows whose distances it cannot tell apart. It answers as before and links no further row; a <see
-    /// cref="HnswGraph"/> serves any rows.
+    /// False once quantization proves unsuitable for the rows. The index stays searchable but stops growing; use <see cref="HnswGraph"/>,
+    /// which supports any data.
     /// </summary>
     public virtual bool ServesRows => true;
 
     /// <summary>The memory that the growing indexes of this process hold outside the managed heap, including uncollected ones.</summary>
     public static long NativeBytes => GraphMemory.TotalBytes;
 
-    /// <summary>An empty index: by codes where they serve the dimension and M, else over whole vectors.</summary>
+    /// <summary>Creates an empty graph: quantized if the dimension and M permit, otherwise full-precision.</summary>
     public static GrowingIndex Create(VectorSource source, HnswOptions options) => Create(InstructionSets.Chosen, source, options);
 
     internal static GrowingIndex Create(
@@ -42,26 +39,24 @@ public abstract class GrowingIndex : VectorIndex
         };
 
     /// <summary>
-    /// Goes on from what <see cref="WriteTo"/> wrote of the first rows of the source. These are linked, and can be found after the first
-    /// call that adds rows up to their end or beyond. Other bytes are an <see cref="InvalidDataException"/>.
+    /// Restores an index of the first rows of the source from the output of <see cref="WriteTo"/>. They are searchable after the first call
+    /// that adds rows up to or beyond their end. Throws <see cref="InvalidDataException"/> for invalid bytes.
     /// </summary>
     public static GrowingIndex Continue(ReadOnlySpan<byte> written, VectorSource source, HnswOptions options) =>
         LinkedRows.IsLinkedRows(written)
             ? Create(InstructionSets.Chosen, source, options, LinkedRows.Read(written, source, options))
             : HnswGraph.ReadBegun(written, source);
 
-    /// <summary>
-    /// Links the rows Count..end−1 on this thread, and offers the processor after each so many of them. Only one call may run at a time.
-    /// </summary>
-    /// <remarks>After a cancellation the index is whole and holds the rows linked so far; a later call goes on from there.</remarks>
+    /// <summary>Inserts rows Count..end−1 on this thread, yielding the CPU periodically. Calls must not overlap.</summary>
+    /// <remarks>Cancellation leaves the index consistent, and a later call resumes the work.</remarks>
     public abstract void AddUpTo(int end, int rowsPerYield, CancellationToken cancellationToken);
 
-    /// <summary>The same on several threads of the pool. When it returns or throws, nothing of it runs any more.</summary>
+    /// <summary>Inserts rows in parallel. All workers have stopped when it returns or throws.</summary>
     public abstract Task AddUpToAsync(int end, IComputePool pool, int workers, CancellationToken cancellationToken);
 
-    /// <summary>Gives back the writer's working memory. Adding again allocates it anew and yields an equally good index.</summary>
+    /// <summary>Releases the writer's working memory. A later insert reallocates it, with no loss of quality.</summary>
     public abstract void Finish();
 
-    /// <summary>Writes what another index over the same rows goes on from. No writer may be at work meanwhile.</summary>
+    /// <summary>Serializes the index for <see cref="Continue"/>. Must not run during an insert.</summary>
     public abstract void WriteTo(IBufferWriter<byte> writer);
 }

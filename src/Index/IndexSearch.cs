@@ -3,7 +3,7 @@ using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index;
 
-/// <summary>What to search for: how many, how hard, and among which rows.</summary>
+/// <summary>The parameters of an index search.</summary>
 public readonly record struct IndexSearch
 {
     /// <summary>Asks for k rows with beam width ef (raised to k where smaller).</summary>
@@ -15,17 +15,19 @@ public readonly record struct IndexSearch
         Ef = ef;
     }
 
-    /// <summary>Rows wanted.</summary>
+    /// <summary>The number of results requested.</summary>
     public int K { get; }
 
     /// <summary>Beam width: larger finds more of the true neighbors and takes longer.</summary>
     public int Ef { get; }
 
-    /// <summary>Rows that may be found; null means all. Rows past its end may not.</summary>
+    /// <summary>The filter; null allows all rows. Rows past its end are excluded.</summary>
     public BitSet? Allowed { get; init; }
 
-    /// <summary>Rows at or above this are not found: a snapshot over a graph that grows. A caller that scans the rest from
-    /// <see cref="HnswGraph.Count"/> passes the count it read, so that no row is found twice.</summary>
+    /// <summary>
+    /// Excludes rows at or above this limit, giving a snapshot of a growing graph. A caller that scans the rows from
+    /// <see cref="HnswGraph.Count"/> onward passes the count it read, to avoid duplicates.
+    /// </summary>
     public int RowLimit { get; init; } = int.MaxValue;
 
     /// <summary>The request's options. <see cref="Ef"/> and <see cref="Farthest"/> hold the effective beam width and radius.</summary>
@@ -34,12 +36,12 @@ public readonly record struct IndexSearch
     /// <summary>An int8 graph (HNSW_SQ) reranks this many times k rows at full precision. Values below 1 count as 1.</summary>
     public float RefineK { get => Options.RefineK; init => Options = Options with { RefineK = value }; }
 
-    /// <summary>Of an IVF index: how many lists are scanned (Milvus: nprobe); 0 leaves it to the index.</summary>
+    /// <summary>The number of IVF lists to scan (Milvus: nprobe); 0 lets the index choose.</summary>
     public int Probes { get => Options.Probes; init => Options = Options with { Probes = value }; }
 
     /// <summary>
-    /// Rows beyond this distance are not wanted, and may be left out. All others are: lists are scanned until none of the next few has one
-    /// (a range search). A graph of codes walks as far as without it, and reads fewer whole vectors.
+    /// The radius of a range search; rows beyond it may be omitted. IVF scans until several consecutive lists have no match. A quantized
+    /// graph traverses as usual but reranks fewer rows.
     /// </summary>
     public float Farthest { get; init; } = float.PositiveInfinity;
 
@@ -53,15 +55,15 @@ public readonly record struct IndexSearch
     public SearchPath Path { get; init; }
 }
 
-/// <summary>How a search goes about it.</summary>
+/// <summary>The choice between the index and a scan.</summary>
 public enum SearchPath
 {
-    /// <summary>Walks the graph, or looks through lists, unless a scan of the allowed rows is expected to cost less.</summary>
+    /// <summary>Uses the index unless scanning the allowed rows is expected to cost less.</summary>
     Auto,
 
-    /// <summary>Uses the index in any case.</summary>
+    /// <summary>Always uses the index.</summary>
     Walk,
 
-    /// <summary>Scans in any case.</summary>
+    /// <summary>Always scans.</summary>
     Scan,
 }

@@ -1,14 +1,14 @@
 namespace MiniMilvus.Index;
 
-/// <summary>What a search cost, added up over calls.</summary>
+/// <summary>Cumulative search costs.</summary>
 public record struct SearchStats
 {
     /// <summary>Distances computed.</summary>
     public long DistanceComputations { readonly get; set; }
 
-    /// <summary>Rows of a graph whose neighbors were looked at, and lists that were looked through.</summary>
+    /// <summary>Graph nodes expanded and inverted lists scanned.</summary>
     public long Hops { readonly get; set; }
 
-    /// <summary>Searches answered, wholly or after giving the walk up, by an exact scan.</summary>
+    /// <summary>Searches answered by an exact scan, directly or as a fallback.</summary>
     public int ExactScans { readonly get; set; }
 }

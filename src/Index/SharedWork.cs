@@ -2,17 +2,15 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Index;
 
-/// <summary>A step of work that several jobs of a pool do together.</summary>
+/// <summary>Fork-join on a compute pool.</summary>
 internal static class SharedWork
 {
-    /// <summary>
-    /// Does the work once for each worker 0..workers−1. All have ended when it returns, and before it throws the first failure.
-    /// </summary>
+    /// <summary>Runs workers 0..workers−1, waits for all of them, and then throws the first failure, if any.</summary>
     public static async Task RunAsync(IComputePool pool, int workers, Action<int> work, CancellationToken cancellationToken)
     {
         await Task.WhenAll(Enumerable.Range(0, workers).Select(OneAsync).ToArray());
 
-        // A pool may refuse a job at once, and then those that run already are to be waited for.
+        // Async, so that jobs already running are still awaited if the pool throws synchronously.
         async Task OneAsync(int worker) => await pool.RunAsync(() => { work(worker); return true; }, cancellationToken);
     }
 }

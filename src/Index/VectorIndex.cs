@@ -15,16 +15,16 @@ public abstract class VectorIndex
 
     private protected VectorIndex(VectorSource source) => Source = source;
 
-    /// <summary>The rows that are found. Their distances are those of an exact scan, bit for bit.</summary>
+    /// <summary>The indexed vectors. Result distances are bit-identical to those of an exact scan.</summary>
     public VectorSource Source { get; }
 
-    /// <summary>Rows 0..Count−1 can be found. Never falls.</summary>
+    /// <summary>Rows 0..Count−1 are searchable. Never decreases.</summary>
     public abstract int Count { get; }
 
     /// <summary>Bytes of the index, without the source.</summary>
     public abstract long MemoryBytes { get; }
 
-    /// <summary>Floats that are scanned in about the time that a search takes for each row of its <see cref="IndexSearch.Ef"/>.</summary>
+    /// <summary>The search cost per unit of <see cref="IndexSearch.Ef"/>, in floats scanned in the same time.</summary>
     public virtual int FloatsPerEf => 32 * Source.Space.Dimension;
 
     /// <summary>The number of floats that a scan reads in about the time of this search, ignoring its filter and row limit.</summary>
@@ -34,8 +34,8 @@ public abstract class VectorIndex
     public virtual bool ReadsEveryRow(in IndexSearch search) => false;
 
     /// <summary>
-    /// Writes the nearest allowed rows, best first (by distance, then row), and returns how many: min(k, allowed rows), always; fewer only
-    /// where a range or <see cref="IndexSearch.PruneBeyond"/> leaves some out. <paramref name="results"/> must hold min(k, rows).
+    /// Writes the nearest allowed rows, ordered by distance and then row. Returns their count: min(k, allowed rows), unless a range or
+    /// <see cref="IndexSearch.PruneBeyond"/> excludes some. <paramref name="results"/> must hold min(k, rows).
     /// </summary>
     public abstract int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats);
@@ -47,11 +47,10 @@ public abstract class VectorIndex
     internal static bool ChoosesScan(SearchPath path, int allowed, int count, double walkRows) =>
         path == SearchPath.Auto ? allowed <= walkRows * count / allowed : path == SearchPath.Scan;
 
-    /// <summary>Checks a search.</summary>
-    /// <param name="count">Rows that it sees.</param>
-    /// <param name="limit">Rows below it may be found.</param>
-    /// <param name="allowed">How many may be found.</param>
-    /// <returns>How many are to be found.</returns>
+    /// <summary>Validates a search and returns the number of results to find.</summary>
+    /// <param name="count">Rows in the index.</param>
+    /// <param name="limit">The exclusive row limit.</param>
+    /// <param name="allowed">Rows below the limit that pass the filter.</param>
     private protected int Wanted(
         ReadOnlySpan<float> query, in IndexSearch search, int count, Span<Neighbor> results, out int limit, out int allowed)
     {
@@ -64,7 +63,6 @@ public abstract class VectorIndex
             : throw new ArgumentException($"expected capacity for {k} results, found {results.Length}", nameof(results));
     }
 
-    /// <summary>Looks at every allowed row.</summary>
     private protected int Scan(
         ReadOnlySpan<float> query, in IndexSearch search, int k, int limit, int allowed, Span<Neighbor> results, ref SearchStats stats)
     {

@@ -5,9 +5,9 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// The adjacency lists in two flat arrays, with room for a number of rows; a graph that grows copies them into larger ones. A list ends at
-/// <see cref="End"/> or when its slots are used up. The writer replaces entries one aligned int at a time, so a reader that races it sees a
-/// mixture of the old and the new list, every entry of which is a row that was linked. That is why readers need no lock.
+/// Adjacency lists in two flat arrays, which are copied when the graph outgrows them. A list ends at <see cref="End"/> or at its last slot.
+/// Readers need no lock: the writer replaces one aligned int at a time, so a reader may see a mix of the old and new lists, but every entry
+/// is an inserted row.
 /// </summary>
 internal sealed class GraphLinks
 {
@@ -19,9 +19,9 @@ internal sealed class GraphLinks
     private readonly int[] _twins;
     private int _twinCount;
 
-    /// <param name="levels">Of each row there is room for.</param>
-    /// <param name="m">Slots of a list.</param>
-    /// <param name="before">What is linked already, of the first rows; nobody writes there any more.</param>
+    /// <param name="levels">The top level of each row; its length sets the capacity.</param>
+    /// <param name="m">Slots per upper-level list.</param>
+    /// <param name="before">Existing links to copy, which must no longer change.</param>
     public GraphLinks(byte[] levels, int m, GraphLinks? before = null)
     {
         Levels = levels;
@@ -50,16 +50,15 @@ internal sealed class GraphLinks
 
     public long MemoryBytes => (long)(_ground.Length + _upper.Length + _upperStart.Length + _twins.Length) * sizeof(int) + Levels.Length;
 
-    /// <summary>Slots of a list on a level.</summary>
     public int Slots(int level) => level == 0 ? 2 * M : M;
 
-    /// <summary>The slots of a row on a level that it has.</summary>
+    /// <summary>A row's neighbor slots. The row must exist on that level.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<int> List(int row, int level) => level == 0
         ? MemoryMarshal.CreateSpan(ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_ground), (nint)row * 2 * M), 2 * M)
         : _upper.AsSpan(_upperStart[row] + (level - 1) * M, M);
 
-    /// <summary>Asks the cache for a row's ground list: a row that enters the beam is likely to be walked to soon.</summary>
+    /// <summary>Prefetches the level-0 list: a row that enters the beam is likely to be expanded soon.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public unsafe void Prefetch(int row)
     {
@@ -68,12 +67,12 @@ internal sealed class GraphLinks
         for (int offset = 0; offset < 2 * M; offset += 16) Sse.Prefetch0(Unsafe.AsPointer(ref Unsafe.Add(ref first, offset)));
     }
 
-    /// <summary>Rows that hang on another one instead of being linked themselves.</summary>
+    /// <summary>The number of rows chained as duplicates.</summary>
     public int TwinCount => Volatile.Read(ref _twinCount);
 
     /// <summary>
-    /// The next row with exactly the same vector, or <see cref="End"/>. Of equal rows only the first is linked; the others follow it in a
-    /// chain of rising rows. Linked like any row they would fill each other's lists and cut themselves off from the rest.
+    /// The next row with an identical vector (a twin), or <see cref="End"/>. Only the first such row is a graph node; the rest form an
+    /// ascending chain. As nodes, they would fill each other's lists and become disconnected.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int TwinOf(int row) => Volatile.Read(ref _twins[row]);

@@ -5,18 +5,18 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Hnsw;
 
-/// <summary>The steps of a batch that are divided among workers. Between two of them nobody works.</summary>
+/// <summary>The parallel steps of a batch, with a barrier after each.</summary>
 internal enum HnswBatchStep
 {
-    /// <summary>Each new row: walk the graph as it was before the batch. Writes nothing into it.</summary>
+    /// <summary>Each new row searches the graph as of the start of the batch. Read-only.</summary>
     Explore,
-    /// <summary>Each new row: choose neighbors among those and the earlier rows of the batch. Writes the row's own lists.</summary>
+    /// <summary>Each new row selects its neighbors from those results and the batch's earlier rows.</summary>
     LinkFrom,
-    /// <summary>Each row that was chosen: take the new rows into its lists, or choose anew.</summary>
+    /// <summary>Each selected neighbor adds reverse links, and prunes lists that overflow.</summary>
     LinkTo,
 }
 
-/// <summary>Links a batch of rows into a graph in steps that several workers share; what a step leaves does not depend on how.</summary>
+/// <summary>Inserts a batch of rows in parallel. The result is independent of how the work is divided.</summary>
 internal sealed class HnswBatch
 {
     private const int SourceBits = 10;
@@ -34,10 +34,7 @@ internal sealed class HnswBatch
     private int _entry;
     private int _next;
 
-    /// <param name="links">Of the rows linked so far.</param>
-    /// <param name="efConstruction">Width of the search for neighbors.</param>
-    /// <param name="notes">Shared by the workers: an entry belongs to whom its list belongs to.</param>
-    /// <param name="workers">How many share a step.</param>
+    /// <param name="notes">Shared by the workers. Only the worker that owns a list writes its entry.</param>
     public HnswBatch(GraphLinks links, int efConstruction, WriterNotes notes, int workers)
     {
         (_links, _efConstruction, _notes) = (links, efConstruction, notes);
@@ -58,8 +55,7 @@ internal sealed class HnswBatch
     public int WorkersFor(HnswBatchStep step) =>
         Math.Clamp(step == HnswBatchStep.LinkTo ? _targets.Count - 1 : To - _from, 1, _linkers.Length);
 
-    /// <summary>Takes items of a step until none is left.</summary>
-    /// <returns>Items done.</returns>
+    /// <summary>Processes items until none remain, and returns how many this worker took.</summary>
     public int Run(HnswGraph graph, HnswBatchStep step, int worker, CancellationToken ct) => graph.Source.Space.Metric switch
     {
         MetricType.L2 => Run<L2Metric>(graph, step, worker, ct),
@@ -67,7 +63,7 @@ internal sealed class HnswBatch
         _ => Run<CosineMetric>(graph, step, worker, ct),
     };
 
-    /// <summary>Rows of the batch that equal an earlier one hang on it, as those that equal a linked row hang on that.</summary>
+    /// <summary>Finds duplicate vectors within the batch. Explore has found those of existing nodes.</summary>
     public void FindTwins(VectorSource source)
     {
         _next = 0;
@@ -77,14 +73,12 @@ internal sealed class HnswBatch
             if (_twinOf[i] >= 0) continue;
             ReadOnlySpan<float> row = source.Row(_from + i);
             int hash = HashOf(row);
-            // Of different rows with one hash only the first is remembered; the others' twins are linked, which costs links and no answer.
+            // On a hash collision, only the first row is kept. Missed duplicates waste links but lose no results.
             if (!_byHash.TryAdd(hash, i) && source.Row(_from + _byHash[hash]).SequenceEqual(row)) _twinOf[i] = _from + _byHash[hash];
         }
     }
 
-    /// <summary>
-    /// Every new row gets its parent. Who was chosen by whom, sorted, so that one worker has all that goes into one list.
-    /// </summary>
+    /// <summary>Assigns parents and groups the reverse links by target, so that each list has one writer.</summary>
     public void Gather()
     {
         _next = 0;
@@ -112,8 +106,7 @@ internal sealed class HnswBatch
         _targets.Add(_chosenBy.Count);
     }
 
-    /// <summary>The twins take their places.</summary>
-    /// <returns>The graph's entry from now on.</returns>
+    /// <summary>Chains the duplicates and returns the new entry point.</summary>
     public int End()
     {
         for (int i = 0; i < _twinOf.Length; i++)
@@ -167,7 +160,7 @@ internal sealed class HnswBatch
             if (step == HnswBatchStep.Explore)
             {
                 Explore(measure, i, linker);
-                Thread.Yield(); // Or whoever waits for the processor has it at the kernel's next tick.
+                Thread.Yield(); // Otherwise, waiting threads run only at the next scheduler tick.
             }
             else if (_twinOf[i] < 0) LinkFrom(measure, i, linker);
         }

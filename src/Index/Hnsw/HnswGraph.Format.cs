@@ -10,13 +10,13 @@ namespace MiniMilvus.Index.Hnsw;
 //   u8 version, u8 metric (0 L2, 1 IP, 2 cosine), i32 dimension, i32 rows, i32 M, i32 efConstruction, u64 seed,
 //   i32 entry row (−1 when empty), u8 level per row, i32 twins and per twin i32 row and i32 next row with the same vector,
 //   then the ground list of each row, then for each row its lists on levels 1..level.
-//   A list is u16 count and count × i32 row. Vectors and checksums are the file's business.
+//   A list is u16 count and count × i32 row. Vectors and checksums are stored by the enclosing file.
 public sealed partial class HnswGraph
 {
     private const byte FormatVersion = 1;
     private const int HeaderBytes = 1 + 1 + 4 * 4 + 8 + 4;
 
-    /// <summary>Writes the graph. No writer may be at work meanwhile.</summary>
+    /// <summary>Serializes the graph. Must not run during an insert.</summary>
     public override void WriteTo(IBufferWriter<byte> writer)
     {
         if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("expected no writer while the graph is saved, found one");
@@ -41,14 +41,12 @@ public sealed partial class HnswGraph
     }
 
     /// <summary>
-    /// Reads a graph of exactly the rows of the source. Every number is checked before it is used, so whatever the bytes are, the result
-    /// is a graph that is safe to search or an <see cref="InvalidDataException"/> that says what was expected and what was found.
+    /// Reads a graph that covers the whole source. Every field is validated, so any input yields either a graph that is safe to search or
+    /// an <see cref="InvalidDataException"/>.
     /// </summary>
     public static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, source.Count);
 
-    /// <summary>
-    /// As <see cref="Read(ReadOnlySpan{byte}, VectorSource)"/>, of the first rows of the source, however many; the others can be added.
-    /// </summary>
+    /// <summary>Reads and validates a graph that covers a prefix of the source. The rest can be added later.</summary>
     public static HnswGraph ReadBegun(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, 0);
 
     private static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source, int rowsMin)
@@ -71,7 +69,7 @@ public sealed partial class HnswGraph
         rest = rest[rows..];
         long lists = rows;
         foreach (byte level in levels) lists += Within("level", 0, HnswLevels.LevelMax, level);
-        // Before anything is allocated for the lists: they must at least have room for their counts.
+        // Check that the input can hold the list counts before allocating the lists.
         if (rest.Length < lists * sizeof(ushort)) throw Malformed("lists", $"{lists * sizeof(ushort)} bytes or more", rest.Length);
 
         var options = new HnswOptions { M = m, EfConstruction = efConstruction, Seed = seed };
@@ -133,7 +131,7 @@ public sealed partial class HnswGraph
         for (int i = 0; i < count; i++, rest = rest[(2 * sizeof(int))..])
         {
             int row = Within("row with a twin", previous + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest));
-            // Rising rows make chains end; each row hangs once, on a row with its own vector, so no result is doubled or wrong.
+            // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
             int next = Within(
                 $"twin of row {row}", row + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[sizeof(int)..]));
             if (twins[next] || !Source.Row(row).SequenceEqual(Source.Row(next)))

@@ -3,27 +3,25 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Hnsw;
 
-// The same graph whatever the number of workers: rows are linked in batches whose bounds follow from the rows alone. Within a batch every
-// step is a function of what the step before left, and what two workers might both write is given to one of them.
+// The graph is the same for any number of workers: batch boundaries depend only on the rows, each step depends only on the previous steps,
+// and each list has one writer.
 public sealed partial class HnswGraph
 {
     private const int BatchRowsMax = 512;
 
-    /// <summary>Bounds what the walks of a batch have found, 8 bytes each.</summary>
+    /// <summary>Limits the candidates stored per batch, at 8 bytes each.</summary>
     private const int BatchKeysMax = 4 << 20;
 
-    /// <summary>A batch is a small part of what is linked already, for its rows find each other by comparison and not by a walk.</summary>
+    /// <summary>Keeps a batch small relative to the graph, because its rows are compared pairwise.</summary>
     private const int LinkedPerBatchRow = 8;
 
     /// <summary>
-    /// Builds the graph of all rows that the source has now, on several threads of the pool. It depends on rows, options and seed, not on
-    /// the number of workers, and answers as well as one built row by row. When it returns or throws, nothing reads the source any more.
+    /// Builds a graph of the source's current rows in parallel, with the recall of a sequential build. The result depends only on rows,
+    /// options and seed. The source is no longer read once this returns or throws.
     /// </summary>
-    /// <param name="source">Its rows do not change meanwhile.</param>
-    /// <param name="options">As for <see cref="Build"/>.</param>
-    /// <param name="pool">Where the work is done.</param>
-    /// <param name="workers">How much of it is asked for at once; at least 1.</param>
-    /// <param name="cancellationToken">Seen between two rows.</param>
+    /// <param name="source">Must not change during the build.</param>
+    /// <param name="workers">The degree of parallelism; at least 1.</param>
+    /// <param name="cancellationToken">Checked between rows.</param>
     public static async Task<HnswGraph> BuildAsync(
         VectorSource source, HnswOptions options, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
@@ -33,8 +31,8 @@ public sealed partial class HnswGraph
     }
 
     /// <summary>
-    /// As <see cref="AddUpTo"/>, on several threads of the pool; any number of others search meanwhile. After a cancellation the graph is
-    /// whole and holds the rows linked so far. When it returns or throws, nothing of it runs any more.
+    /// A parallel <see cref="AddUpTo"/> that allows concurrent searches. Cancellation leaves the graph consistent. All workers have stopped
+    /// when it returns or throws.
     /// </summary>
     public override async Task AddUpToAsync(int end, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
@@ -52,7 +50,7 @@ public sealed partial class HnswGraph
                 await RunAsync(batch, HnswBatchStep.Explore, cancellationToken);
                 await AloneAsync(() => batch.FindTwins(Source), cancellationToken);
                 await RunAsync(batch, HnswBatchStep.LinkFrom, cancellationToken);
-                isWhole = false; // From here on the batch is in the lists of linked rows, and must come to its end.
+                isWhole = false; // The next steps modify existing lists and must not be canceled.
                 await AloneAsync(batch.Gather, CancellationToken.None);
                 await RunAsync(batch, HnswBatchStep.LinkTo, CancellationToken.None);
                 int entry = batch.End();
@@ -77,7 +75,7 @@ public sealed partial class HnswGraph
         Task RunAsync(HnswBatch batch, HnswBatchStep step, CancellationToken ct) =>
             SharedWork.RunAsync(pool, batch.WorkersFor(step), w => batch.Run(this, step, w, ct), ct);
 
-        // On the pool too: its threads yield to searches, those that go on after an await do not.
+        // Serial steps also use the pool: its threads yield to searches, unlike await continuations.
         Task AloneAsync(Action step, CancellationToken ct) => SharedWork.RunAsync(pool, 1, _ => step(), ct);
     }
 }

@@ -6,7 +6,6 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Hnsw;
 
-// Searching: choose between walk and scan, walk, and make sure that the answer is complete.
 public sealed partial class HnswGraph
 {
     /// <summary>Returns the k nearest allowed rows, best first; fewer only when fewer are allowed.</summary>

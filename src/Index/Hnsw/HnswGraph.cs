@@ -6,10 +6,16 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// A hierarchical navigable small-world graph over the rows of a <see cref="VectorSource"/> (Malkov and Yashunin 2016; Milvus: HNSW).
-/// It holds links, not vectors, and grows with its source. One writer adds rows in row order; any number of threads
-/// search meanwhile, without locks on either side. Built by one thread it is a function of rows, options and seed, byte for byte
-/// on one kind of processor.
+/// A hierarchical navigable small-world graph over a <see cref="VectorSource"/> (Malkov and Yashunin 2016; Milvus: HNSW). Level 0 links
+/// rows to nearby rows. As in a skip list, each higher level holds about 1/M of the rows of the level below. A search descends greedily
+/// from the entry point, then runs a beam search on level 0.
+/// <code>
+/// level 2   A ------------> E                entry point: A
+/// level 1   A ----- C ----- E ----> G
+/// level 0   A - B - C - D - E - F - G -> H   nearest row: H
+/// </code>
+/// The graph stores only links. One writer adds rows in order while any number of threads search, without locks. A sequential build is
+/// byte-identical for the same rows, options, seed and kind of CPU.
 /// </summary>
 public sealed partial class HnswGraph : GrowingIndex
 {
@@ -35,16 +41,16 @@ public sealed partial class HnswGraph : GrowingIndex
         _links = new GraphLinks(levels, options.M);
     }
 
-    /// <summary>How it is built.</summary>
+    /// <summary>The build parameters.</summary>
     public HnswOptions Options { get; }
 
-    /// <summary>Rows linked: rows 0..Count−1 can be found. Rises while the writer works.</summary>
+    /// <summary>The number of inserted rows. Rows 0..Count−1 are searchable.</summary>
     public override int Count => Volatile.Read(ref _count);
 
     /// <summary>Bytes held by links and levels, without the source and without the writer's own memory.</summary>
     public override long MemoryBytes => Volatile.Read(ref _links).MemoryBytes;
 
-    /// <summary>Builds the graph of all rows that the source has now. Cancellation is seen between two rows.</summary>
+    /// <summary>Builds a graph of the source's current rows. Cancellation is checked between rows.</summary>
     public static HnswGraph Build(VectorSource source, HnswOptions options, CancellationToken cancellationToken)
     {
         var graph = new HnswGraph(source, options);
@@ -53,10 +59,7 @@ public sealed partial class HnswGraph : GrowingIndex
         return graph;
     }
 
-    /// <summary>
-    /// Links the rows Count..end−1. Only one call may run at a time. After a cancellation the graph is whole and holds the rows
-    /// linked so far; a later call goes on from there.
-    /// </summary>
+    /// <summary>Inserts rows Count..end−1. Calls must not overlap. A canceled call leaves the graph consistent and resumable.</summary>
     public void AddUpTo(int end, CancellationToken cancellationToken)
     {
         BeginWriting(end);
@@ -85,13 +88,10 @@ public sealed partial class HnswGraph : GrowingIndex
         }
     }
 
-    /// <summary>Gives back the writer's working memory. Adding again allocates it anew and yields an equally good graph.</summary>
+    /// <summary>Releases the writer's working memory. A later insert reallocates it, with no loss of quality.</summary>
     public override void Finish() => (_notes, _inserter, _batch) = (null, null, null);
 
-    /// <summary>
-    /// The graph in the form that is searched where it lies (<see cref="SealedGraph"/>), with int8 codes in place of the vectors if wanted.
-    /// No writer may be at work meanwhile.
-    /// </summary>
+    /// <summary>Serializes a <see cref="SealedGraph"/>, optionally with int8 vectors. Must not run during an insert.</summary>
     public byte[] Seal(bool quantize = false)
     {
         if (Volatile.Read(ref _writing) != 0)
@@ -99,7 +99,7 @@ public sealed partial class HnswGraph : GrowingIndex
         return new GraphWriter(Source, _links, Options, _count, _entry, quantize ? NodeEncoding.Int8 : NodeEncoding.Float32).Write();
     }
 
-    /// <summary>The shape for tests and inspection: levels and lists.</summary>
+    /// <summary>Exposed for tests and inspection.</summary>
     internal GraphLinks Links => _links;
 
     private static byte[] DrawLevels(int capacityRows, HnswOptions options)
@@ -116,7 +116,7 @@ public sealed partial class HnswGraph : GrowingIndex
             throw new InvalidOperationException("expected one writer of the graph, found two, or one that failed");
     }
 
-    /// <summary>Searches that are on their way keep the links that they have: those of all rows that they know of.</summary>
+    /// <summary>Grows the arrays. Running searches keep the old ones, which cover their snapshots.</summary>
     private void MakeRoom(int end)
     {
         if (end <= _links.Capacity) return;
@@ -133,7 +133,7 @@ public sealed partial class HnswGraph : GrowingIndex
         int dimension = Source.Space.Dimension;
         if (row == 0)
         {
-            // Entry before count, so that whoever counts a row also finds a way in.
+            // Entry before count: a reader that sees a row also sees an entry point.
             Volatile.Write(ref _entry, 0);
             Volatile.Write(ref _count, 1);
             return;

@@ -5,8 +5,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Links one row into the graph: descend to the row's level, search efConstruction neighbors on each level below, choose diverse ones
-/// (Malkov and Yashunin 2016, algorithms 1 and 4) and link both ways. Owned by the graph's single writer.
+/// Inserts one row: descends to its top level, then on each level finds efConstruction candidates, selects diverse ones and links both ways
+/// (Malkov and Yashunin 2016, algorithms 1 and 4). Owned by the graph's single writer.
 /// </summary>
 internal sealed class HnswInserter
 {
@@ -20,10 +20,10 @@ internal sealed class HnswInserter
         _linker = new HnswLinker(links, efConstruction, notes);
     }
 
-    /// <summary>The buffer that takes the new row, prepared, before it is added.</summary>
+    /// <summary>Returns the buffer that must hold the prepared vector before Add.</summary>
     public float[] Prepare(int dimension) => _linker.Prepare(dimension);
 
-    /// <summary>Links the row and returns true, or hangs it on a row with the same vector and returns false.</summary>
+    /// <summary>Inserts the row. Returns false if it was chained as a duplicate instead.</summary>
     public bool Add<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, int entryRow)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
@@ -33,7 +33,7 @@ internal sealed class HnswInserter
         ulong entry = OrderedKey.Pack(measure.ToRow(entryRow), entryRow), best = entry;
         if (level > 0)
         {
-            // A row of several levels must not be linked on the upper ones before it is known to be no twin.
+            // Rule out a duplicate before linking the row on any upper level.
             for (int l = top; l > 0; l--) best = GraphWalk.Descend(measure, _links, l, int.MaxValue, best, ref unused);
             if (HangOnTwin(measure, row, _linker.Explore(measure, row, 0, best))) return false;
             best = entry;

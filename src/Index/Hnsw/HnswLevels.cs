@@ -1,8 +1,8 @@
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// The level of a row: geometric with factor 1/M (Malkov and Yashunin 2016, section 4), drawn from a hash of seed and row number,
-/// so that every level is known before its row arrives, and the same however often a growing graph draws them.
+/// Draws levels from a geometric distribution with ratio 1/M (Malkov and Yashunin 2016, section 4). Hashing the seed and row number makes
+/// each level repeatable and known before its row arrives.
 /// </summary>
 internal static class HnswLevels
 {
@@ -21,7 +21,7 @@ internal static class HnswLevels
         return levels;
     }
 
-    // The finaliser of SplitMix64.
+    // The SplitMix64 finalizer.
     private static ulong Mix(ulong z)
     {
         z = (z ^ z >> 30) * 0xBF58_476D_1CE4_E5B9;

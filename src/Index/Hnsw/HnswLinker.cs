@@ -5,8 +5,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// What linking consists of: search for neighbors on a level, choose diverse ones, write them into a list (Malkov and Yashunin 2016,
-/// algorithms 2 and 4). With its working memory, so for one thread.
+/// Finds candidates on a level, selects diverse neighbors and writes the lists (Malkov and Yashunin 2016, algorithms 2 and 4). Holds
+/// working memory, so it is not thread-safe.
 /// </summary>
 internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNotes notes)
 {
@@ -17,16 +17,14 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
     private readonly List<ulong> _more = [];
     private ulong[] _candidates = new ulong[links.Slots(0) + 1];
 
-    /// <summary>The buffer that takes the row to be linked, prepared, before <see cref="Explore"/>.</summary>
+    /// <summary>Returns the buffer that must hold the prepared vector before <see cref="Explore"/>.</summary>
     public float[] Prepare(int dimension)
     {
         _scratch.Prepare(links.Capacity, efConstruction, links.Slots(0), dimension);
         return _scratch.Query;
     }
 
-    /// <summary>
-    /// The efConstruction nearest rows that a walk from the given one finds on a level, nearest first; valid until the next call.
-    /// </summary>
+    /// <summary>Searches a level for efConstruction candidates, nearest first. Valid until the next call.</summary>
     public Span<ulong> Explore<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, int level, ulong best)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
@@ -41,7 +39,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         return beam;
     }
 
-    /// <summary>A list to add to, which begins with the given keys; valid until the next call.</summary>
+    /// <summary>Copies the keys into a reusable list, valid until the next call.</summary>
     public List<ulong> Candidates(ReadOnlySpan<ulong> keys)
     {
         _more.Clear();
@@ -58,7 +56,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         Write(row, level, count, count);
     }
 
-    /// <summary>Puts rows into the list of one that they have linked to; chooses anew where they do not all fit.</summary>
+    /// <summary>Adds reverse links from the target to the rows, and prunes its list on overflow.</summary>
     public void LinkTo<TRows, TMetric>(in Measure<TRows, TMetric> measure, int target, int level, ReadOnlySpan<int> rows)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
@@ -67,7 +65,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         int count = GraphLinks.CountOf(list);
         if (count + rows.Length <= list.Length)
         {
-            // Release: whoever sees the entry sees the new row's own list and vector.
+            // Release: a reader that sees the link also sees the new row's list and vector.
             foreach (int row in rows) Volatile.Write(ref list[count++], row);
             return;
         }
@@ -85,7 +83,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         Write(target, level, count, together);
     }
 
-    /// <summary>As <see cref="Choose"/>, but the links of the tree stay: those that are not diverse come behind those that are.</summary>
+    /// <summary>Like <see cref="Choose"/>, but always keeps spanning-tree links. Non-diverse ones go last.</summary>
     private (int Together, int Count) ChooseAndKeep<TRows, TMetric>(
         in Measure<TRows, TMetric> measure, int of, ReadOnlySpan<ulong> sorted, int max)
         where TRows : struct, IRowView, allows ref struct

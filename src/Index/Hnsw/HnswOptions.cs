@@ -5,22 +5,22 @@ namespace MiniMilvus.Index.Hnsw;
 /// <summary>How a graph is built. The names and bounds are Milvus's: M, efConstruction.</summary>
 public sealed record HnswOptions
 {
-    /// <summary>More gives no better graph of a segment's rows, and only takes longer.</summary>
+    /// <summary>Larger values slow the build without improving a segment's graph.</summary>
     public const int EfConstructionMax = 32768;
 
-    /// <summary>The same, and lists of more would not fit the file of a large segment.</summary>
+    /// <summary>Larger values bring no benefit, and a large segment's lists would not fit in a file.</summary>
     public const int MMax = 256;
 
-    /// <summary>Neighbors of a row on the upper levels, 2..2048; the ground level holds twice as many.</summary>
+    /// <summary>Neighbors per row on the upper levels, 2..2048. Level 0 holds twice as many.</summary>
     public int M { get; init; } = 16;
 
-    /// <summary>Width of the search for neighbors while building, 1..32768.</summary>
+    /// <summary>The beam width during construction, 1..32768.</summary>
     public int EfConstruction { get; init; } = 200;
 
     /// <summary>Seed of the hash that gives each row its level. The same seed and rows give the same graph, byte for byte.</summary>
     public ulong Seed { get; init; } = 0x9E37_79B9_7F4A_7C15;
 
-    /// <summary>What an index asks for: M and efConstruction as given, else the defaults.</summary>
+    /// <summary>Takes M and efConstruction from an index definition, applying defaults and limits.</summary>
     public static HnswOptions Of(IndexKind kind)
     {
         var options = new HnswOptions();

@@ -5,8 +5,8 @@ using MiniMilvus.Index.Quantized;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// The working memory of one walk: which rows were seen, the sorted beam, a heap of candidates and small buffers. Used by one thread
-/// at a time; grows to the largest walk it served and is then free of allocations.
+/// The working memory of one search: visited set, sorted beam, candidate heap and buffers. Not thread-safe. It grows to fit the largest
+/// search and then stops allocating.
 /// </summary>
 internal sealed class HnswScratch
 {
@@ -19,7 +19,7 @@ internal sealed class HnswScratch
 
     public int BeamCount { get; set; }
 
-    /// <summary>One bit a row, for walks that mark in their own loop; see <see cref="ClearSeenWhole"/>.</summary>
+    /// <summary>The visited bitmap, for searches that set bits directly; see <see cref="ClearSeenWhole"/>.</summary>
     public Span<ulong> Seen => _seen;
 
     public int[] Pending { get; private set; } = [];
@@ -28,20 +28,19 @@ internal sealed class HnswScratch
 
     public PriorityQueue<int, ulong> Candidates { get; } = new();
 
-    /// <summary>What a walk over codes works with.</summary>
     public QuantizedScratch Quantized { get; } = new();
 
     public void Prepare(int rows, int ef, int slots, int dimension)
     {
         Reset();
         int words = (rows + 63) >> 6;
-        if (_seen.Length < words) _seen = new ulong[words + words / 4]; // A growing graph would need a new one after every 64 rows.
+        if (_seen.Length < words) _seen = new ulong[words + words / 4]; // Headroom avoids reallocating every 64 rows.
         if (Beam.Length < ef) Beam = new ulong[ef];
         if (Pending.Length < slots) Pending = new int[slots];
         if (Query.Length < dimension) Query = new float[dimension];
     }
 
-    /// <summary>Forgets what was seen and empties the beam. Costs the rows seen, or the whole map when they were many.</summary>
+    /// <summary>Clears the beam and the visited set: only the logged rows, unless the log overflowed.</summary>
     public void Reset()
     {
         if (_seenCount > SeenLogMax) Array.Clear(_seen);
@@ -51,7 +50,7 @@ internal sealed class HnswScratch
         Candidates.Clear();
     }
 
-    /// <summary>The walk that follows marks without a log: the next reset clears the whole map.</summary>
+    /// <summary>Makes the next reset clear the whole bitmap, for searches that bypass the log.</summary>
     public void ClearSeenWhole() => _seenCount = SeenLogMax + 1;
 
     /// <summary>Marks a row; false when it was marked already.</summary>
@@ -79,7 +78,7 @@ internal sealed class HnswScratch
             count--;
         }
 
-        // Without a branch on what is compared: it could not be predicted.
+        // Branchless binary search, because the comparisons are unpredictable.
         ref ulong first = ref MemoryMarshal.GetArrayDataReference(beam);
         int low = 0;
         for (int rest = count; rest > 0;)
@@ -98,8 +97,8 @@ internal sealed class HnswScratch
 }
 
 /// <summary>
-/// Keeps the working memory of searches between them. Shared by any number of threads; retains at most the given number of
-/// workspaces (one per concurrent search is enough) and makes a new one when all are out, so renting never waits.
+/// A thread-safe pool of search workspaces. It retains a bounded number (one per concurrent search is enough) and allocates when empty, so
+/// renting never blocks.
 /// </summary>
 public sealed class HnswScratchPool
 {

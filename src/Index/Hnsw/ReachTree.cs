@@ -1,16 +1,16 @@
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Keeps every linked row reachable. The choice of diverse neighbors may cut the last link to a row (of tight clusters, up to a seventh of
-/// the rows), so each row has a parent: the links between the two, both ways, are never cut. They form one tree over all rows, so a walk
-/// that is broad enough comes from any row to every other one. The writer's own, for the ground level.
+/// A spanning tree that keeps level 0 connected. Diversity pruning can remove the last link to a row (up to a seventh of the rows in tight
+/// clusters). Each row therefore keeps permanent links to and from a parent, so a wide enough search reaches every row from any other. Used
+/// only by the writer.
 /// </summary>
 internal sealed class ReachTree
 {
     private const int None = -1;
     private GraphLinks _links;
     private int[] _parent;
-    private int[] _child; // one of each row's, to go down by
+    private int[] _child; // One child per row, for descending the tree.
     private ushort[] _children;
 
     public ReachTree(GraphLinks links)
@@ -22,7 +22,6 @@ internal sealed class ReachTree
         _children = new ushort[links.Capacity];
     }
 
-    /// <summary>Goes on with larger links.</summary>
     public void Grow(GraphLinks links)
     {
         int before = _parent.Length;
@@ -36,8 +35,8 @@ internal sealed class ReachTree
     public bool Joins(int a, int b) => _parent[a] == b || _parent[b] == a;
 
     /// <summary>
-    /// Gives a new row, which has chosen its neighbors and is in nobody's list yet, its parent: the first of its neighbors with room, or
-    /// else the nearest room below the first of all. The row's list then names it.
+    /// Assigns a parent to a new row that has only outgoing links: its first neighbor that can take a child, or else a descendant of its
+    /// nearest neighbor, which is then added to the row's list.
     /// </summary>
     public void Adopt(int row)
     {
@@ -58,9 +57,7 @@ internal sealed class ReachTree
         Join(row, parent);
     }
 
-    /// <summary>
-    /// Finds a tree again in a graph whose writer was given back: along links that go both ways, as those of the tree do.
-    /// </summary>
+    /// <summary>Rebuilds a tree from bidirectional links after the writer's state was released.</summary>
     public void Rebuild(int entry)
     {
         var next = new Queue<int>([entry]);
@@ -76,7 +73,7 @@ internal sealed class ReachTree
         }
     }
 
-    // So that parent, children and a new child fill at most M + 1 of the 2 M slots.
+    // The parent and children, including a new one, use at most M + 1 of the 2M slots.
     private bool HasRoom(int row) => _children[row] < _links.M;
 
     private void Join(int row, int parent)

@@ -5,23 +5,22 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Hangs rows with the same vector on the first of them (<see cref="GraphLinks.TwinOf"/>). Rows without a vector, which no search may find,
-/// hang nowhere: each walk past their zeros would look at all of them. Owned by the graph's single writer.
+/// Chains duplicate vectors to their first occurrence (<see cref="GraphLinks.TwinOf"/>). Null vectors, stored as zeros, are not chained:
+/// they never match, and a search reaching them would visit them all. Used only by the writer.
 /// </summary>
 internal sealed class TwinChains(VectorSource source, GraphLinks links)
 {
     private readonly Dictionary<int, int> _last = [];
     private GraphLinks _links = links;
 
-    /// <summary>Goes on with larger links.</summary>
     public void Grow(GraphLinks larger) => _links = larger;
 
-    /// <summary>The linked row, among those that a walk found, whose vector is the row's own; −1 when there is none.</summary>
+    /// <summary>Returns the row in the beam that has the same vector, or −1.</summary>
     public static int Find<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, ReadOnlySpan<ulong> beam)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        // Equal vectors are as far from this one as it is from itself, bit for bit (which is not always nearest: inner product).
+        // A duplicate has exactly the row's distance to itself, which for IP need not be the smallest.
         ulong self = OrderedKey.Pack(measure.ToRow(row), 0);
         foreach (ulong key in beam)
         {
@@ -31,7 +30,7 @@ internal sealed class TwinChains(VectorSource source, GraphLinks links)
         return -1;
     }
 
-    /// <summary>Rows come in rising order.</summary>
+    /// <summary>Appends a row to a chain. Rows must arrive in ascending order.</summary>
     public void Hang(int row, int first)
     {
         if (source.IsAbsent(row)) return;

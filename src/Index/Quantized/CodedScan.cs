@@ -5,13 +5,13 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>Measures every allowed row by its int8 code: a quarter of what a scan of whole vectors reads.</summary>
+/// <summary>Scans the int8 vectors of all allowed rows, reading a quarter of the bytes of an exact scan.</summary>
 internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records, in QuantizedQuery query, QuantizedScratch scratch)
     where TKernels : struct, IGraphKernels
 {
     private const int RowsTogether = 4;
 
-    /// <summary>How far ahead codes are asked for.</summary>
+    /// <summary>The prefetch distance.</summary>
     private const int RowsAhead = 12;
 
     private const int BlockRows = 512;
@@ -21,7 +21,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
 
     /// <summary>Leaves the nearest rows in the scratch's beam, nearest first.</summary>
     /// <param name="allowed">Null means all.</param>
-    /// <param name="limit">Rows below it may be found.</param>
+    /// <param name="limit">The exclusive row limit.</param>
     /// <param name="width">Keys in the beam, a multiple of 8.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Run(BitSet? allowed, int limit, int width)

@@ -3,12 +3,12 @@ using MiniMilvus.Index.Quantized.Kernels;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// Where walks begin: some rows all over the data, coded around the centre like the neighbors of a node there. What upper levels do in
-/// HNSW costs one look at these.
+/// Starting points spread over the data, encoded as neighbors of a virtual node at the centroid. One pass over them replaces HNSW's upper
+/// levels.
 /// </summary>
 internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockBytes, int count)
 {
-    /// <summary>The one that seems nearest to the query.</summary>
+    /// <summary>The entry point with the smallest estimated distance.</summary>
     public int Nearest<TKernels>(in QuantizedQuery query, float* estimates)
         where TKernels : struct, IGraphKernels
     {
@@ -29,8 +29,8 @@ internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockB
     }
 
     /// <summary>Takes the covering rows, which reach isolated groups, and an even sample, which favors dense regions.</summary>
-    /// <param name="centre">A code of zeros with its numbers: the centre as a node.</param>
-    /// <param name="linkedAt">Of each place among those rows, the one that is linked for it.</param>
+    /// <param name="centre">The centroid as a node: a zero vector and its NodeNumbers.</param>
+    /// <param name="linkedAt">Maps an insertion position to its graph node.</param>
     public void Choose<TKernels>(in QuantizedRecords records, int rows, ReadOnlySpan<int> covering, byte* centre, Func<int, int> linkedAt)
         where TKernels : struct, IGraphKernels
     {

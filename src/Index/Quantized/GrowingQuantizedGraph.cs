@@ -10,23 +10,21 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// A graph of codes over rows that arrive. Searches read a snapshot, which each batch of linked rows replaces. When its room is full, it
-/// moves into a larger one; where the rows have drifted since, all are coded anew. Searches on their way keep the old one.
+/// A quantized graph over a growing source. Each inserted batch publishes a new snapshot; running searches keep the old one. When full, the
+/// graph expands, and requantizes all rows if the data has drifted.
 /// </summary>
-/// <param name="source">The vectors.</param>
-/// <param name="options">How broadly they are linked.</param>
-/// <param name="begun">Links of the first rows, to go on from; the first call adds these rows at least.</param>
+/// <param name="begun">Saved links to resume from. The first insert must cover their rows.</param>
 internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswOptions options, LinkedRows? begun) : GrowingIndex(source)
     where TKernels : struct, IGraphKernels
 {
     private const int RoomMin = 1024;
 
-    /// <summary>Rows after which some of them are asked whether codes serve them.</summary>
+    /// <summary>Rows between checks of quantization accuracy.</summary>
     private const int RowsPerCheck = 1024;
 
     private const int SampledPerCheck = 32;
 
-    /// <summary>For IP: by how much a squared length may exceed all that the codes were fitted to.</summary>
+    /// <summary>For IP: headroom above the largest squared norm seen in training.</summary>
     private const float LengthReserve = 1.5f;
 
     private readonly EqualRows _equal = new();
@@ -107,12 +105,12 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
             throw new InvalidOperationException("expected one writer of the graph, found two, or one that failed");
     }
 
-    // Lists that were left half linked are searched as they are, and never written again.
+    // After a partly applied batch, the graph stays searchable but rejects writes.
     private void End() => Volatile.Write(ref _writing, _assembly is { IsWhole: false } ? 1 : 0);
 
     private void Show(int rows) => Volatile.Write(ref _shown, _assembly!.Show(rows));
 
-    /// <summary>Makes room for the rows; null where there are none or codes do not serve them.</summary>
+    /// <summary>Ensures capacity. Returns null if there are no new rows or they cannot be quantized.</summary>
     private GraphAssembly<TKernels>? Prepare(int end, CooperativeYield yielder)
     {
         if (end <= Count || !ServesRows) return null;
@@ -142,7 +140,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         return _assembly = new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.Links(), isGrowing: true);
     }
 
-    /// <summary>What drifts away from the centre, or comes in clusters tighter than a step of the codes, is not served by them.</summary>
+    /// <summary>Detects rows that drift from the centroid or cluster more tightly than the quantization step.</summary>
     private void Check()
     {
         if (Count - _checkedRows < RowsPerCheck) return;

@@ -8,8 +8,8 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// Brings vectors into the space of the codes: moved to the centre of the rows, rotated, and rounded to one byte a value, each vector with
-/// a scale of its own. COSINE is L2 between normalised vectors; IP is L2 plus a weight of each row, see <see cref="WeightOf"/>.
+/// Quantizes vectors: subtracts the centroid, rotates, and rounds to int8 with a per-vector scale. COSINE reduces to L2 between normalized
+/// vectors, and IP to L2 plus a per-row weight (<see cref="WeightOf"/>).
 /// </summary>
 internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> centre, int padded, ulong seed, float queryLength)
 {
@@ -17,29 +17,25 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     private readonly float[] _toCentre = [.. centre.ToArray().Select(value => -value)];
     private readonly RandomRotation _rotation = new(padded, seed);
 
-    // 0 in files of segments whose rows were mostly zero: any length is better than none.
+    // Files of mostly zero vectors may store 0; any positive length works better.
     private readonly float _queryLength = queryLength > 0 ? queryLength : 1;
 
     public int Padded => padded;
 
-    /// <summary>What a row is multiplied by.</summary>
     public float RowFactor(ReadOnlySpan<float> row) => metric == MetricType.Cosine ? InnerProduct.InverseNorm(row) : 1;
 
-    /// <summary>
-    /// What a query is multiplied by: where only its direction counts, it gets the length of the rows, for codes say most about what is
-    /// near.
-    /// </summary>
+    /// <summary>For IP and COSINE, scales the query to the typical row norm, because estimates are best at short range.</summary>
     public float QueryFactor(ReadOnlySpan<float> query) => metric == MetricType.L2 ? 1 : InnerProduct.InverseNorm(query) * _queryLength;
 
     /// <summary>
-    /// |q−x|² + (max − |x|²) = |q|² + max − 2 q·x: with this weight the order of squared distances is that of products. So does the zero
-    /// vector, whose cosine is 0 with all, among normalised ones.
+    /// |q−x|² + (max − |x|²) = |q|² + max − 2 q·x, so adding this weight makes L2 rank by inner product. For COSINE, it also ranks the zero
+    /// vector correctly, at similarity 0.
     /// </summary>
     /// <param name="squaredMax">The largest squared length of a row.</param>
     public float WeightOf(ReadOnlySpan<float> row, float factor, float squaredMax) =>
         metric == MetricType.L2 ? 0 : Math.Max(0, squaredMax - (InnerProduct.Compute(row, row) * factor * factor));
 
-    /// <summary>Moves and rotates a vector.</summary>
+    /// <summary>Scales, centers and rotates a vector.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Project(ReadOnlySpan<float> vector, float factor, float* projected)
     {
@@ -52,7 +48,7 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     }
 
     /// <summary>Rounds to signed bytes.</summary>
-    /// <returns>The scale; the sum of the codes; the squared length of what they stand for.</returns>
+    /// <returns>The scale, the sum of the codes, and the dequantized squared norm.</returns>
     public static (float Scale, int Sum, float Norm) Round(float* values, int length, sbyte* codes) =>
         Round(values, length, codes, Avx512F.IsSupported);
 

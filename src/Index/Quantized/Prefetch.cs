@@ -3,18 +3,15 @@ using System.Runtime.Intrinsics.X86;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>Asks for memory that will be read soon.</summary>
+/// <summary>Software prefetching.</summary>
 internal static unsafe class Prefetch
 {
     private const int LineBytes = 64;
 
-    /// <summary>The processor finds out by itself that more follows.</summary>
+    /// <summary>Beyond this, the hardware prefetcher takes over.</summary>
     private const int BytesMax = 4096;
 
-    /// <summary>
-    /// Into the second cache: a line on its way to the first holds one of few buffers until it is there, and so half as many lines come in
-    /// the same time.
-    /// </summary>
+    /// <summary>Prefetches into L2. An L1 prefetch occupies one of a few fill buffers, which halves throughput.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Bytes(void* at, nint bytes)
     {
@@ -23,7 +20,7 @@ internal static unsafe class Prefetch
         for (; line < end; line += LineBytes) Sse.Prefetch1(line);
     }
 
-    /// <summary>A hint only, so an address that moves meanwhile does no harm.</summary>
+    /// <summary>Needs no pinning: prefetching a stale address is harmless.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Bytes(ReadOnlySpan<byte> values) => Bytes(Unsafe.AsPointer(in values[0]), values.Length);
 }

@@ -7,8 +7,13 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// A finished graph of codes, searched where it lies: in an array or in a mapped file (docs/formats/graph-2.md). The bytes must not change
-/// while the graph lives.
+/// An immutable quantized graph (docs/formats/graph-2.md). To avoid most random memory reads, each node stores a 1-bit code per neighbor,
+/// from which a search estimates 32 distances at once (RaBitQ, FastScan, SymphonyQG).
+/// <code>
+/// 1-bit codes         ->  int8 vectors    ->  full-precision vectors
+/// screen neighbors        order the beam      rerank the results
+/// </code>
+/// The graph is searched in place, in an array or mapped file, which must not change.
 /// </summary>
 public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
 {
@@ -54,19 +59,16 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
 
     public override int FloatsPerEf => QuantizedLayout.FloatsPerEf;
 
-    /// <summary>As the index was asked for; a node has 32 or 64 neighbors.</summary>
+    /// <summary>The requested M. A node actually has 32 or 64 neighbor slots.</summary>
     public int M => _layout.M;
 
-    /// <summary>Width of the search for neighbors while it was built, as the index was asked for.</summary>
+    /// <summary>The requested beam width for construction.</summary>
     public int EfConstruction => _layout.EfConstruction;
 
-    /// <summary>Whether bytes begin as a quantised graph does.</summary>
+    /// <summary>Whether the bytes start with this format's magic.</summary>
     public static bool IsQuantizedGraph(ReadOnlySpan<byte> bytes) => bytes.StartsWith(QuantizedLayout.Magic);
 
-    /// <summary>
-    /// Opens a graph of exactly the rows of the source, or says with an <see cref="InvalidDataException"/> what was expected and what was
-    /// found.
-    /// </summary>
+    /// <summary>Opens a graph that covers the whole source, or throws <see cref="InvalidDataException"/>.</summary>
     public static QuantizedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source) => Open(InstructionSets.Chosen, bytes, source);
 
     internal static QuantizedGraph Open(InstructionSet kernels, ReadOnlyMemory<byte> bytes, VectorSource source)
@@ -88,7 +90,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         }
     }
 
-    /// <summary>Lets the bytes go. For an owner who knows that no search runs on the graph and that none will begin.</summary>
+    /// <summary>Releases the bytes. No search may be running or start later.</summary>
     public void Dispose() => _bytes.Dispose();
 
     /// <inheritdoc/>
@@ -97,7 +99,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     {
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
         if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        // A scan is also the way out for a walk that cost too much or could not reach k rows: the answer is complete in any case.
+        // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         int found = Shown.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }

@@ -4,9 +4,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>
-/// Checks every number of a quantised graph that a walk follows without asking, so that whatever the bytes are, a search stays within them.
-/// </summary>
+/// <summary>Validates every index that a search uses unchecked, so corrupt input cannot cause out-of-bounds reads.</summary>
 internal static unsafe class QuantizedGraphCheck
 {
     private const int NodesPerYield = 64;
@@ -17,12 +15,12 @@ internal static unsafe class QuantizedGraphCheck
         var records = new QuantizedRecords(layout, start, layout.Rows, isGrowing: false);
         for (int node = 0; node < layout.Rows; node++)
         {
-            if (node % NodesPerYield == 0) Thread.Yield(); // A search may wait for the processor.
+            if (node % NodesPerYield == 0) Thread.Yield(); // A search may be waiting for the CPU.
             int* links = records.Links(node);
             for (int slot = 0; slot < layout.Slots; slot++)
             {
                 float* first = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + (slot % QuantizedRecords.BlockSlots);
-                // A free slot is beyond every limit.
+                // A free slot must have an infinite distance estimate.
                 bool isRight = links[slot] < 0
                     ? float.IsPositiveInfinity(*first)
                     : links[slot] < layout.Rows && links[slot] != node && copies?[links[slot]] != true;
@@ -40,7 +38,7 @@ internal static unsafe class QuantizedGraphCheck
         }
     }
 
-    // Rising rows make chains end; each row hangs once, on one with its own vector, so no result is doubled or wrong.
+    // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
     private static BitSet Twins(QuantizedLayout layout, int* twins, VectorSource source)
     {
         var copies = new BitSet(layout.Rows);

@@ -6,19 +6,19 @@ using MiniMilvus.Index.Sealed;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>The header of a quantised graph (docs/formats/graph-2.md), and where each section begins, at multiples of 64 bytes.</summary>
+/// <summary>The header and 64-byte-aligned section offsets of a quantized graph (docs/formats/graph-2.md).</summary>
 internal sealed record QuantizedLayout
 {
     public const int HeaderBytes = 128;
     public const int Version = 2;
 
-    /// <summary>Below, whole vectors are as small as codes.</summary>
+    /// <summary>Below this dimension, quantization saves no space.</summary>
     public const int DimensionMin = 16;
 
-    /// <summary>Above, lists would need more slots than a mask of the builder has.</summary>
+    /// <summary>Limited by the builder's 64-bit slot masks.</summary>
     public const int MMax = 32;
 
-    /// <summary>A walk by codes takes about as long at any dimension: some 0.5 µs for each row of its beam.</summary>
+    /// <summary>A search takes about 0.5 µs per beam entry at any dimension.</summary>
     public const int FloatsPerEf = 2048;
 
     private const int EntriesMax = 512;
@@ -30,14 +30,14 @@ internal sealed record QuantizedLayout
     public required int EfConstruction { get; init; }
     public required ulong Seed { get; init; }
 
-    /// <summary>Of IP: the length that queries are given, which is that of most rows; else 1.</summary>
+    /// <summary>The typical row norm, to which IP queries are scaled. 1 for COSINE; unused for L2.</summary>
     public required float QueryLength { get; init; }
 
     public required bool HasTwins { get; init; }
 
     public int Padded => (Dimension + 63) / 64 * 64;
 
-    /// <summary>Signs of half of the values say as much as those of all where there are many; 1024 are what 16-bit sums hold.</summary>
+    /// <summary>Dimensions with a sign bit. Half suffice for long vectors; 16-bit sums allow at most 1024.</summary>
     public int Coded => Padded <= 512 ? Padded : Math.Min(1024, ((Padded / 2) + 63) / 64 * 64);
 
     public int Slots => M <= 16 ? 32 : 64;
@@ -46,7 +46,7 @@ internal sealed record QuantizedLayout
     public int BlockBytes => (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (QuantizedRecords.BlockSlots * Coded / 8);
     public int ListBytes => BlocksAt + (Slots / QuantizedRecords.BlockSlots * BlockBytes);
 
-    /// <summary>Nodes that a walk may begin at: one block of 32 for each 64 rows, at most 16.</summary>
+    /// <summary>The number of entry points: one block of 32 per 64 rows, up to 16 blocks.</summary>
     public int Entries => EntriesOf(Rows);
 
     public const long CodesAt = HeaderBytes;
@@ -59,7 +59,7 @@ internal sealed record QuantizedLayout
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH2"u8;
 
-    /// <summary>Whether rows of a space are searched faster so than as whole vectors, and fit one file.</summary>
+    /// <summary>Whether a quantized graph would beat full precision and fit in one file.</summary>
     public static bool Serves(VectorSpace space, HnswOptions options, int rows) =>
         space.Dimension >= DimensionMin && options.M <= MMax && rows > 0
         && Of(space, options, rows).TotalBytes <= Array.MaxLength - Layouts.Alignment;
@@ -95,7 +95,7 @@ internal sealed record QuantizedLayout
         BinaryPrimitives.WriteSingleLittleEndian(header[112..], QueryLength);
     }
 
-    /// <summary>Reads a header; whatever is derived from other numbers must be as derived.</summary>
+    /// <summary>Parses a header and verifies its derived fields.</summary>
     public static QuantizedLayout Parse(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes || !bytes[..8].SequenceEqual(Magic))

@@ -4,7 +4,7 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>A query, or a row that looks for its neighbors, beside the records of a graph.</summary>
+/// <summary>A query, or a row being inserted, prepared for int8 distances and 1-bit estimates.</summary>
 internal readonly unsafe struct QuantizedQuery
 {
     private readonly sbyte* _codes;
@@ -25,12 +25,12 @@ internal readonly unsafe struct QuantizedQuery
 
     public float Scale { get; }
 
-    /// <summary>Squared distances that differ by less may be those of equal vectors: some six times what rounding adds up to.</summary>
+    /// <summary>The tolerance for squared distances: about six times the rounding error between equal vectors.</summary>
     public float Rounding { get; }
 
     public ScanTable Table { get; }
 
-    /// <summary>The squared distance to the centre of the rows.</summary>
+    /// <summary>The squared distance to the centroid.</summary>
     public float Norm => _norm;
 
     public static QuantizedQuery Of(ReadOnlySpan<float> query, Int8Encoder encoder, in QuantizedRecords records, QuantizedScratch scratch)
@@ -40,7 +40,7 @@ internal readonly unsafe struct QuantizedQuery
         return new QuantizedQuery(scratch, records, scale, sum, norm);
     }
 
-    /// <summary>A row as a query: the distance is the same from either side.</summary>
+    /// <summary>Uses a node as the query. Distances between nodes are symmetric.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static QuantizedQuery Of(int node, in QuantizedRecords records, QuantizedScratch scratch)
     {
@@ -67,7 +67,7 @@ internal readonly unsafe struct QuantizedQuery
         return Distance(numbers, TKernels.Dot(code, _codes, records.Padded));
     }
 
-    /// <summary>The same for four nodes, as keys of a beam.</summary>
+    /// <summary>Computes the beam keys of four nodes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public void To4<TKernels>(int* nodes, in QuantizedRecords records, ulong* keys)
         where TKernels : struct, IGraphKernels
@@ -89,20 +89,18 @@ internal readonly unsafe struct QuantizedQuery
     }
 }
 
-/// <summary>
-/// A squared distance and a node in one number whose order is (distance, node); the lowest bit marks nodes that were walked to.
-/// </summary>
+/// <summary>Packs (squared distance, node) into one sortable integer. The lowest bit marks expanded nodes.</summary>
 internal static class BeamKey
 {
     public const ulong Visited = 1;
 
-    /// <summary>Behind all nodes.</summary>
+    /// <summary>An empty slot; sorts last.</summary>
     public const ulong None = ulong.MaxValue;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Of(float distance, int node) => ((ulong)BitConverter.SingleToUInt32Bits(distance) << 32) | ((uint)node << 1);
 
-    /// <summary>The last key that a node at this distance could have.</summary>
+    /// <summary>The largest key with this distance.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong LastOf(float distance) => ((ulong)BitConverter.SingleToUInt32Bits(distance) << 32) | uint.MaxValue;
 

@@ -5,13 +5,13 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>What stands behind the int8 code of a node: value ≈ <see cref="Scale"/> · (code − 128).</summary>
+/// <summary>Metadata stored after a node's int8 vector: value ≈ <see cref="Scale"/> · (code − 128).</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal struct NodeNumbers
 {
     public const int Bytes = 16;
 
-    /// <summary>Squared length of what the code stands for, with <see cref="Weight"/>.</summary>
+    /// <summary>The dequantized squared norm plus <see cref="Weight"/>.</summary>
     public float Norm;
 
     public float Scale;
@@ -19,14 +19,13 @@ internal struct NodeNumbers
     /// <summary>Σ (code − 128).</summary>
     public int Sum;
 
-    /// <summary>What is added to each squared distance to this node, so that their order is that of the metric; 0 for L2.</summary>
+    /// <summary>Added to squared distances to this node so that they rank by the metric; 0 for L2.</summary>
     public float Weight;
 }
 
 /// <summary>
-/// Where the parts of a node lie. Its int8 code and its numbers, which are read whenever somebody's neighbor is measured, lie apart from
-/// its list, which is read when a walk comes to it: the ids of its neighbors, and for each 32 of them a block with two factors each and
-/// their sign codes, as FastScan reads them (docs/formats/graph-2.md).
+/// Locates a node's data (docs/formats/graph-2.md). Its int8 vector and metadata, read for every distance, are stored apart from its list,
+/// read only on expansion. The list holds neighbor IDs and one FastScan block per 32 neighbors, with two factors and a sign code for each.
 /// </summary>
 internal readonly unsafe struct QuantizedRecords
 {
@@ -38,10 +37,8 @@ internal readonly unsafe struct QuantizedRecords
     private readonly int _blocksAt;
     private readonly int _blockBytes;
 
-    /// <param name="layout">Of the bytes.</param>
-    /// <param name="start">Where they begin.</param>
-    /// <param name="rows">Nodes to look at; others are passed by.</param>
-    /// <param name="isGrowing">Whether a writer changes lists meanwhile.</param>
+    /// <param name="rows">The number of visible nodes.</param>
+    /// <param name="isGrowing">Whether a writer may change lists concurrently.</param>
     public QuantizedRecords(QuantizedLayout layout, byte* start, int rows, bool isGrowing)
     {
         _codes = start + QuantizedLayout.CodesAt;
@@ -61,13 +58,13 @@ internal readonly unsafe struct QuantizedRecords
 
     public bool IsGrowing { get; }
 
-    /// <summary>Values of a rotated vector: the dimension, rounded up.</summary>
+    /// <summary>The dimension, rounded up to a multiple of 64.</summary>
     public int Padded { get; }
 
-    /// <summary>How many of them have a sign in the codes.</summary>
+    /// <summary>Dimensions with a sign bit.</summary>
     public int Coded { get; }
 
-    /// <summary>Neighbors that a node has room for: 32 or 64.</summary>
+    /// <summary>Neighbor slots per node: 32 or 64.</summary>
     public int Slots { get; }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -101,11 +98,9 @@ internal readonly unsafe struct QuantizedRecords
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* Block(int node, int block) => _lists + (node * _listBytes) + _blocksAt + ((nint)block * _blockBytes);
 
-    /// <summary>Asks the cache for the code of a node and its numbers.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void PrefetchCode(int node) => Prefetch.Bytes(Code(node), _codeBytes);
 
-    /// <summary>Asks the cache for the neighbors of a node and their codes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void PrefetchLinks(int node) => Prefetch.Bytes(Links(node), _listBytes);
 }

@@ -4,16 +4,15 @@ using System.Runtime.InteropServices;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// The working memory of one walk: the query in its three forms, the sorted beams, which nodes were seen. For one thread at a time; grows
-/// to the largest walk that it served. All that a walk writes lies in blocks of whole cache lines: beside an object that another thread
-/// reads, each write would take the line from it.
+/// The working memory of one search: the query (floats, int8 and lookup table), the beams and the visited set. Not thread-safe. It grows to
+/// fit the largest search. Buffers occupy whole cache lines to avoid false sharing.
 /// </summary>
 internal sealed unsafe class QuantizedScratch
 {
     private const int Alignment = 64;
     private const int SeenLogMax = 4096;
 
-    /// <summary>What lies before the marks, in words: a line with the count, and the log.</summary>
+    /// <summary>The bitmap's offset in words, after the count's cache line and the log.</summary>
     private const int MarksAt = (Alignment / sizeof(ulong)) + (SeenLogMax * sizeof(int) / sizeof(ulong));
 
     private byte[] _memory = [];
@@ -30,12 +29,12 @@ internal sealed unsafe class QuantizedScratch
     public int* Pending { get; private set; }
     public ulong* Beam { get; private set; }
 
-    /// <summary>Of a filtered walk: all nodes on the way, while the beam has the allowed ones.</summary>
+    /// <summary>In a filtered search, holds both allowed and excluded nodes.</summary>
     public ulong* Frontier { get; private set; }
 
     public ulong* Seen { get; private set; }
 
-    /// <summary>Makes room, and forgets the walk before.</summary>
+    /// <summary>Sizes the buffers and clears the previous search.</summary>
     /// <param name="beam">Keys, a multiple of 8.</param>
     /// <param name="frontier">The same; 0 without a filter.</param>
     public void Prepare(in QuantizedRecords records, int beam, int frontier)
@@ -58,7 +57,7 @@ internal sealed unsafe class QuantizedScratch
         Forget(records.Rows);
     }
 
-    /// <summary>Notes a node that was marked, so that forgetting costs no more than the walk did.</summary>
+    /// <summary>Logs a visited node, so that a reset need not clear the whole bitmap.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Log(int node)
     {
@@ -83,7 +82,7 @@ internal sealed unsafe class QuantizedScratch
         int words = (rows + 63) >> 6;
         if (_markedWords < words)
         {
-            _markedWords = words + (words / 4); // A growing graph would need new ones after every 64 rows.
+            _markedWords = words + (words / 4); // Headroom avoids reallocating every 64 rows.
             _marks = GC.AllocateArray<ulong>((2 * Alignment / sizeof(ulong)) + MarksAt + _markedWords, pinned: true);
             byte* start = Align(Marshal.UnsafeAddrOfPinnedArrayElement(_marks, 0));
             _seenCount = (int*)start;

@@ -9,24 +9,20 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>
-/// A graph of codes as one search sees it: where its records lie, how many rows they link, and where walks begin. Sign codes beside each
-/// node say which neighbors are worth a look (RaBitQ, FastScan, SymphonyQG), int8 codes order them, and the source's whole vectors order
-/// the results.
-/// </summary>
+/// <summary>Searches a fixed set of rows of a growing or sealed graph. See <see cref="QuantizedGraph"/> for the idea.</summary>
 internal sealed unsafe class QuantizedSnapshot
 {
-    /// <summary>Walking to a node takes about as long as reading so many bytes of codes, and some more for each row of them.</summary>
+    /// <summary>The cost of one hop and the overhead per scanned row, both in int8 bytes scanned.</summary>
     private const double BytesPerHop = 12_000, BytesPerCode = 250;
 
-    /// <summary>Below, whole vectors are read as fast as the query is brought into the space of the codes.</summary>
+    /// <summary>With fewer rows, an exact scan is as fast as quantizing the query.</summary>
     private const int CodedRowsMin = 256;
     private const int FrontierMax = 4096;
 
-    /// <summary>While a row is measured by its whole vector, so many are on their way.</summary>
+    /// <summary>The prefetch distance for reranking.</summary>
     private const int RowsAhead = 4;
 
-    /// <summary>Where at most one row in so many is hidden, a walk passes them by without a filter.</summary>
+    /// <summary>If the row limit hides at most one row in this many, the traversal runs unfiltered.</summary>
     private const int RowsPerHidden = 64;
 
     private readonly VectorSource _source;
@@ -36,13 +32,9 @@ internal sealed unsafe class QuantizedSnapshot
     private readonly int* _twins;
     private readonly object _owner;
 
-    /// <param name="source">The vectors.</param>
-    /// <param name="records">Those of at least the rows that count.</param>
-    /// <param name="entries">Where walks begin.</param>
-    /// <param name="encoder">What the codes were made with.</param>
-    /// <param name="twins">Of each row the next one with the same vector; null where there are none.</param>
-    /// <param name="rows">Those that can be found.</param>
-    /// <param name="owner">Keeps the memory behind the pointers.</param>
+    /// <param name="records">Must cover all searchable rows.</param>
+    /// <param name="twins">Each row's next duplicate; null if there are none.</param>
+    /// <param name="owner">Keeps the underlying memory alive.</param>
     public QuantizedSnapshot(
         VectorSource source, in QuantizedRecords records, in EntryPoints entries, Int8Encoder encoder, int* twins, int rows, object owner)
     {
@@ -60,8 +52,8 @@ internal sealed unsafe class QuantizedSnapshot
     public float Growth { get; init; }
 
     /// <summary>
-    /// Writes the k nearest allowed rows, best first, or fewer that end beyond <see cref="IndexSearch.Cutoff"/>. 0 where they are so few,
-    /// or so many are asked for, that a scan of whole vectors costs less, and where codes do not tell the nearest rows from others.
+    /// Writes the k nearest allowed rows, best first, or fewer if the last is beyond <see cref="IndexSearch.Cutoff"/>. Returns 0 if the
+    /// caller should scan instead: a scan is cheaper (few rows or large k), or int8 distances are too coarse.
     /// </summary>
     public int Search(
         InstructionSet kernels, ReadOnlySpan<float> query, in IndexSearch search, int k, int limit, int allowed, HnswScratchPool pool,
@@ -80,7 +72,7 @@ internal sealed unsafe class QuantizedSnapshot
     {
         int ef = Math.Min(Math.Max(search.Ef, k), Count), width = (ef + 7) / 8 * 8;
         bool isScan = VectorIndex.ChoosesScan(search.Path, allowed, Count, RowsPerHop * width);
-        // Codes save three quarters of each row's bytes, and their sorted beam takes some k² steps.
+        // An int8 scan reads a quarter of the bytes, but its sorted beam costs about k² steps.
         bool codesPay = allowed >= Math.Max(CodedRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
         if (isScan && (search.Path == SearchPath.Scan || !codesPay)) return 0;
         HnswScratch scratch = pool.Rent();
@@ -113,7 +105,7 @@ internal sealed unsafe class QuantizedSnapshot
         QuantizedScratch memory = scratch.Quantized;
         int width = (ef + 7) / 8 * 8;
         bool isPlain = typeof(TFilter) == typeof(RowsBelow) && Count - allowed <= Count / RowsPerHidden;
-        // Some of the nearest may be hidden ones.
+        // Fetch extra rows, because the row limit may hide some.
         int wanted = isPlain && allowed < Count ? Math.Min(ef, heap.K + (heap.K / 16) + 1) : heap.K;
         WalkReach reach = WalkReach.Of(wanted, ef, Growth);
         // On average, the frontier holds as many allowed nodes as the beam of an unfiltered walk.
@@ -126,7 +118,7 @@ internal sealed unsafe class QuantizedSnapshot
         if (isPlain) walk.Nearest(entry, reach, ref stats);
         else
         {
-            // Somewhat more than what a scan would have cost: past that, walking on can only lose.
+            // Give up once the traversal has cost somewhat more than a scan.
             long budget = search.Path == SearchPath.Walk ? long.MaxValue : (long)(1.5 * allowed / RowsPerHop) + 1;
             isDone = walk.Allowed(entry, reach, frontier, filter, _twins, budget, ref stats);
         }
@@ -136,8 +128,8 @@ internal sealed unsafe class QuantizedSnapshot
         return isDone;
     }
 
-    /// <summary>Measures all allowed rows by their codes.</summary>
-    /// <returns>False where more of them than the beam holds may be among the k nearest.</returns>
+    /// <summary>Scans the int8 vectors of all allowed rows, then reranks.</summary>
+    /// <returns>False if the beam could not hold all candidates for the top k.</returns>
     private bool ScanCodes<TKernels>(
         ReadOnlySpan<float> query, in IndexSearch search, int limit, int allowed, HnswScratch scratch, ref TopKHeap heap,
         ref SearchStats stats)
@@ -150,7 +142,7 @@ internal sealed unsafe class QuantizedSnapshot
         new CodedScan<TKernels>(_records, coded, memory).Run(search.Allowed, limit, width);
         stats.DistanceComputations += allowed;
         ReadOnlySpan<ulong> beam = new(memory.Beam, width);
-        // Each row is here by itself, also one whose vector others have.
+        // The scan already includes duplicates, so their chains are not followed.
         float last = Rank(
             scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
         return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > last;
@@ -165,8 +157,8 @@ internal sealed unsafe class QuantizedSnapshot
             _ => Rank<CosineMetric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
         };
 
-    /// <summary>Measures by whole vectors whoever may be among the k nearest, and not too far, as far as int8 codes can tell.</summary>
-    /// <returns>Up to which int8 distance that is.</returns>
+    /// <summary>Reranks the candidates that, given the int8 error, could be in the top k and in range.</summary>
+    /// <returns>The int8 distance up to which candidates qualify.</returns>
     private float Rank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest,
         TFilter filter, int* twins, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
@@ -204,8 +196,8 @@ internal sealed unsafe class QuantizedSnapshot
     }
 
     /// <summary>
-    /// By how much the int8 distances of two rows may differ the wrong way: rounding moves each value by up to half a step, at random,
-    /// which adds up to 2 · distance · step / √12 in a squared distance (one standard deviation, for query and row each). Four of them.
+    /// The error margin for comparing squared int8 distances: four standard deviations. Rounding shifts each value randomly by up to half a
+    /// step, so the query and the row each contribute a standard deviation of 2 · distance · step / √12.
     /// </summary>
     private static float RoundingError(float squared, float queryStep, float rowStep) =>
         8 * MathF.Sqrt(squared * ((queryStep * queryStep) + (rowStep * rowStep)) / 12);

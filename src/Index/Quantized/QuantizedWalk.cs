@@ -7,17 +7,20 @@ using MiniMilvus.Index.Scan;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// Best-first search over the records. The sign codes beside a node say which of its neighbors may be near enough; only those are
-/// measured, by their int8 codes, and those distances order the beam. Each turn does three things that wait for memory which the turn
-/// before has asked for: choose a node and fetch its links; read the links of the node before, and fetch whom to measure; measure those of
-/// the turn before.
+/// Best-first search. A node's sign codes select promising neighbors, whose int8 distances then order the beam. The loop is a three-stage
+/// pipeline that hides memory latency:
+/// <code>
+/// iteration i:     choose a node, prefetch its list
+/// iteration i + 1: screen its neighbors, prefetch their int8 vectors
+/// iteration i + 2: compute their distances, update the beam
+/// </code>
 /// </summary>
 internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords records, in QuantizedQuery query, QuantizedScratch scratch)
     where TKernels : struct, IGraphKernels
 {
     private const ulong None = BeamKey.None;
 
-    /// <summary>Nodes that are measured at once.</summary>
+    /// <summary>Distances computed at once.</summary>
     private const int Together = 4;
     private readonly QuantizedRecords _records = records;
     private readonly QuantizedQuery _query = query;
@@ -25,7 +28,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     /// <summary>Leaves the nearest nodes in the scratch's beam, nearest first.</summary>
     /// <param name="entry">A node near the query.</param>
     /// <param name="root">The node that reaches all others.</param>
-    /// <param name="waiting">So many other near nodes are marked, and pending in the scratch.</param>
+    /// <param name="waiting">The number of extra start nodes, already marked and in scratch.Pending.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Nearest(int entry, in WalkReach reach, ref SearchStats stats, int root = 0, int waiting = 0)
     {
@@ -58,7 +61,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
 
             if (chosen == None && found == 0 && waiting == 0)
             {
-                // A walk that is wide enough finds every row.
+                // If short of results, continue from the root, which reaches every node.
                 if (beam[reach.K - 1] != None || !scratch.TryMark(root)) break;
                 fresh[found++] = root;
             }
@@ -79,9 +82,9 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     /// bounds the walk. If it fills up with excluded nodes, as for a query about a deleted topic, the walk gives up early.
     /// </summary>
     /// <param name="entry">A node near the query.</param>
-    /// <param name="room">Keys in the frontier.</param>
-    /// <param name="budget">Nodes to walk to at most.</param>
-    /// <returns>False where the budget or the frontier was too small: the beam may miss some.</returns>
+    /// <param name="room">The frontier's capacity.</param>
+    /// <param name="budget">The maximum number of hops.</param>
+    /// <returns>False if the budget or frontier was too small, so results may be missing.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool Allowed<TFilter>(
         int entry, in WalkReach reach, int room, TFilter filter, int* twins, long budget, ref SearchStats stats)
@@ -144,8 +147,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         frontierEnd < scratch.Beam[allowedMin - 1] && frontierEnd < reach.Limit(scratch.Beam, _query.Rounding);
 
     /// <summary>
-    /// Goes from node to node, each nearer than the one before. On this way neighbors that lie farther than the node itself are not worth
-    /// a look. The nodes stay in the beam as if nobody had been there: those that are near enough in the end are walked to once more.
+    /// Greedy descent, which skips neighbors estimated to be farther than the current node. Nodes stay unexpanded in the beam, so the main
+    /// search revisits those that are near enough.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Descend(int entry, ref SortedKeys near, int* fresh, ref long hops, ref long measured)
@@ -173,9 +176,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         while (nearest < current);
     }
 
-    /// <summary>Makes keys of the next nodes, up to four.</summary>
-    /// <param name="nodes">With room for some more.</param>
-    /// <returns>How many there were.</returns>
+    /// <summary>Computes the keys of up to four nodes and returns their count.</summary>
+    /// <param name="nodes">Needs three spare slots for padding.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int Measure(int* nodes, int first, int end, ulong* keys)
     {
@@ -191,12 +193,12 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         return Math.Min(left, Together);
     }
 
-    /// <summary>Whether the row or one with the same vector may be found.</summary>
+    /// <summary>Whether the row or one of its duplicates passes the filter.</summary>
     private bool IsAllowed<TFilter>(int node, TFilter filter, int* twins)
         where TFilter : struct, IRowFilter
     {
         if (twins == null) return filter.Allows(node);
-        // Chains rise: what comes behind the snapshot ends them, and may not be written yet as this processor sees it.
+        // Chains ascend, so stop at the end of the snapshot. Later entries may not be visible to this CPU yet.
         for (; (uint)node < (uint)_records.Rows; node = twins[node])
         {
             if (filter.Allows(node)) return true;
@@ -205,7 +207,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         return false;
     }
 
-    /// <summary>The unseen neighbors of a node whose codes say that they may be nearer than the worst.</summary>
+    /// <summary>Collects the unseen neighbors estimated to be nearer than the worst key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int Neighbors(ulong of, ulong worst, int* fresh)
     {
@@ -221,7 +223,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             for (; near != 0; near &= near - 1)
             {
                 int neighbor = links[BitOperations.TrailingZeroCount(near)];
-                if ((uint)neighbor >= (uint)_records.Rows) continue; // A slot that is being written, or a row behind the snapshot.
+                if ((uint)neighbor >= (uint)_records.Rows) continue; // A slot being written, or a row beyond the snapshot.
                 ref ulong word = ref seen[neighbor >> 6];
                 ulong bit = 1UL << neighbor;
                 if ((word & bit) != 0) continue;
@@ -236,9 +238,9 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     }
 
     /// <summary>
-    /// A writer takes a slot's id away, writes its code, and then its new id (<see cref="Building.NodeLinker{TKernels}.Write"/>); no id
-    /// comes back to a slot. So a slot whose id is the same before and after was read whole. Any other counts as near: its neighbor is
-    /// measured by its own code, which never changes.
+    /// An optimistic read, like a seqlock. The writer clears a slot's ID, writes the code, then sets the new ID
+    /// (<see cref="Building.NodeLinker{TKernels}.Write"/>). An ID never returns to a slot, so an unchanged ID proves a consistent read.
+    /// Changed slots count as near and are evaluated with their immutable int8 vectors.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private uint NearBesideWriter(int* links, byte* block, float start, float limit)

@@ -6,8 +6,8 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// A random rotation in O(n log n): random signs, then a Walsh-Hadamard transform, four times, over the first and the last power of two of
-/// the values in turn. It spreads what a vector says evenly over its values, so that one scale and one sign serve each of them.
+/// A random rotation in O(n log n): four rounds of random sign flips and a Walsh-Hadamard transform, alternating between a power-of-two
+/// prefix and suffix. It spreads a vector's energy evenly, so one scale and one sign bit suit every dimension.
 /// </summary>
 internal sealed unsafe class RandomRotation
 {
@@ -15,7 +15,7 @@ internal sealed unsafe class RandomRotation
     private readonly int _length;
     private readonly int _power;
 
-    // Before each round the signs, and the scale that the round before it left out; behind the last round that scale alone.
+    // Each round's signs times the previous round's normalization, followed by the final normalization.
     private readonly float[] _factors;
 
     /// <param name="length">A multiple of 16.</param>
@@ -95,7 +95,7 @@ internal sealed unsafe class RandomRotation
         }
     }
 
-    /// <summary>The last four steps in one register, with the same sums.</summary>
+    /// <summary>The last four butterfly stages in one register, with identical results.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void TransformSixteens(float* values, int length)
     {
@@ -144,7 +144,7 @@ internal sealed unsafe class RandomRotation
         }
     }
 
-    // The finaliser of SplitMix64.
+    // The SplitMix64 finalizer.
     private static ulong Mix(ulong z)
     {
         z *= 0x9E37_79B9_7F4A_7C15;

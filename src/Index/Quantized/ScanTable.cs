@@ -5,8 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// A query beside sign codes (RaBitQ), as FastScan wants it: for each group of four values the 16 sums ±a ±b ±c ±d, as bytes. Σ ±value is
-/// then <see cref="Step"/> · (sum of one entry a group) + <see cref="Offset"/>.
+/// A query's FastScan lookup table for sign codes (RaBitQ). For each group of four values, it holds the 16 sums ±a ±b ±c ±d as bytes. Then
+/// Σ ±value ≈ <see cref="Step"/> · (sum of one entry per group) + <see cref="Offset"/>.
 /// </summary>
 internal readonly unsafe struct ScanTable
 {
@@ -24,14 +24,14 @@ internal readonly unsafe struct ScanTable
     public float Offset { get; }
 
     /// <param name="values">A rotated query.</param>
-    /// <param name="coded">How many of its values the codes have a sign of; a multiple of 16.</param>
-    /// <param name="entries">Room for 4 bytes a value.</param>
+    /// <param name="coded">Dimensions with a sign bit; a multiple of 16.</param>
+    /// <param name="entries">The output, 4 bytes per dimension.</param>
     public static ScanTable Fill(float* values, int coded, byte* entries) => Fill(values, coded, entries, Avx512F.IsSupported);
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal static ScanTable Fill(float* values, int coded, byte* entries, bool isWide)
     {
-        // A group's sums lie between −s and s, s = Σ |value|. It waits where the group's entries will be.
+        // A group's sums are within ±s, where s = Σ |value|. Its entries temporarily hold s.
         Vector128<float> widest = default, all = default;
         for (int i = 0; i < coded; i += 4)
         {
@@ -49,7 +49,7 @@ internal readonly unsafe struct ScanTable
         return new ScanTable(entries, coded / 4, step, -all.ToScalar());
     }
 
-    // Both add in the same order, and so give the same entries. They truncate: half a step is added before.
+    // Both variants add in the same order, for identical results. Adding 0.5 turns truncation into rounding.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void FillSixteens(float* values, int coded, byte* entries, float inverse)
     {

@@ -3,25 +3,22 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>
-/// The nodes that a walk has found, nearest first. Fewer and fewer of them are near enough to be walked to, and only those are moved when
-/// another one comes between them.
-/// </summary>
-/// <param name="keys">Room for them, with <see cref="BeamKey.None"/> where it is free.</param>
+/// <summary>Candidates, nearest first. An insert shifts only those within the search's shrinking distance limit.</summary>
+/// <param name="keys">The buffer, with <see cref="BeamKey.None"/> in free slots.</param>
 /// <param name="room">A multiple of 8.</param>
 internal unsafe struct SortedKeys(ulong* keys, int room)
 {
     private const int Step = 8;
 
-    /// <summary>Below, it takes no longer to move them all than to look where they end.</summary>
+    /// <summary>With fewer keys, shifting all is as fast as finding their end.</summary>
     private const int UsedMin = 32;
 
     private int _used = Math.Min(room, UsedMin);
 
-    // All before it were walked to.
+    // All earlier keys have been expanded.
     private int _next;
 
-    /// <summary>The nearest that was not walked to; none where it is beyond the limit, which only ever falls.</summary>
+    /// <summary>Takes the nearest unexpanded key below the limit, or None. The limit must never increase.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong Take(ulong limit)
     {
@@ -33,7 +30,7 @@ internal unsafe struct SortedKeys(ulong* keys, int room)
         return found;
     }
 
-    /// <summary>Puts one in its place that is within the limit.</summary>
+    /// <summary>Inserts a key, which must be below the limit.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Insert<TKernels>(ulong key, ulong limit)
         where TKernels : struct, IGraphKernels

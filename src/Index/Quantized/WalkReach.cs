@@ -6,36 +6,34 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// How far a walk goes: to nodes that are at most <paramref name="Factor"/> times as far as the k-th nearest found so far. That ends early
-/// for a query whose neighbors stand out, and late for one that has many others about as near (distance-adaptive beam search, Al-Jazzazi
-/// et al. 2025). A beam of ef nodes takes as many steps for both. It ends, on average, where the factor is (ef / k) to the power of
-/// <see cref="GrowthOf"/>.
+/// The stopping rule: expand only nodes within <paramref name="Factor"/> times the current k-th distance (distance-adaptive beam search,
+/// Al-Jazzazi et al. 2025). Unlike a fixed beam, it stops early if the nearest neighbors stand out, and late if many rows are similarly
+/// close. On average, a beam of ef matches a factor of (ef / k) to the power of <see cref="GrowthOf"/>.
 /// </summary>
 /// <param name="K">Rows wanted.</param>
-/// <param name="Width">Keys in the beam, a multiple of 8: what a walk takes at most.</param>
-/// <param name="Factor">Of squared distances.</param>
+/// <param name="Width">The beam's capacity, a multiple of 8, which bounds the search.</param>
+/// <param name="Factor">Applies to squared distances.</param>
 internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
 {
-    /// <summary>So that an ef of k finds more than what lies nearest at once.</summary>
+    /// <summary>Added to ef, so that the factor exceeds 1 even if ef = k.</summary>
     private const int More = 4;
 
     private const int SampledRows = 32, Near = 10, Far = 63;
 
-    /// <summary>So many zero vectors in a row are passed over in search of another one.</summary>
+    /// <summary>The most consecutive zero vectors that sampling skips.</summary>
     private const int ZerosMax = 64;
 
-    /// <summary>A walk to all that a beam holds.</summary>
+    /// <summary>A fixed-width beam search.</summary>
     public static WalkReach Whole(int width) => new(width, width, 1);
 
-    /// <param name="k">Rows wanted.</param>
-    /// <param name="ef">Of a beam that would find as much.</param>
-    /// <param name="growth">As <see cref="GrowthOf"/> found it.</param>
+    /// <param name="ef">The width of a fixed beam with the same recall.</param>
+    /// <param name="growth">The result of <see cref="GrowthOf"/>.</param>
     public static WalkReach Of(int k, int ef, float growth) =>
         growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + More) / k, growth)) : Whole((ef + 7) / 8 * 8);
 
-    /// <summary>Keys above it are too far to be walked to.</summary>
+    /// <summary>Keys above this limit are not expanded.</summary>
     /// <param name="beam">Nearest first.</param>
-    /// <param name="rounding">What the rounding of codes may hide.</param>
+    /// <param name="rounding">The tolerance for quantization error.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong Limit(ulong* beam, float rounding)
     {
@@ -44,8 +42,8 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     }
 
     /// <summary>
-    /// By which power of their rank the distances to near rows grow: 2 / (intrinsic dimension). Some of the rows tell it, as queries; 0
-    /// where they are too few or too much alike.
+    /// Estimates g in squared distance ∝ rank^g, which is 2 / intrinsic dimension, using sample rows as queries. Returns 0 if the rows are
+    /// too few or too similar.
     /// </summary>
     public static float GrowthOf<TKernels>(
         VectorSource source, Int8Encoder encoder, in QuantizedRecords records, in EntryPoints entries)
@@ -81,9 +79,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
         return counted == 0 ? 0 : (float)(sum / counted);
     }
 
-    /// <summary>
-    /// The next row that is not all zeros, as those without a vector are: by cosine these are as far from all. Empty where none is near.
-    /// </summary>
+    /// <summary>The next nonzero vector, or empty if none follows soon. Nulls are zeros, equidistant from all rows by cosine.</summary>
     private static ReadOnlySpan<float> Sample(VectorSource source, int first, int rows)
     {
         for (int row = first; row < Math.Min(rows, first + ZerosMax); row++)

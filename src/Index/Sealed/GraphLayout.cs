@@ -3,19 +3,19 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>How a node's vector lies in its record.</summary>
+/// <summary>How a node's vector is stored.</summary>
 internal enum NodeEncoding
 {
-    /// <summary>As it is.</summary>
+    /// <summary>Full precision.</summary>
     Float32 = 0,
 
-    /// <summary>One signed byte a value (Milvus: HNSW_SQ with sq_type SQ8); the floats are those of the source.</summary>
+    /// <summary>One signed byte per dimension (Milvus: HNSW_SQ with sq_type SQ8). Reranking reads the source.</summary>
     Int8 = 1,
 }
 
 /// <summary>
-/// The header of a sealed graph (docs/formats/graph.md): where each section begins, counted from the header. Every section begins at a
-/// multiple of 64 bytes. A section that is not there has offset 0.
+/// The header of a sealed graph (docs/formats/graph.md). Section offsets are relative to its start and 64-byte aligned. An absent section
+/// has length 0.
 /// </summary>
 internal sealed record GraphLayout
 {
@@ -32,15 +32,12 @@ internal sealed record GraphLayout
     public required int Levels { get; init; }
     public required ulong Seed { get; init; }
 
-    /// <summary>
-    /// Where a walk begins: the place in the top level, or the node itself where there is only the ground level; −1 when empty.
-    /// </summary>
+    /// <summary>The entry point: an index into the top level, a node if there are no upper levels, or −1 if empty.</summary>
     public required int Entry { get; init; }
 
-    /// <summary>Of an int8 graph: what a step of the code stands for.</summary>
+    /// <summary>The quantization step of an int8 graph.</summary>
     public required float Scale { get; init; }
 
-    /// <summary>Bytes that the vector or its code takes in a record.</summary>
     public int VectorBytes => Encoding == NodeEncoding.Float32 ? Dimension * sizeof(float) : Aligned(Dimension, 32);
 
     /// <summary>Where the links begin in a record.</summary>
@@ -48,7 +45,7 @@ internal sealed record GraphLayout
 
     public int RecordBytes => Aligned(LinksAt + (2 * M * sizeof(int)), Layouts.Alignment);
 
-    /// <summary>A record of an upper level: the node, its place one level below, its M links.</summary>
+    /// <summary>The size of an upper-level record: node, index in the level below, M links.</summary>
     public int UpperInts => 2 + M;
 
     public required bool HasTwins { get; init; }
@@ -83,7 +80,7 @@ internal sealed record GraphLayout
         BinaryPrimitives.WriteSingleLittleEndian(header[120..], Scale);
     }
 
-    /// <summary>Reads a header; whatever is derived from other numbers must be as derived.</summary>
+    /// <summary>Parses a header and verifies its derived fields.</summary>
     public static GraphLayout Parse(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes || !bytes[..8].SequenceEqual(Magic))

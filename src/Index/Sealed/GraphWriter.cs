@@ -6,9 +6,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>
-/// Turns a finished <see cref="HnswGraph"/> into the bytes of a sealed graph: the same links, nodes in an order that walks like.
-/// </summary>
+/// <summary>Serializes an <see cref="HnswGraph"/> as a sealed graph, reordering the nodes for locality.</summary>
 internal sealed class GraphWriter
 {
     private readonly VectorSource _source;
@@ -18,7 +16,7 @@ internal sealed class GraphWriter
     private readonly int[] _rowOf;
     private readonly int[] _nodeOf;
 
-    // Per upper level, from level 1 on: its nodes in node order.
+    // The sorted nodes of each upper level, starting at level 1.
     private readonly List<int[]> _levels = [];
 
     public GraphWriter(VectorSource source, GraphLinks links, HnswOptions options, int rows, int entryRow, NodeEncoding encoding)
@@ -77,7 +75,7 @@ internal sealed class GraphWriter
         return bytes;
     }
 
-    // A row of several levels that turned out to be a twin was never linked on any.
+    // A duplicate may be assigned upper levels but has no links there.
     private bool IsLinked(int row, int entryRow, int level) => row == entryRow || _links.List(row, level)[0] >= 0;
 
     private void WriteVector(ReadOnlySpan<float> vector, Span<byte> to)

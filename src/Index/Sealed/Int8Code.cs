@@ -5,21 +5,21 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Sealed;
 
 /// <summary>
-/// Vectors as signed bytes (scalar quantisation; Milvus: SQ8): value ≈ middle of its dimension + scale · code. One scale for all
-/// dimensions, so a distance is a sum of integers, exact whatever the width of the registers. For cosine the normalised vectors are coded.
+/// Scalar quantization (Milvus: SQ8): value ≈ midpoint of its dimension + scale · code. All dimensions share one scale, so a distance is an
+/// integer sum, identical at any SIMD width. For cosine, vectors are normalized first.
 /// </summary>
 internal sealed class Int8Code
 {
     private const int CodeMax = 127;
 
-    // In usual ranges: beyond the first, a value is an outlier; the second leaves room for what a sample has not seen.
+    // In multiples of the typical range: the outlier threshold, and the margin for unsampled values.
     private const float FarOutside = 16;
     private const float MarginOfUsual = 4;
 
-    // Of a query for L2, in steps: keeps the sum of 32768 squares within 32 bits.
+    // The L2 query limit, in steps: keeps the sum of 32768 squares within 32 bits.
     private const int QueryMax = 230;
 
-    // Of a query for products: keeps the sum of 32768 products within 31 bits.
+    // The IP and cosine query limit: keeps the sum of 32768 products within 31 bits.
     private const int FineMax = 500;
 
     public Int8Code(MetricType metric, float[] middles, float scale)
@@ -36,8 +36,8 @@ internal sealed class Int8Code
     public float Scale { get; }
 
     /// <summary>
-    /// Takes each dimension's range from all rows; values that are not numbers count for nothing. What a few rows have far outside costs
-    /// the others no steps: it is coded as the end of the range, and the floats put it right.
+    /// Fits each dimension's range, ignoring non-finite values. Extreme outliers are clamped to preserve resolution for the other rows;
+    /// reranking corrects their distances.
     /// </summary>
     public static Int8Code Train(VectorSource source, int rows)
     {
@@ -71,10 +71,10 @@ internal sealed class Int8Code
             : new Int8Code(source.Space.Metric, middles, widest / CodeMax);
     }
 
-    /// <summary>The middle of each dimension, and half the widest range, of a sample without its outermost values.</summary>
+    /// <summary>Returns the midpoints and half the widest range of a trimmed sample.</summary>
     private static (float[] Middles, float Width) UsualRange(VectorSource source, int rows)
     {
-        const int sampled = 1000, leftOut = 2; // at either end: a small group that lies apart is no outlier
+        const int sampled = 1000, leftOut = 2; // Trim few at each end: a small, distant cluster is not an outlier.
         int dimension = source.Space.Dimension, count = Math.Min(rows, sampled);
         float[] middles = new float[dimension], vector = new float[dimension];
         if (count < sampled) return (middles, 0);
@@ -98,7 +98,7 @@ internal sealed class Int8Code
         return (middles, width);
     }
 
-    /// <summary>Codes a vector; the space behind the dimension becomes zero.</summary>
+    /// <summary>Quantizes a vector and zeroes the padding.</summary>
     public void Encode(ReadOnlySpan<float> vector, Span<sbyte> code)
     {
         float norm = Metric == MetricType.Cosine ? InnerProduct.InverseNorm(vector) : 1;
@@ -107,8 +107,8 @@ internal sealed class Int8Code
     }
 
     /// <summary>
-    /// Prepares a query. For L2 it is coded like a row; else it is coded in finer steps of its own and what the middles add is a constant.
-    /// The distance to a row is then <c>Base + Factor · integer sum</c>.
+    /// Quantizes a query so that distance = <c>Base + Factor · integer sum</c>. L2 uses the rows' scale. Other metrics use a finer,
+    /// per-query scale, and the midpoints contribute a constant.
     /// </summary>
     public (float Base, float Factor) Prepare(ReadOnlySpan<float> prepared, Span<short> query)
     {

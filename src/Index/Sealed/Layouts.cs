@@ -3,9 +3,7 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>
-/// What the layouts of sealed indexes have in common: numbers, sections that begin at multiples of 64 bytes, and how damage is told.
-/// </summary>
+/// <summary>Parsing, alignment and validation shared by the sealed index formats.</summary>
 internal static class Layouts
 {
     public const int Alignment = 64;
@@ -26,14 +24,14 @@ internal static class Layouts
     public static int Within(string what, int low, int high, int found) =>
         found >= low && found <= high ? found : throw Malformed(what, low == high ? low : $"{low}..{high}", found);
 
-    /// <summary>The same for one of many, which are not named before one is wrong.</summary>
+    /// <summary>Checks an array element, formatting its name only on failure.</summary>
     public static int Within(string what, int which, int low, int high, int found) =>
         found >= low && found <= high ? found : Within($"{what} {which}", low, high, found);
 
     public static InvalidDataException Malformed(string what, object expected, object found) =>
         new($"sealed index: {what}: expected {expected}, found {found}");
 
-    /// <summary>A header must be what is written for the same numbers.</summary>
+    /// <summary>Compares a header with its re-encoded form.</summary>
     public static void CheckHeader(ReadOnlySpan<byte> expected, ReadOnlySpan<byte> found)
     {
         int differs = expected.CommonPrefixLength(found);

@@ -5,20 +5,18 @@ using MiniMilvus.Index.Distances;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>
-/// Distances from one query to nodes, compiled into the walk. Nodes are trusted: their bounds were checked when the graph was opened.
-/// </summary>
+/// <summary>Query-to-node distances, inlined into the search. Node bounds are checked only when the graph is opened.</summary>
 internal interface INodeMeasure
 {
     float One(int node);
 
-    /// <summary>Four at once, each bit for bit as <see cref="One"/>.</summary>
+    /// <summary>Four distances, bit-identical to <see cref="One"/>.</summary>
     Vector128<float> Four(int a, int b, int c, int d);
 
     void Prefetch(int node);
 }
 
-/// <summary>Nodes that hold their vector as floats: the distances of a scan, bit for bit.</summary>
+/// <summary>Full-precision distances, bit-identical to those of a scan.</summary>
 internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, float* norms, float* query, int dimension) : INodeMeasure
     where TMetric : struct, IMetric
 {
@@ -51,7 +49,7 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
     private float* At(int node) => (float*)(records + (node * stride));
 }
 
-/// <summary>Nodes that hold a code of one byte a value: distances that are near the true ones.</summary>
+/// <summary>Approximate distances from int8 vectors.</summary>
 internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, short* query, int padded, float start, float factor)
     : INodeMeasure
     where TMetric : struct, IMetric

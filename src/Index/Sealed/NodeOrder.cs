@@ -3,9 +3,9 @@ using MiniMilvus.Index.Hnsw;
 namespace MiniMilvus.Index.Sealed;
 
 /// <summary>
-/// In which order the rows become nodes of a sealed graph: neighbors close to each other, so that a walk touches fewer pages and the
-/// translation of their addresses is shared. Patches are grown over the ground links, and a patch begins at the rim of an earlier one.
-/// Twins come last, in row order, so that the order of nodes is the order of rows among equal vectors.
+/// Numbers the nodes of a sealed graph so that neighbors share pages, which reduces TLB misses. Small patches grow breadth-first on level
+/// 0, each from the boundary of an earlier one. Duplicates come last, in row order, so that node order matches row order among equal
+/// vectors.
 /// </summary>
 internal static class NodeOrder
 {

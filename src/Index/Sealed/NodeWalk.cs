@@ -98,7 +98,7 @@ internal readonly unsafe struct GraphView
     public required int* RowOf { get; init; }
     public required float* Norms { get; init; }
 
-    /// <summary>Per node the next one with the same vector, or −1; null where there is none in the graph.</summary>
+    /// <summary>Each node's next duplicate, or −1. Null if the graph has no duplicates.</summary>
     public required int* Twins { get; init; }
 
     public required float* Middles { get; init; }
@@ -110,7 +110,7 @@ internal readonly unsafe struct GraphView
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int* Links(int node) => (int*)(Records + (node * RecordBytes) + LinksAt);
 
-    /// <summary>The record at a place of an upper level: node, place below, links.</summary>
+    /// <summary>An upper-level record: node, index in the level below, links.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int* Upper(int level, int place) => UpperLevels[level - 1] + ((nint)place * (2 + M));
 }

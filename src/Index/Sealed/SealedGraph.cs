@@ -10,9 +10,13 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Sealed;
 
 /// <summary>
-/// A finished HNSW graph in its file form (docs/formats/graph.md), searched where it lies: in an array or in a file mapped into memory.
-/// Opening it checks every number that a walk relies on and copies nothing. A record holds a node's vector (or its int8 code) and its
-/// links. The bytes must not change while the graph lives; they are kept by reference, and so is a mapping behind them.
+/// An immutable HNSW graph, searched in place in an array or mapped file (docs/formats/graph.md). Each node's vector is stored next to its
+/// links, so a hop touches few pages.
+/// <code>
+/// file:    header | records | node-to-row map | norms | duplicates | midpoints | upper levels
+/// record:  float or int8 vector | 2M level-0 links
+/// </code>
+/// Opening validates the structure without copying. The graph keeps the bytes and their mapping alive; they must not change.
 /// </summary>
 public sealed unsafe class SealedGraph : VectorIndex, IDisposable
 {
@@ -51,19 +55,16 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     /// <summary>Neighbors of a row on the upper levels.</summary>
     public int M => _layout.M;
 
-    /// <summary>Width of the search for neighbors while it was built.</summary>
+    /// <summary>The beam width during construction.</summary>
     public int EfConstruction => _layout.EfConstruction;
 
     /// <summary>True where nodes hold int8 codes and results are re-ranked from the source's floats.</summary>
     public bool IsQuantized => _layout.Encoding == NodeEncoding.Int8;
 
-    /// <summary>Whether bytes begin as a sealed graph does.</summary>
+    /// <summary>Whether the bytes start with this format's magic.</summary>
     public static bool IsSealedGraph(ReadOnlySpan<byte> bytes) => bytes.StartsWith(GraphLayout.Magic);
 
-    /// <summary>
-    /// Opens a graph of exactly the rows of the source, or says with an <see cref="InvalidDataException"/> what was expected and what was
-    /// found.
-    /// </summary>
+    /// <summary>Opens a graph that covers the whole source, or throws <see cref="InvalidDataException"/>.</summary>
     public static SealedGraph Open(ReadOnlyMemory<byte> bytes, VectorSource source)
     {
         GraphLayout layout = GraphLayout.Parse(bytes.Span);
@@ -84,10 +85,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         }
     }
 
-    /// <summary>
-    /// Lets the bytes go. For an owner who knows that no search runs on the graph and that none will begin; without one they go when
-    /// nothing refers to the graph any more.
-    /// </summary>
+    /// <summary>Releases the bytes without waiting for garbage collection. No search may be running or start later.</summary>
     public void Dispose() => _bytes.Dispose();
 
     /// <inheritdoc/>
@@ -145,7 +143,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
                 };
             }
 
-            // Reading the floats and writing the steps in one buffer would overlap, so the steps have their own.
+            // A separate buffer, so that quantizing does not overwrite its input.
             short[] steps = ArrayPool<short>.Shared.Rent(_layout.VectorBytes);
             try
             {
@@ -183,7 +181,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         ReadOnlySpan<ulong> beam = scratch.Beam;
         if (!IsQuantized)
         {
-            // Nodes are in order; rows of equal distance are to be, those too that the cut at k runs through.
+            // The beam breaks ties by node, but results break them by row. Include all ties with the k-th result.
             float last = OrderedKey.Distance(beam[k - 1]);
             int tied = k;
             while (tied < scratch.BeamCount && OrderedKey.Distance(beam[tied]).Equals(last)) tied++;
@@ -197,7 +195,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             return;
         }
 
-        // The codes led here; the order and the scores are those of the floats.
+        // Rerank at full precision.
         stats.DistanceComputations += refined;
         var heap = new TopKHeap(k);
         for (int i = 0; i < refined; i++)
@@ -210,7 +208,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     }
 }
 
-/// <summary>Keeps bytes alive and in place until it is disposed or nothing refers to it any more (Q4), then lets them go.</summary>
+/// <summary>Keeps bytes alive and pinned until disposal or finalization (Q4).</summary>
 internal sealed unsafe class PinnedBytes : IDisposable
 {
     private readonly ReadOnlyMemory<byte> _bytes;

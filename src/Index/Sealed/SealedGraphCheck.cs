@@ -3,9 +3,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>
-/// Checks every number of a sealed graph that a walk follows without asking, so that whatever the bytes are, a search stays within them.
-/// </summary>
+/// <summary>Validates every index that a search uses unchecked, so corrupt input cannot cause out-of-bounds reads.</summary>
 internal static unsafe class SealedGraphCheck
 {
     /// <summary>Where the upper levels begin, from level 1 on.</summary>
@@ -73,7 +71,7 @@ internal static unsafe class SealedGraphCheck
         }
     }
 
-    // Rising nodes make chains end; each node hangs once, on a row with its own vector, so no result is doubled or wrong.
+    // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
     private static void CheckTwins(GraphLayout layout, in GraphView view, int* counts, VectorSource source)
     {
         int rows = layout.Rows;
@@ -98,7 +96,7 @@ internal static unsafe class SealedGraphCheck
             }
         }
 
-        // Nor does a walk begin at one: whom it hangs on would bring it into the results a second time.
+        // A search must not start at a duplicate, because its chain would return it a second time.
         if (layout.Levels == 0 && hanging[layout.Entry]) throw Layouts.Malformed("entry", "a node not chained to another", layout.Entry);
         for (int level = 1; level <= layout.Levels; level++)
         {

@@ -6,29 +6,28 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Rows with exactly the same vector: the first of them is linked, the others follow it in a chain of rising rows. But rows without a
-/// vector, which no search may find, are left out of it: each walk past their zeros would look at all of them.
+/// Detects duplicate vectors. The first becomes a graph node, and the rest form an ascending chain. Null vectors, stored as zeros, are not
+/// chained: they never match, and a search reaching them would visit them all.
 /// </summary>
 internal sealed class EqualRows
 {
     private const int None = -1;
 
-    /// <summary>What a row costs here, with its entry in a table that is two thirds full.</summary>
+    /// <summary>Includes an entry in a hash table that is two-thirds full.</summary>
     public const int BytesPerRow = (2 * sizeof(int)) + 42;
 
     private Dictionary<ulong, int>? _last;
 
-    /// <summary>Of each row, the first with its vector: itself for most. Of one that is left out, that of the row before it.</summary>
+    /// <summary>Maps each row to the first with the same vector. An unchained null repeats the previous row's entry.</summary>
     public int[] First { get; private set; } = [];
 
-    /// <summary>Of each row, the one before with the same vector, or −1.</summary>
+    /// <summary>Each row's previous duplicate, or −1.</summary>
     public int[] Before { get; private set; } = [];
 
     public int Count { get; private set; }
 
     public bool HasAny { get; private set; }
 
-    /// <summary>Looks at the rows up to an end.</summary>
     public void Add(VectorSource source, int end, CooperativeYield yielder = default)
     {
         if (end <= Count) return;
@@ -46,8 +45,7 @@ internal sealed class EqualRows
         for (; row < end; row++)
         {
             ref int last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, HashOf(source.Row(row)), out bool isKnown);
-            // Of different rows with one hash only the last is remembered; copies of the others are linked, which costs links and no
-            // answer.
+            // On a hash collision, only the last row is kept. Missed duplicates waste links but lose no results.
             bool isCopy = isKnown && source.Row(last).SequenceEqual(source.Row(row));
             bool isLeftOut = isCopy && source.IsAbsent(row);
             First[row] = isLeftOut ? First[row - 1] : isCopy ? First[last] : row;
@@ -55,15 +53,15 @@ internal sealed class EqualRows
             HasAny |= isCopy;
             if (!isLeftOut) last = row;
             yielder.After(row);
-            Count = Math.Max(Count, row + 1); // Should a later one fail, none is looked at twice: it would be its own copy.
+            Count = Math.Max(Count, row + 1); // Updated per row, or a retry would make a row its own duplicate.
         }
     }
 
-    /// <summary>The row that is linked for a vector; −1 where none has it.</summary>
+    /// <summary>The graph node with this vector, or −1.</summary>
     public int Find(VectorSource source, ReadOnlySpan<float> vector) =>
         _last is not null && _last.TryGetValue(HashOf(vector), out int last) && source.Row(last).SequenceEqual(vector) ? First[last] : None;
 
-    /// <summary>Gives back what only further rows need.</summary>
+    /// <summary>Releases the hash table; Add rebuilds it if needed.</summary>
     public void Finish() => _last = null;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

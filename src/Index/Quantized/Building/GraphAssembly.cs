@@ -9,10 +9,14 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// A graph under construction, in the very bytes that its file will have, for as many rows as there is room. Rows come in batches: each new
-/// row walks the graph as it was before the batch, looks at the batch's earlier rows, and writes its own list; then each node that was
-/// chosen takes the new rows, in order, into its list. What a step leaves depends on nothing that another worker writes in it, so not on
-/// the number of workers. <see cref="LinkingSteps"/> takes it through its steps.
+/// Builds a graph of fixed capacity directly in its file layout. <see cref="LinkingSteps"/> runs these steps for each batch:
+/// <code>
+/// FindNeighbors  parallel  each new row searches the graph and the batch's earlier rows, and writes its list
+/// Gather         serial    reverse links are grouped by target
+/// LinkBack       parallel  each target adds its reverse links in order
+/// End            serial    rows without a parent get one
+/// </code>
+/// Within a step, no worker depends on another's writes, so the result is independent of the number of workers.
 /// </summary>
 internal sealed unsafe class GraphAssembly<TKernels>
     where TKernels : struct, IGraphKernels
@@ -52,14 +56,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private float _growth;
     private int _next;
 
-    /// <param name="source">The vectors.</param>
-    /// <param name="layout">Of as many rows as there is to be room for.</param>
-    /// <param name="statistics">What the codes are fitted to.</param>
-    /// <param name="equal">Has the rows that are linked, before they are.</param>
-    /// <param name="begun">Links to go on from.</param>
-    /// <param name="isGrowing">Whether it is searched meanwhile.</param>
-    /// <param name="merged">In place of <paramref name="begun"/>, for a graph that is not searched meanwhile.</param>
-    /// <param name="previous">A growing graph with the same statistics and less room, whose records are kept.</param>
+    /// <param name="layout">Its row count sets the capacity.</param>
+    /// <param name="equal">Must cover each row before it is inserted.</param>
+    /// <param name="begun">Saved links to resume from.</param>
+    /// <param name="isGrowing">Whether searches run concurrently.</param>
+    /// <param name="merged">An alternative to <paramref name="begun"/>, only without concurrent searches.</param>
+    /// <param name="previous">A smaller growing graph with the same statistics, whose records are reused.</param>
     public GraphAssembly(
         VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? begun, bool isGrowing,
         MergedLinks? merged = null, GraphAssembly<TKernels>? previous = null)
@@ -79,7 +81,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         else
         {
             byte[] room = GC.AllocateArray<byte>((int)_layout.TotalBytes + Layouts.Alignment, pinned: true);
-            // Registers are as wide as cache lines: each load of a record that is not aligned touches two.
+            // An unaligned 64-byte SIMD load would touch two cache lines.
             int from = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(room, 0) & (Layouts.Alignment - 1));
             _content = room.AsMemory(from, (int)_layout.TotalBytes);
             _start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(room, from);
@@ -96,10 +98,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     public int Room { get; }
 
-    /// <summary>What the codes are fitted to.</summary>
     public RowStatistics Statistics => _statistics;
 
-    /// <summary>Rows that wait to be taken over from another graph.</summary>
+    /// <summary>Rows whose links have yet to be imported from another graph.</summary>
     public int BegunRows { get; private set; }
 
     /// <summary>The place of the batch's first row in the <see cref="LinkOrder"/>.</summary>
@@ -107,21 +108,19 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     public int To { get; private set; }
 
-    /// <summary>Rows that are linked.</summary>
+    /// <summary>The number of inserted rows.</summary>
     public int Linked { get; private set; }
 
-    /// <summary>
-    /// After so many rows of a batch a worker offers its processor: else whoever waits for it has it at the kernel's next tick.
-    /// </summary>
+    /// <summary>Rows between CPU yields, without which other threads wait for the next scheduler tick.</summary>
     public int RowsPerYield { get; set; } = 1;
 
-    /// <summary>Whether it does so while rows are coded, too: not where searches scan them meanwhile.</summary>
+    /// <summary>Whether to also yield while encoding. False when searches must scan the rows in the meantime.</summary>
     public bool IsCourteous { get; set; }
 
-    /// <summary>False while a batch is in some lists and not yet in others.</summary>
+    /// <summary>False while a batch is partly applied.</summary>
     public bool IsWhole { get; private set; } = true;
 
-    /// <summary>Each step names a worker by its number.</summary>
+    /// <summary>Allocates a linker per worker.</summary>
     public void Employ(int workers)
     {
         int more = Math.Max(0, workers - _linkers.Length);
@@ -129,7 +128,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         NodeLinker<TKernels> NewLinker() => new(_records, _counted, _kept, _layout.M, _order);
     }
 
-    /// <summary>Lets in the rows up to an end, for the workers to encode.</summary>
+    /// <summary>Chains the duplicates among the new rows and prepares for encoding.</summary>
     public void Admit(int end)
     {
         _next = Linked;
@@ -140,7 +139,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    /// <summary>Writes codes and empty lists. Shared by all workers, like all steps with a worker's number.</summary>
+    /// <summary>Writes int8 vectors and empty lists. Runs in parallel, like every step with a worker parameter.</summary>
     public void Encode(int worker, int end, CancellationToken ct)
     {
         QuantizedScratch scratch = _linkers[worker].Scratch;
@@ -166,7 +165,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         GC.KeepAlive(other);
     }
 
-    // More than a span may be long.
+    // The size may exceed a span's maximum length.
     private static void Copy(byte* from, byte* to, long bytes)
     {
         for (long at = 0; at < bytes; at += 1 << 30)
@@ -178,7 +177,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     public void BeginTakingOver() => _next = 0;
 
-    /// <summary>Codes the links that another graph has.</summary>
+    /// <summary>Imports and re-encodes another graph's links.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void TakeOver(int worker, CancellationToken ct)
     {
@@ -203,7 +202,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
                     if (_merged is not null && _merged.Of(neighbor).Contains(row)) mutual |= 1UL << slot;
                 }
 
-                // A file does not say which neighbors count: but those that were chosen have linked back.
+                // Files do not distinguish selected neighbors from fillers, so treat mutual links as selected.
                 (_counted[row], _kept[row]) = _begun is null ? (mutual, 0) : (_begun.Counted[row], _begun.Kept[row]);
             }
 
@@ -211,7 +210,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    /// <summary>A file does not say who keeps whom: each row gets a parent anew.</summary>
+    /// <summary>Completes the import. Graph files do not store parents, so a merge reassigns them.</summary>
     public void EndTakingOver()
     {
         if (_begun is { EntryRows: > 0 }) ChooseEntries(_begun.EntryRows);
@@ -226,10 +225,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (Cover(Linked) && _entryRows > 0) WriteEntries();
     }
 
-    /// <summary>Begins the next batch; false when there is none up to the end.</summary>
+    /// <summary>Begins the next batch; false if no rows remain.</summary>
     public bool Begin(int end)
     {
-        From = Math.Max(1, Linked); // The first row has nobody to link to.
+        From = Math.Max(1, Linked); // The first row has nothing to link to.
         Linked = Math.Min(From, end);
         if (From >= end) return false;
         To = Math.Min(end, From + Math.Clamp(From / LinkedPerBatchRow, 1, BatchRowsMax));
@@ -251,7 +250,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    /// <summary>Who was chosen by whom, sorted, so that one worker has all that goes into one list.</summary>
+    /// <summary>Groups the reverse links by target, so that each list has one writer.</summary>
     public void Gather()
     {
         _next = 0;
@@ -287,7 +286,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    /// <summary>Ends a batch: every row of it can be reached from the first one.</summary>
+    /// <summary>Ends a batch by making all its rows reachable from the root.</summary>
     public void End()
     {
         for (int i = 0; i < To - From; i++)
@@ -300,7 +299,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (Cover(Linked)) WriteEntries();
     }
 
-    /// <summary>What searches see of the first rows.</summary>
+    /// <summary>Creates a searchable snapshot of the first rows.</summary>
     public QuantizedSnapshot Show(int rows)
     {
         if (_entryRows == 0) ChooseEntries(rows);
@@ -314,7 +313,6 @@ internal sealed unsafe class GraphAssembly<TKernels>
         };
     }
 
-    /// <summary>The links of the rows that are linked.</summary>
     public LinkedRows Links()
     {
         if (_begun is not null) return _begun;
@@ -325,7 +323,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         return links;
     }
 
-    /// <summary>Writes the same, as <see cref="LinkedRows.WriteTo"/> does, without a copy of it all.</summary>
+    /// <summary>Streams the links in the format of <see cref="LinkedRows.WriteTo"/>, avoiding a full copy.</summary>
     public void WriteLinks(IBufferWriter<byte> writer)
     {
         if (_begun is not null)
@@ -342,10 +340,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    /// <summary>The bytes of the file, when all rows are linked.</summary>
+    /// <summary>Returns the file's content. All rows must be inserted.</summary>
     public ReadOnlyMemory<byte> Seal()
     {
-        // Searches count on the first row to reach all others.
+        // Searches assume that every node is reachable from row 0.
         if (_order.RowAt(0) is > 0 and var root && _linkers[0].SlotOf(0, root) < 0) _linkers[0].LinkTo(0, root, asParent: false);
         _layout.Encode(_content.Span);
         _statistics.Centre.CopyTo(new Span<float>(_start + _layout.CentreAt, _layout.Dimension));
@@ -354,8 +352,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
     }
 
     /// <summary>
-    /// Whether int8 codes tell near rows from nearer ones: of those that walks from some rows find, the ten nearest should come out in the
-    /// nearer half. In clusters that are tighter than a step of the codes they come out anywhere.
+    /// Checks int8 accuracy with sample searches: the ten truly nearest candidates should rank in the first half of the beam. In clusters
+    /// tighter than the quantization step, their ranks are random.
     /// </summary>
     public bool CodesTellNearRowsApart(int from, int end, int sampled)
     {
@@ -368,7 +366,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
             ReadOnlySpan<ulong> beam = _search.Walk(row, width, _entries, _linkers[0].Scratch, out _);
             if (beam[^1] == ulong.MaxValue) continue;
             float[] distances = [.. beam.ToArray().Select(key => _source.Space.Distance(_source.Row(row), _source.Row(BeamKey.Node(key))))];
-            // Rows that are as far but for the last digits are as right: all are, around a vector of zeros.
+            // Near-ties count as correct. Around a zero vector, all rows may tie.
             float tenth = distances.Order().ElementAt(nearest - 1), limit = tenth + (1e-5f * Math.Abs(tenth));
             counted += nearest;
             right += Math.Min(nearest, distances.Take(width / 2).Count(distance => distance <= limit));

@@ -1,12 +1,12 @@
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>The order in which rows enter a graph. By default a row's place is its number.</summary>
+/// <summary>The insertion order. By default, a row's position (place) is its row number.</summary>
 internal readonly struct LinkOrder
 {
     private readonly int[]? _rows;
     private readonly int[]? _places;
 
-    /// <summary>Some rows before the others, and both as their numbers rise.</summary>
+    /// <summary>Puts the flagged rows first, keeping row order within both groups.</summary>
     public LinkOrder(bool[] isFirst)
     {
         (_rows, _places) = (new int[isFirst.Length], new int[isFirst.Length]);
@@ -15,7 +15,7 @@ internal readonly struct LinkOrder
         for (int row = 0; row < isFirst.Length; row++) _rows[_places[row] = isFirst[row] ? first++ : other++] = row;
     }
 
-    /// <summary>How many were put before the others.</summary>
+    /// <summary>The number of flagged rows.</summary>
     public int FirstRows { get; }
 
     public int RowAt(int place) => _rows is null ? place : _rows[place];

@@ -6,12 +6,9 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>
-/// The links of the first rows of a source, without codes: what a graph of codes hands over to the next one, which codes the rows anew.
-/// </summary>
-// Little-endian: magic; i32 rows, slots, dimension, rows at the choice of entry points; what the codes were fitted to: f32 spread, length,
-// largest squared length, and the centre; then two u64 masks a row, see NodeLinker: which neighbors count, then which are kept;
-// then per row its neighbors, i32, −1 = free.
+/// <summary>The neighbor lists of a source's first rows, from which another graph can resume. It requantizes the vectors.</summary>
+// Format, little-endian: magic; i32 rows, slots, dimension, EntryRows; f32 spread, length, largest squared length, centroid; a u64 counted
+// mask per row, then a u64 kept mask per row (see NodeLinker); i32 neighbors per row, −1 = free.
 public sealed class LinkedRows
 {
     private const int HeaderBytes = 36;
@@ -29,10 +26,10 @@ public sealed class LinkedRows
 
     internal int Slots { get; }
 
-    /// <summary>How many rows there were when the entry points of walks were chosen; 0 = they were not.</summary>
+    /// <summary>The row count when entry points were last chosen; 0 if never.</summary>
     internal int EntryRows { get; }
 
-    /// <summary>With these and the same entry points the same rows get the same codes again, and searches the same answers.</summary>
+    /// <summary>Saved so that, with the same entry points, a restored graph has the same codes and results.</summary>
     internal RowStatistics Statistics { get; }
 
     internal ulong[] Counted { get; }
@@ -44,10 +41,7 @@ public sealed class LinkedRows
     /// <summary>Whether bytes were written by <see cref="WriteTo"/>.</summary>
     public static bool IsLinkedRows(ReadOnlySpan<byte> bytes) => bytes.StartsWith(Magic);
 
-    /// <summary>
-    /// Reads what belongs to the first rows of a source and to an M, or says with an <see cref="InvalidDataException"/> what was expected
-    /// and what was found.
-    /// </summary>
+    /// <summary>Reads links and validates them against the source and M, or throws <see cref="InvalidDataException"/>.</summary>
     public static LinkedRows Read(ReadOnlySpan<byte> bytes, VectorSource source, HnswOptions options)
     {
         if (bytes.Length < HeaderBytes || !IsLinkedRows(bytes))
@@ -75,14 +69,14 @@ public sealed class LinkedRows
         return read;
     }
 
-    /// <summary>Writes it.</summary>
+    /// <summary>Serializes the links.</summary>
     public void WriteTo(IBufferWriter<byte> writer)
     {
         Begin(writer, Slots, EntryRows, Statistics, Counted, Kept);
         writer.Write(MemoryMarshal.AsBytes(_links.AsSpan()));
     }
 
-    /// <summary>Writes all but the neighbors, which the caller does row by row.</summary>
+    /// <summary>Writes everything before the neighbor lists, which the caller appends.</summary>
     internal static void Begin(
         IBufferWriter<byte> writer, int slots, int entryRows, RowStatistics statistics, ReadOnlySpan<ulong> counted,
         ReadOnlySpan<ulong> kept)

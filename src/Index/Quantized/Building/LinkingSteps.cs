@@ -3,16 +3,13 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>
-/// Takes a graph through the steps in which rows are encoded and linked: on the caller's thread, or shared by several of a pool. Both leave
-/// the same bytes.
-/// </summary>
+/// <summary>Runs the encoding and insertion steps, sequentially or in parallel, with byte-identical results.</summary>
 internal static class LinkingSteps
 {
-    /// <param name="graph">Has room for the rows.</param>
-    /// <param name="end">Rows below it are linked when this returns.</param>
+    /// <param name="graph">Must have capacity for the rows.</param>
+    /// <param name="end">The exclusive end of the rows to insert.</param>
     /// <param name="linked">Called after each batch with the number of linked rows.</param>
-    /// <param name="ct">Seen between two rows; what is linked stays so.</param>
+    /// <param name="ct">Checked between rows. Completed batches are kept.</param>
     public static void Run<TKernels>(GraphAssembly<TKernels> graph, int end, Action<int> linked, CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
@@ -38,7 +35,7 @@ internal static class LinkingSteps
         linked(end);
     }
 
-    /// <summary>The same, shared; the caller's thread does none of it. When it returns or throws, nothing of it runs any more.</summary>
+    /// <summary>Runs the steps on the pool. All workers have stopped when it returns or throws.</summary>
     public static async Task RunAsync<TKernels>(
         GraphAssembly<TKernels> graph, int end, IComputePool pool, int workers, Action<int> linked, CancellationToken ct)
         where TKernels : struct, IGraphKernels
@@ -57,7 +54,7 @@ internal static class LinkingSteps
         {
             int shared = Math.Min(workers, graph.To - graph.From);
             await SharedWork.RunAsync(pool, shared, w => graph.FindNeighbors(w, ct), ct);
-            // From here on the batch is in the lists of linked rows, and must come to its end.
+            // The next steps modify existing lists and must not be canceled.
             await SharedWork.RunAsync(pool, 1, _ => graph.Gather(), CancellationToken.None);
             await SharedWork.RunAsync(pool, shared, graph.LinkBack, CancellationToken.None);
             await SharedWork.RunAsync(pool, 1, _ => { graph.End(); linked(graph.Linked); }, CancellationToken.None);

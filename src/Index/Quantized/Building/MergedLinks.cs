@@ -4,8 +4,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// What finished graphs know about the rows of a larger one: each row's neighbors among those that it lay beside. The rows of the largest
-/// graph keep their lists. Those of the others look for neighbors beginning at the ones that they have, which is a short way.
+/// Reuses the neighbor lists of existing graphs to speed up a merge. Rows of the largest graph keep their lists. Other rows search for new
+/// neighbors starting from their old ones, which takes few hops.
 /// </summary>
 public sealed unsafe class MergedLinks
 {
@@ -14,13 +14,13 @@ public sealed unsafe class MergedLinks
     private readonly int _slots;
     private readonly int[] _links;
 
-    // Of each row, the graph that its list is from, counted from 1.
+    // The input graph of each row's list, numbered from 1.
     private readonly int[] _origins;
     private int _graphs;
     private (int Origin, int Rows) _largest;
 
-    /// <param name="source">The rows of the new graph; they do not change meanwhile.</param>
-    /// <param name="options">Of the new graph.</param>
+    /// <param name="source">The rows of the new graph, which must not change.</param>
+    /// <param name="options">The new graph's options.</param>
     public MergedLinks(VectorSource source, HnswOptions options)
     {
         (Source, Options) = (source, options);
@@ -38,8 +38,8 @@ public sealed unsafe class MergedLinks
 
     internal EqualRows Equal { get; } = new();
 
-    /// <summary>Takes the lists of a graph's rows that are anywhere in the source; none where it has other options.</summary>
-    /// <returns>How many it took.</returns>
+    /// <summary>Imports the lists of rows that occur in the source, unless M differs or efConstruction is lower.</summary>
+    /// <returns>The number of lists imported.</returns>
     public int Add(QuantizedGraph graph)
     {
         if (graph.M != Options.M || graph.EfConstruction < Options.EfConstruction) return 0;
@@ -49,9 +49,9 @@ public sealed unsafe class MergedLinks
         return taken;
     }
 
-    /// <summary>The same from a graph that was still growing.</summary>
-    /// <param name="links">Read for the options of the new graph.</param>
-    /// <param name="linked">Begins with the rows that they link.</param>
+    /// <summary>Imports the lists of a growing graph.</summary>
+    /// <param name="links">Must have been read with the new graph's options.</param>
+    /// <param name="linked">The source that the links refer to.</param>
     public int Add(LinkedRows links, VectorSource linked) => Add(linked, links.Rows, row => links.Of(row));
 
     private int Add(VectorSource linked, int rows, Func<int, ReadOnlySpan<int>> listOf)
@@ -85,7 +85,7 @@ public sealed unsafe class MergedLinks
         return Rows - before;
     }
 
-    /// <summary>The neighbors that a row had.</summary>
+    /// <summary>A row's neighbors in its input graph.</summary>
     internal ReadOnlySpan<int> Of(int row)
     {
         ReadOnlySpan<int> list = _origins[row] == 0 ? [] : _links.AsSpan(row * _slots, _slots);
@@ -93,9 +93,9 @@ public sealed unsafe class MergedLinks
     }
 
     /// <summary>
-    /// The rows whose lists are taken over: those of the largest graph that keep three quarters of their neighbors. One among many deleted
-    /// rows would hardly be found, so it is linked again, which takes it from the lists of others. None where that leaves more than one
-    /// free slot in 32: searches would find less.
+    /// Selects the lists to reuse: those of the largest graph that remain three-quarters full. A row surrounded by deleted rows would be
+    /// hard to reach, so it is removed from other lists and reinserted. Selects none if more than one slot in 32 would be empty, which
+    /// would hurt recall.
     /// </summary>
     internal bool[] ChooseTakenOver()
     {

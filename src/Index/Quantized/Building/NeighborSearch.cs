@@ -2,16 +2,16 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>Finds the rows among which a new one chooses its neighbors, and leaves them in a scratch's beam, nearest first.</summary>
+/// <summary>Finds a new row's neighbor candidates and leaves them in the beam, nearest first.</summary>
 /// <param name="merged">Neighbors that rows had in other graphs.</param>
 internal sealed unsafe class NeighborSearch<TKernels>(
     QuantizedRecords records, LinkOrder order, EqualRows equal, MergedLinks? merged, int efConstruction)
     where TKernels : struct, IGraphKernels
 {
-    /// <summary>With fewer of its old neighbors in the graph a row looks around like a new one.</summary>
+    /// <summary>The minimum number of already inserted old neighbors needed to seed a search.</summary>
     private const int KnownMin = 4;
 
-    // Lists are filled up with near rows, so a search that is much narrower makes as good a graph as one of whole vectors.
+    // Spare slots are filled with near rows, so a much narrower beam matches full-precision HNSW in quality.
     private readonly int _width = WidthOf(efConstruction * 2 / 5, records.Slots);
     private readonly int _widthFromKnown = WidthOf(efConstruction * 6 / 25, records.Slots);
 
@@ -44,12 +44,12 @@ internal sealed unsafe class NeighborSearch<TKernels>(
 
     private static int WidthOf(int wanted, int slots) => (Math.Max(wanted, slots) + 7) / 8 * 8;
 
-    /// <summary>The old neighbors lead to those from other graphs; and they say which rows of the batch are near.</summary>
+    /// <summary>Seeds the search with the old neighbors, which also replace the scan of the batch.</summary>
     private ReadOnlySpan<ulong> FromKnown(int row, int batch, ReadOnlySpan<int> known, in EntryPoints entries, QuantizedScratch scratch)
     {
         scratch.Prepare(records, _width, 0);
         QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
-        // Those that are in the graph by now may all be far.
+        // Also use an entry point: the old neighbors inserted so far may all be distant.
         int entry = entries.Nearest<TKernels>(query, scratch.Estimates), waiting = 0;
         scratch.TryMark(entry);
         foreach (int other in known)
@@ -63,7 +63,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
         new QuantizedWalk<TKernels>(records, query, scratch)
             .Nearest(entry, WalkReach.Whole(_widthFromKnown), ref unused, order.RowAt(0), waiting);
         var beam = new ReadOnlySpan<ulong>(scratch.Beam, _width);
-        // Far ones too, which the walk has let go: they were chosen for their direction.
+        // Restore distant old neighbors that the search dropped: they add diversity.
         foreach (int other in known)
         {
             if (order.PlaceOf(other) < order.PlaceOf(row) && !Has(beam, other))

@@ -6,12 +6,12 @@ using MiniMilvus.Index.Quantized.Kernels;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Links nodes: chooses diverse neighbors (Malkov and Yashunin 2016, algorithm 4) by int8 distances, and fills what is left of a list with
-/// the nearest of the others, for free slots cost a search as much. With its working memory, so for one thread.
+/// Selects diverse neighbors by int8 distance (Malkov and Yashunin 2016, algorithm 4). The nearest remaining candidates fill the spare
+/// slots, because an empty slot costs as much to scan. Holds working memory, so it is not thread-safe.
 /// </summary>
-/// <param name="counted">Of each node, the slots whose neighbors were chosen; others may be overwritten.</param>
-/// <param name="kept">Of those, the ones that are never given up. Each row but the first is kept by one that came before it, its parent; so
-/// a walk from the first row reaches all.</param>
+/// <param name="counted">Per node, a mask of the selected slots. The others are replaceable fillers.</param>
+/// <param name="kept">The subset that is never pruned. Every row but the first has such a link from an earlier row, its parent, so all are
+/// reachable from the first.</param>
 internal sealed unsafe class NodeLinker<TKernels>(
     QuantizedRecords records, ulong[] counted, ulong[] kept, int m, LinkOrder order = default)
     where TKernels : struct, IGraphKernels
@@ -25,7 +25,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     public QuantizedScratch Scratch { get; } = new();
 
-    /// <summary>Neighbors that were chosen at last: those that are to link back.</summary>
+    /// <summary>The most recently selected neighbors, which need reverse links.</summary>
     public ReadOnlySpan<int> Chosen => _chosen.AsSpan(0, ChosenCount);
 
     private int ChosenCount { get; set; }
@@ -33,7 +33,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
     private sbyte* Codes => (sbyte*)(((nuint)Marshal.UnsafeAddrOfPinnedArrayElement(_memory, 0) + Alignment - 1) & ~(nuint)(Alignment - 1));
 
     /// <summary>Writes the list of a new node.</summary>
-    /// <param name="sorted">Keys of candidates, nearest first; ends where one is free.</param>
+    /// <param name="sorted">Candidate keys, nearest first, up to the first empty slot.</param>
     public void LinkFrom(int node, ReadOnlySpan<ulong> sorted)
     {
         int others = 0;
@@ -41,7 +41,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         foreach (ulong key in sorted)
         {
             if (key == ulong.MaxValue || (ChosenCount == m && ChosenCount + others >= records.Slots)) break;
-            // One on another side may come behind more near ones than the list has room for.
+            // Continue even with enough fillers: a farther candidate may add a new direction.
             if (ChosenCount < m && IsDiverse(BeamKey.Node(key), BeamKey.Distance(key))) Choose(BeamKey.Node(key));
             else if (others < records.Slots) _others[others++] = BeamKey.Node(key);
         }
@@ -52,9 +52,9 @@ internal sealed unsafe class NodeLinker<TKernels>(
         counted[node] = (1UL << ChosenCount) - 1;
     }
 
-    /// <summary>Puts a node into the list of one that it has chosen.</summary>
-    /// <param name="asParent">Whether the target is to keep the link for good.</param>
-    /// <returns>Whether it does; it keeps as many as leave room for others.</returns>
+    /// <summary>Adds a reverse link from the target to the node.</summary>
+    /// <param name="asParent">Whether to request a permanent link.</param>
+    /// <returns>Whether the link is permanent. At most half of a list can be.</returns>
     public bool LinkTo(int target, int node, bool asParent)
     {
         ulong all = records.Slots == 64 ? ulong.MaxValue : (1UL << records.Slots) - 1;
@@ -67,10 +67,8 @@ internal sealed unsafe class NodeLinker<TKernels>(
         return true;
     }
 
-    /// <summary>
-    /// Finds a parent for a row whose nearest neighbor has children enough: one near it, else the last earlier row that has room.
-    /// </summary>
-    /// <param name="first">Of each row, the one that is linked for it.</param>
+    /// <summary>Assigns a fallback parent: a neighbor if possible, or else the latest earlier row that can take a child.</summary>
+    /// <param name="first">Maps each row to its graph node.</param>
     public void FindParent(int row, int[] first)
     {
         if (TryNeighbors(row, mayLink: true)) return;
@@ -81,8 +79,8 @@ internal sealed unsafe class NodeLinker<TKernels>(
         }
     }
 
-    /// <summary>Makes one of a row's earlier neighbors its parent, mostly the nearest.</summary>
-    /// <param name="mayLink">Whether that may be one which has no link to the row yet.</param>
+    /// <summary>Tries to make an earlier neighbor, usually the nearest, the row's parent.</summary>
+    /// <param name="mayLink">Whether a missing link to the row may be added.</param>
     public bool TryNeighbors(int row, bool mayLink)
     {
         foreach (int neighbor in new ReadOnlySpan<int>(records.Links(row), records.Slots))
@@ -107,7 +105,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     private bool HasRoomForChild(int parent) => BitOperations.PopCount(kept[parent]) < records.Slots / 2;
 
-    // Of some slots a free one, or that of the farthest neighbor.
+    // Picks a free slot from the mask, or else the farthest neighbor's slot.
     private int Replaceable(int node, ulong slots)
     {
         int* links = records.Links(node);
@@ -117,7 +115,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         {
             int slot = BitOperations.TrailingZeroCount(slots);
             if (links[slot] < 0) return slot;
-            // The second factor grows with the length of the link.
+            // The second factor's magnitude grows with the link's length.
             float* lengths = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + QuantizedRecords.BlockSlots;
             float length = -lengths[slot % QuantizedRecords.BlockSlots];
             if (length > farthest) (farthest, found) = (length, slot);
@@ -126,9 +124,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         return found;
     }
 
-    /// <summary>
-    /// Links and codes a neighbor. A search beside this sees the slot with its old neighbor, with none, or with the new one.
-    /// </summary>
+    /// <summary>Writes a neighbor's ID and code. A concurrent search sees the old neighbor, none, or the new one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Write(int node, int slot, int neighbor)
     {
@@ -141,13 +137,13 @@ internal sealed unsafe class NodeLinker<TKernels>(
         records.Links(node)[slot] = neighbor;
     }
 
-    // Only which of the neighbors count changes; no code is written.
+    // Prunes a full list by updating its mask; no codes are rewritten.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void ChooseAgain(int target, ulong all)
     {
         int* links = records.Links(target);
         ChosenCount = 0;
-        Choose(target); // For its code, as what the others are measured to.
+        Choose(target); // Loads the target's vector for Between(…, 0).
         for (int i = 0; i < records.Slots; i++) records.PrefetchCode(links[i]);
         for (int i = 0; i < records.Slots; i++) _nearest[i] = BeamKey.Of(Math.Max(0, Between(links[i], 0)), i);
         Array.Sort(_nearest);
@@ -185,7 +181,6 @@ internal sealed unsafe class NodeLinker<TKernels>(
         return true;
     }
 
-    /// <summary>The distance from a node to one of the chosen.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private float Between(int node, int chosen) => records.Distance<TKernels>(node, Codes + (chosen * records.Padded), _numbers[chosen]);
 }

@@ -5,31 +5,25 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>
-/// Builds the bytes of a <see cref="QuantizedGraph"/> on several threads of a pool. They depend on rows, options and seed, not on the
-/// number of workers.
-/// </summary>
+/// <summary>Builds a <see cref="QuantizedGraph"/> in parallel. The bytes depend on rows, options and seed, not on the workers.</summary>
 public static class QuantizedGraphBuilder
 {
     private const int SampledRows = 64;
 
-    /// <summary>Whether there may be such a graph, as far as the number of rows and of their values tell.</summary>
+    /// <summary>Whether the row count, dimension and M permit a quantized graph.</summary>
     public static bool Serves(VectorSource source, HnswOptions options) => QuantizedLayout.Serves(source.Space, options, source.Count);
 
-    /// <summary>
-    /// Links all rows of a source that does not change meanwhile. Null where codes do not serve them: an <see cref="HnswGraph"/> does.
-    /// </summary>
-    /// <param name="source">Its rows do not change meanwhile.</param>
+    /// <summary>Builds a graph of all rows. Returns null if quantization is unsuitable; use <see cref="HnswGraph"/> then.</summary>
+    /// <param name="source">Must not change during the build.</param>
     /// <param name="options">M and efConstruction as for <see cref="HnswGraph"/>.</param>
-    /// <param name="begun">Links of the first rows, to go on from.</param>
-    /// <param name="pool">Where the work is done.</param>
-    /// <param name="workers">How much of it is asked for at once; at least 1.</param>
-    /// <param name="cancellationToken">Seen between two rows. When the task ends, nothing reads the source any more.</param>
+    /// <param name="begun">Saved links to resume from.</param>
+    /// <param name="workers">The degree of parallelism; at least 1.</param>
+    /// <param name="cancellationToken">Checked between rows. The source is not read after the task ends.</param>
     public static Task<ReadOnlyMemory<byte>?> BuildAsync(
         VectorSource source, HnswOptions options, LinkedRows? begun, IComputePool pool, int workers, CancellationToken cancellationToken) =>
         BuildAsync(InstructionSets.Chosen, source, options, begun, pool, workers, cancellationToken);
 
-    /// <summary>The same for rows that finished graphs have linked, each among its own.</summary>
+    /// <summary>Builds a graph by merging existing ones. Returns null if quantization is unsuitable.</summary>
     public static Task<ReadOnlyMemory<byte>?> MergeAsync(
         MergedLinks merged, IComputePool pool, int workers, CancellationToken cancellationToken) =>
         BuildAsync(InstructionSets.Chosen, merged.Source, merged.Options, null, pool, workers, cancellationToken, merged);

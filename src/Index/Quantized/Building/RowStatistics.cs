@@ -4,28 +4,25 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>What codes are fitted to.</summary>
-/// <param name="Centre">The mean of some rows without the few that are much longer than the others; for COSINE of the normalised
-/// ones.</param>
-/// <param name="Spread">The mean squared distance of these rows to it.</param>
-/// <param name="Length">That of most rows which aren't all but zero.</param>
-/// <param name="SquaredLengthMax">Of all rows; not finite where a row is not.</param>
+/// <summary>The quantizer's training statistics.</summary>
+/// <param name="Centre">The sample mean, excluding unusually long vectors. For COSINE, the mean of normalized vectors.</param>
+/// <param name="Spread">The sample's mean squared distance to the centroid.</param>
+/// <param name="Length">The median norm, ignoring near-zero vectors.</param>
+/// <param name="SquaredLengthMax">The maximum over all rows; infinite if any is not finite.</param>
 internal sealed record RowStatistics(float[] Centre, float Spread, float Length, float SquaredLengthMax)
 {
     private const int SampledRowsMax = 16_384;
 
-    // Of a row that is as good as zero, its squared length over that of long ones.
+    // A vector counts as zero below this fraction of the 90th-percentile squared norm.
     private const float Nothing = 1e-4f;
 
-    // Of a row that counts, its squared length over the median.
+    // A vector is an outlier above this multiple of the median squared norm.
     private const float LongestCounted = 16;
 
-    // Of a squared distance between centres that is as good as none, over the spread of the rows.
+    // The tolerated squared shift of the centroid, relative to the spread.
     private const float DriftMax = 1 / 16f;
 
-    /// <param name="source">Where they are.</param>
-    /// <param name="rows">The first ones count, so many.</param>
-    /// <param name="yielder">While all of them are read.</param>
+    /// <param name="rows">The number of leading rows to use.</param>
     public static RowStatistics Of(VectorSource source, int rows, CooperativeYield yielder = default)
     {
         float longest = SquaredLengthMaxOf(source, 0, rows, yielder);
@@ -38,7 +35,7 @@ internal sealed record RowStatistics(float[] Centre, float Spread, float Length,
                 .Select(i => (i * step, InnerProduct.Compute(source.Row(i * step), source.Row(i * step)))),
         ];
         float[] squares = [.. sampled.Select(s => s.Square).Order()];
-        // Who has no vector for a row fills in zeros.
+        // Missing vectors are stored as zeros.
         squares = [.. squares.SkipWhile(s => s <= squares[squares.Length * 9 / 10] * Nothing)];
         float median = squares.Length == 0 ? 0 : squares[squares.Length / 2];
         var sums = new double[dimension];
@@ -58,10 +55,10 @@ internal sealed record RowStatistics(float[] Centre, float Spread, float Length,
         return new RowStatistics(centre, spread, isCosine ? 1 : MathF.Sqrt(median), isCosine ? 1 : longest);
     }
 
-    /// <summary>Whether codes that are fitted to these rows serve others about as well.</summary>
+    /// <summary>Whether the centroid has moved little enough to keep the quantizer.</summary>
     public bool Serve(RowStatistics others) => L2Squared.Compute(Centre, others.Centre) <= DriftMax * others.Spread;
 
-    /// <summary>Not finite where a row is not.</summary>
+    /// <summary>Returns infinity if any row is not finite.</summary>
     public static float SquaredLengthMaxOf(VectorSource source, int from, int end, CooperativeYield yielder = default)
     {
         float longest = 0;

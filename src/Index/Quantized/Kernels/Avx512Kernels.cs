@@ -57,7 +57,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     {
         NodeNumbers* centre = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         int* codes = (int*)(block + (2 * QuantizedRecords.BlockSlots * sizeof(float)));
-        // Sixteen signs are four groups, a quarter of a register each: the slot's four bits lie in one of a quarter's four numbers.
+        // 16 signs form four groups, one per 128-bit lane. The slot's four bits are in one int of each lane.
         int bit = (slot % 4 * 8) + (slot / 16 * 4);
         Vector512<int> turns = Vector512.Create(bit) - (Vector512<int>.Indices & Vector512.Create(12));
         Vector512<int> own =

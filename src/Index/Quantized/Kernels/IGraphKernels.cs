@@ -3,8 +3,8 @@ using System.Runtime.Intrinsics;
 namespace MiniMilvus.Index.Quantized.Kernels;
 
 /// <summary>
-/// The loops that a quantised graph spends its time in, as a type, so that walks are compiled for one kind of registers.
-/// <see cref="ScalarKernels"/> says what they mean; the others give the same integers and signs, and the same floats up to their last bits.
+/// The hot loops of a quantized graph, passed as a type argument to specialize searches per instruction set. <see cref="ScalarKernels"/> is
+/// the reference: the others match its integers and signs exactly, and its floats up to rounding.
 /// </summary>
 internal unsafe interface IGraphKernels
 {
@@ -18,19 +18,18 @@ internal unsafe interface IGraphKernels
     /// <param name="block">As <see cref="Link"/> writes it.</param>
     /// <param name="table">By value: for an <c>in</c> parameter the compiler adds a forwarding method, which is not inlined.</param>
     /// <param name="start">The distance to the node itself.</param>
-    /// <param name="limit">Of interest are distances below it.</param>
     /// <returns>A bit for each neighbor whose estimate is below the limit.</returns>
     static abstract uint Near(byte* block, ScanTable table, float start, float limit, float* estimates);
 
     /// <summary>
-    /// Codes a neighbor beside a node: the signs of their difference, and factors so that
-    /// distance(query, neighbor) ≈ distance(query, node) + first + second · Σ ±query.
+    /// Encodes an edge as the signs of neighbor − node, plus two factors such that distance(query, neighbor) ≈ distance(query, node) +
+    /// first + second · Σ ±query.
     /// </summary>
-    /// <param name="node">Its int8 code, with its numbers behind.</param>
+    /// <param name="node">An int8 vector followed by its NodeNumbers.</param>
     static abstract void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot);
 
     /// <summary>Puts a key into a sorted list and drops the last one.</summary>
     /// <param name="count">A multiple of 8.</param>
-    /// <returns>A place at or before the key's, with no change before it.</returns>
+    /// <returns>A lower bound on the key's index. Earlier entries are unchanged.</returns>
     static abstract int Insert(ulong* keys, int count, ulong key);
 }

@@ -1,12 +1,12 @@
 namespace MiniMilvus.Index.Quantized.Kernels;
 
-/// <summary>Which registers graphs of codes are built and searched with.</summary>
+/// <summary>The SIMD instruction set used by quantized graphs.</summary>
 public enum InstructionSet
 {
     /// <summary>The widest that the processor has.</summary>
     Auto,
 
-    /// <summary>None: one number at a time.</summary>
+    /// <summary>No SIMD.</summary>
     Scalar,
 
     /// <summary>128 bits: Arm's AdvSimd, x86's SSE.</summary>

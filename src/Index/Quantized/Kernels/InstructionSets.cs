@@ -9,15 +9,15 @@ namespace MiniMilvus.Index.Quantized.Kernels;
 public static class InstructionSets
 {
     /// <summary>
-    /// What this processor has, the widest first. .NET's own settings narrow it, for all other loops over vectors too:
+    /// The supported instruction sets, widest first. These .NET settings restrict them, and all other SIMD code:
     /// <c>DOTNET_EnableAVX512=0</c>, <c>DOTNET_EnableAVX2=0</c>, <c>DOTNET_EnableHWIntrinsic=0</c>.
     /// </summary>
     public static ImmutableArray<InstructionSet> Available { get; } = [.. Enum.GetValues<InstructionSet>().Where(IsThere).Reverse()];
 
-    /// <summary>For indexes that are made or opened from now on.</summary>
+    /// <summary>The instruction set for newly created or opened indexes.</summary>
     public static InstructionSet Chosen { get; private set; } = Available[0];
 
-    /// <summary>Chooses another than the widest, before the first index is made; Auto leaves the choice as it is.</summary>
+    /// <summary>Overrides the default. Call it before creating any index. Auto changes nothing.</summary>
     public static void Choose(InstructionSet wanted)
     {
         if (wanted != InstructionSet.Auto)
@@ -28,7 +28,7 @@ public static class InstructionSets
         }
     }
 
-    /// <summary>What can be chosen, for messages.</summary>
+    /// <summary>The valid choices, for error messages.</summary>
     public static string Expected => $"one that this processor supports: {string.Join(", ", Available)}";
 
     private static bool IsThere(InstructionSet set) => set switch

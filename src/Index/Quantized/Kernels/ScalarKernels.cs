@@ -2,7 +2,7 @@ using System.Runtime.Intrinsics;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
-/// <summary>The reference for the others, and for processors without vector registers.</summary>
+/// <summary>The reference implementation, and the fallback without SIMD.</summary>
 internal readonly unsafe struct ScalarKernels : IGraphKernels
 {
     public static int Dot(byte* code, sbyte* query, int length)

@@ -27,7 +27,7 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
     {
-        // Even bytes gather what odd ones carry over, which is taken off again at the end; a sum of 256 bytes fits 16 bits.
+        // Each lane of even also accumulates 256 times the odd byte, which is subtracted at the end. 256 bytes sum within 16 bits.
         Vector128<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
         Vector128<byte> low = Vector128.Create((byte)15);
@@ -75,7 +75,7 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
     public static int Insert(ulong* keys, int count, ulong key)
     {
         if (key >= keys[count - 1]) return count - 1;
-        // Without a branch on what is compared: it could not be predicted.
+        // Branchless binary search, because the comparisons are unpredictable.
         int place = 0;
         for (int rest = count - 1; rest > 0;)
         {
@@ -98,12 +98,11 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         return (lowA * lowB) + (highA * highB);
     }
 
-    /// <summary>Four codes as numbers.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector128<float> Values(byte* codes) =>
         Vector128.ConvertToSingle(Vector128.Create(codes[0] - 128, codes[1] - 128, codes[2] - 128, codes[3] - 128));
 
-    // Sums of even and odd neighbors become those of neighbors in order, four at a time.
+    // Interleaves the even and odd sums into slot order, four at a time.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Estimate(
         Vector128<ushort> even, Vector128<ushort> odd, int from, byte* block, in ScanTable table, float start, float limit,
