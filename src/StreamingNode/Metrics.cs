@@ -3,7 +3,7 @@ using MiniMilvus.StreamingNode.Append;
 
 namespace MiniMilvus.StreamingNode;
 
-/// <summary>Gauges of the streaming node, read when somebody asks.</summary>
+/// <summary>The streaming node's metrics, computed on each scrape.</summary>
 internal sealed class Metrics : IDisposable
 {
     private readonly Meter _meter = new("MiniMilvus.StreamingNode");

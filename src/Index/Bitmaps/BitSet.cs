@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace MiniMilvus.Index.Bitmaps;
 
 /// <summary>
-/// A bitmap over rows 0..Length−1, 64 to a word. Bits past the length are always zero, so counts need no mask.
-/// Not synchronised: one owner fills it, then any number of readers share it. Sizes must match in binary operations.
+/// A bitmap over rows 0..Length−1, packed into 64-bit words. Bits past the length are always zero, so counts need no mask. Not
+/// synchronized: one thread fills it, then any number may read it. Binary operations require equal lengths.
 /// </summary>
 public sealed class BitSet
 {
@@ -113,7 +113,7 @@ public sealed class BitSet
     /// <summary>A separate copy.</summary>
     public BitSet Clone() => new(Length, (ulong[])_words.Clone());
 
-    /// <summary>A copy with further rows behind the last, each set to <paramref name="value"/>.</summary>
+    /// <summary>Returns a longer copy whose new bits equal <paramref name="value"/>.</summary>
     public BitSet Extend(int length, bool value)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(length, Length);
@@ -163,7 +163,7 @@ public sealed class BitSet
     /// <summary>The word at an index with the bits outside first..end−1 cleared.</summary>
     internal ulong WordWithin(int index, int first, int end) => _words[index] & Within(index, first, end);
 
-    /// <summary>The bits of the word at an index that lie within first..end−1.</summary>
+    /// <summary>The mask that selects rows first..end−1 in the word at an index.</summary>
     internal static ulong Within(int index, int first, int end)
     {
         ulong word = ulong.MaxValue;

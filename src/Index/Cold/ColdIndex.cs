@@ -7,8 +7,12 @@ namespace MiniMilvus.Index.Cold;
 
 /// <summary>
 /// The head of a cold index: the centroids and directory of inverted lists that stay in object storage. A search fetches the ranges of a
-/// <see cref="ColdPlan"/>, scans them, and re-ranks the <see cref="ColdCandidates"/> with full-precision vectors. It is immutable and
-/// does no I/O. Damage or a mismatch throws <see cref="InvalidDataException"/>.
+/// <see cref="ColdPlan"/>, scans them, and re-ranks the <see cref="ColdCandidates"/> with full-precision vectors. It is immutable and does
+/// no I/O. Damage or a mismatch throws <see cref="InvalidDataException"/>.
+/// <code>
+/// [ head │ list 0 │ list 1 │ list 2 │ list 3 ]
+///                 └─ range read ────┘ ─► 1-bit estimates ─► re-rank
+/// </code>
 /// </summary>
 public sealed class ColdIndex
 {
@@ -41,7 +45,7 @@ public sealed class ColdIndex
         return index;
     }
 
-    /// <summary>The same, but the caller verifies <see cref="Source"/>.</summary>
+    /// <summary>Verifies a head only; the caller verifies <see cref="Source"/>.</summary>
     public static ColdIndex Open(ReadOnlyMemory<byte> head, VectorSpace space)
     {
         var index = new ColdIndex(head.Span);

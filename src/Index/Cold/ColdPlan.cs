@@ -30,7 +30,7 @@ public sealed class ColdPlan
         if (queries.IsEmpty || queries.Length % dimension != 0)
             throw new ArgumentException($"expected a positive multiple of {dimension} floats, found {queries.Length}", nameof(queries));
 
-        // A sum, because rows that are spread at random need as large a share of each segment as if it were alone.
+        // Budgets add up: with randomly distributed rows, each segment must be probed as deeply as if it were alone.
         double budget = effort * indexes.Select(index => index.RowsOf(0, index.Layout.Lists))
             .Sum(rows => Math.Max(ProbedRowsPerHit * k, Math.Min(ProbedShareMax * rows, ProbedRowsPerRoot * Math.Sqrt(rows))));
         var code = new ResidualCode(layout);

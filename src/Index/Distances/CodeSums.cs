@@ -5,8 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Sums over a query of 16-bit and a row of 8-bit integers, exact whatever the width of the registers. Both are padded with zeros to a
-/// multiple of <see cref="Padding"/>; the encoder keeps the sum within 32 bits.
+/// Distance kernels for an int16 query and an int8 vector, exact at every SIMD width. Both are zero-padded to a multiple of
+/// <see cref="Padding"/>; the quantizer keeps the sum within 32 bits.
 /// </summary>
 internal static unsafe class CodeSums
 {

@@ -63,7 +63,7 @@ internal static class FloatSums<TMetric> where TMetric : struct, IMetric
                 : Vector512.MultiplyAddEstimate(Vector512.LoadUnsafe(in a, i), Vector512.LoadUnsafe(in b, i), s0);
         if (i < n)
         {
-            // The last register overlaps what is already counted; those lanes are masked to zero.
+            // The last load overlaps elements already summed, so those lanes are masked out.
             var fresh = Vector512.GreaterThanOrEqual(Vector512<int>.Indices, Vector512.Create((int)(16 - (n - i)))).AsSingle();
             s1 = TMetric.IsL2 ? AddSquare((Vector512.LoadUnsafe(in a, n - 16) - Vector512.LoadUnsafe(in b, n - 16)) & fresh, s1)
                 : Vector512.MultiplyAddEstimate(Vector512.LoadUnsafe(in a, n - 16) & fresh, Vector512.LoadUnsafe(in b, n - 16) & fresh, s1);

@@ -4,9 +4,8 @@ using System.Runtime.Intrinsics;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Distances from one vector to four rows at once: each value of the query is loaded once, and the four sums are folded together. The same
-/// additions in the same order as <see cref="FloatSums{TMetric}"/>, so the results are bit-identical. Other register widths and dimensions
-/// fall back to four single calls.
+/// Computes the distances to four rows at once, loading each query element only once. It adds in the same order as
+/// <see cref="FloatSums{TMetric}"/>, so the results are bit-identical. Other SIMD widths and dimensions fall back to four calls.
 /// </summary>
 internal static class FourRows<TMetric> where TMetric : struct, IMetric
 {

@@ -19,7 +19,7 @@ public static class InnerProduct
         return float.IsNormal(squared) ? 1f / MathF.Sqrt(squared) : InverseNormOfExtremes(vector);
     }
 
-    /// <summary>Where the squared length is too large or too small for a float, the length may still be one.</summary>
+    /// <summary>Uses doubles: the norm may fit in a float even if its square does not.</summary>
     private static float InverseNormOfExtremes(ReadOnlySpan<float> vector)
     {
         double squared = 0;

@@ -5,8 +5,7 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Sums over the lanes of a register in one fixed order, halves first and then (0+2)+(1+3), so that four sums taken together have the same
-/// bits as four taken one by one.
+/// Horizontal SIMD sums in a fixed order, halves first and then (0+2)+(1+3), so that batched and single sums are bit-identical.
 /// </summary>
 internal static class Lanes
 {
@@ -23,7 +22,7 @@ internal static class Lanes
         return folded.ToScalar() + folded.GetElement(1);
     }
 
-    /// <summary>The four sums; wants SSE, which every machine with 512-bit registers has.</summary>
+    /// <summary>Requires SSE, which every CPU with 512-bit registers has.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<float> Sum4(Vector512<float> a, Vector512<float> b, Vector512<float> c, Vector512<float> d)
     {
@@ -32,7 +31,6 @@ internal static class Lanes
         return Sse.MoveLowToHigh(ab, cd) + Sse.MoveHighToLow(cd, ab);
     }
 
-    /// <summary>The four sums of integers.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<int> Sum4(Vector512<int> a, Vector512<int> b, Vector512<int> c, Vector512<int> d)
     {

@@ -1,6 +1,6 @@
 namespace MiniMilvus.Index.Distances;
 
-/// <summary>A metric as a type, so that loops are compiled once per metric and no call in them is virtual.</summary>
+/// <summary>A metric as a type parameter, so that the JIT specializes each loop without virtual calls.</summary>
 internal interface IMetric
 {
     /// <summary>True where a row's raw value must be multiplied by its inverse norm.</summary>

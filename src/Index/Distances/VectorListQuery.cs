@@ -6,8 +6,8 @@ using MiniMilvus.Core.Schema;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// A list of query vectors, to be measured against the lists of rows. By MaxSim each query vector takes the nearest vector of the row,
-/// and the score is their sum. A row's vectors are read once, four at a time, for all of the query's.
+/// A multi-vector query scored by MaxSim: each query vector is matched with the row's nearest vector, and the scores are summed. A row's
+/// vectors are read only once, four at a time.
 /// </summary>
 public sealed class VectorListQuery
 {
@@ -15,8 +15,7 @@ public sealed class VectorListQuery
     private readonly VectorSpace _space;
     private readonly float[] _vectors;
 
-    /// <param name="space">In which two vectors are compared.</param>
-    /// <param name="vectors">One after the other.</param>
+    /// <param name="vectors">The query vectors, concatenated.</param>
     public VectorListQuery(VectorSpace space, ReadOnlySpan<float> vectors)
     {
         (_space, _vectors) = (space, new float[vectors.Length]);
@@ -27,7 +26,7 @@ public sealed class VectorListQuery
     /// <summary>How many vectors the query has.</summary>
     public int Count => _vectors.Length / _space.Dimension;
 
-    /// <summary>The score as users see it; NaN for an empty list.</summary>
+    /// <summary>The reported score; NaN for an empty list.</summary>
     public float MaxSim(ReadOnlySpan<float> list)
     {
         Span<Vector128<float>> nearest = Count <= OnStackMax ? stackalloc Vector128<float>[Count] : new Vector128<float>[Count];

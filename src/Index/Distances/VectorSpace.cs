@@ -4,9 +4,9 @@ using MiniMilvus.Core.Schema;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// A metric and a dimension. Inside this project every metric is a <em>distance</em>, smaller is closer: L2 squared as it is,
-/// inner product and cosine negated. <see cref="Score"/> turns a distance into what Milvus reports. Negation is exact, so no
-/// precision is lost and the order of scores is the order of distances.
+/// A metric and a dimension. Internally every metric is a <em>distance</em>, where smaller is closer: squared L2, or the negated inner
+/// product or cosine. <see cref="Score"/> converts a distance to the score that Milvus reports. Negation is exact, so it preserves
+/// precision and ranking.
 /// </summary>
 public readonly record struct VectorSpace
 {
@@ -33,9 +33,7 @@ public readonly record struct VectorSpace
     /// <summary>True where a larger reported score is better (IP, COSINE); false for L2.</summary>
     public bool LargerScoreIsBetter => Metric != MetricType.L2;
 
-    /// <summary>
-    /// The internal distance (smaller is closer) of two raw vectors. The slow, general way: norms are computed on the spot.
-    /// </summary>
+    /// <summary>The internal distance between two raw vectors. Slow for cosine, because it computes both norms.</summary>
     public float Distance(ReadOnlySpan<float> a, ReadOnlySpan<float> b) => Metric switch
     {
         MetricType.L2 => L2Squared.Compute(a, b),
@@ -47,7 +45,7 @@ public readonly record struct VectorSpace
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float Score(float distance) => Metric == MetricType.L2 ? distance : 0f - distance;
 
-    /// <summary>The internal distance behind a reported score: the inverse of <see cref="Score"/>, for radii given by callers.</summary>
+    /// <summary>The inverse of <see cref="Score"/>, used for the radius of a range search.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float DistanceOfScore(float score) => Metric == MetricType.L2 ? score : 0f - score;
 

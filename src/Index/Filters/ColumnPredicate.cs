@@ -7,9 +7,12 @@ using MiniMilvus.Index.Values;
 namespace MiniMilvus.Index.Filters;
 
 /// <summary>
-/// A filter compiled to work on columns: it yields a bitmap of the rows for which the filter is true. Negations are pushed down to the
-/// leaves, so that unknown (null) never has to be carried: a leaf says "surely true" or "surely false" of a row. Immutable and shared by
-/// threads.
+/// A filter compiled for columnar evaluation. It yields a bitmap of the matching rows. Negations are pushed down to the leaves, so one bit
+/// per row suffices for three-valued logic: unknown (null) never sets a bit. Immutable and thread-safe.
+/// <code>
+/// not (a == 1 or b == 2)  →  AND ─┬─ a == 1 is false   1101
+///                           0101  └─ b == 2 is false   0111
+/// </code>
 /// </summary>
 public sealed class ColumnPredicate
 {
@@ -19,33 +22,26 @@ public sealed class ColumnPredicate
     private ColumnPredicate(FilterExpression filter) =>
         (_filter, _root) = (filter, PredicateCompiler.Compile(filter, isNegated: false));
 
-    /// <summary>
-    /// Compiles a checked filter. The fields are found in a batch by their ids; a batch without the column has nulls there.
-    /// </summary>
+    /// <summary>Compiles a validated filter. Columns are looked up by field id; a missing one reads as null or the default value.</summary>
     public static ColumnPredicate Compile(FilterExpression filter) => new(filter);
 
-    /// <summary>One row in so many: to pick more costs as much as to scan all.</summary>
+    /// <summary>If more than one row in this many is a candidate, a full scan is as cheap.</summary>
     private const int FewRows = 16;
 
     /// <summary>Index lookups cannot be cancelled, so a filter that needs more per segment scans the rows.</summary>
     private const int LookupsMax = 1024;
 
-    /// <summary>Words that hold one bit for each of so many rows.</summary>
+    /// <summary>The number of 64-bit words in a bitmap of the rows.</summary>
     public static int WordsFor(int rows) => (int)((rows + 63L) >> 6);
 
-    /// <summary>
-    /// Writes one bit a row for the first <paramref name="rows"/> rows of the columns into exactly <see cref="WordsFor"/> words; bits past
-    /// the rows are zero.
-    /// </summary>
+    /// <summary>Evaluates the first <paramref name="rows"/> rows into exactly <see cref="WordsFor"/> words. Unused bits are zero.</summary>
     public void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, CancellationToken cancellationToken = default) =>
         Evaluate(columns, rows, into, 0, 0, null, default, cancellationToken);
 
-    /// <summary>
-    /// The rows of a segment that may pass, when indexes by value know that these are few: the others need no look. Else null.
-    /// </summary>
+    /// <summary>The candidate rows according to the scalar indexes, or null if these are not selective enough.</summary>
     public BitSet? FindFew(FindValues find, int rows) => Find(find, rows)?.Of(rows);
 
-    /// <summary>About how many these are.</summary>
+    /// <summary>Estimates the number of candidate rows.</summary>
     public long? CountFew(FindValues find, int rows) => Find(find, rows)?.CountOf(rows);
 
     private FoundRows? Find(FindValues find, int rows)
@@ -54,11 +50,10 @@ public sealed class ColumnPredicate
         return FilterRows.Find(_filter, (of, range) => ++lookups <= LookupsMax ? find(of, range) : null, rows, rows / FewRows);
     }
 
-    /// <summary>The same for a part of a segment.</summary>
-    /// <param name="seed">Another chooses other rows for random_sample.</param>
-    /// <param name="firstRow">The number of the first row in the segment.</param>
-    /// <param name="words">What an index knows of the texts.</param>
-    /// <param name="picked">The rows to look at, so many; empty = the first ones.</param>
+    /// <param name="seed">The seed for random_sample.</param>
+    /// <param name="firstRow">The batch's offset in the segment.</param>
+    /// <param name="words">Cached text index lookups.</param>
+    /// <param name="picked">The rows to evaluate; if empty, the leading rows.</param>
     internal void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, ulong seed, int firstRow, KnownWords? words,
         ReadOnlyMemory<int> picked, CancellationToken cancellationToken)
     {
@@ -73,7 +68,7 @@ public sealed class ColumnPredicate
     }
 }
 
-/// <summary>The columns of a run of rows, as predicates see them.</summary>
+/// <summary>The input of a predicate: the columns of consecutive rows.</summary>
 internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, CancellationToken stop)
 {
     // The picked rows of each column, copied once however often the filter names the field.
@@ -85,13 +80,13 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
 
     public ulong Seed { get; init; }
 
-    /// <summary>The number of the run's first row in the segment.</summary>
+    /// <summary>The batch's offset in the segment.</summary>
     public int FirstRow { get; init; }
 
-    /// <summary>What an index knows of the texts; null where there is none.</summary>
+    /// <summary>Null if there is no text index.</summary>
     public KnownWords? Words { get; init; }
 
-    /// <summary>The rows that it has of the run's; empty = the first ones.</summary>
+    /// <summary>The selection vector; if empty, the leading rows are selected.</summary>
     public ReadOnlyMemory<int> Picked
     {
         get;

@@ -4,15 +4,12 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>
-/// A test of one field that has a default value: rows without a value, which are older than the field, pass as the default does.
-/// </summary>
+/// <summary>Applies a field's default value to rows that predate the field.</summary>
 internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : PredicateNode
 {
     // Computed on first use, when the request's token is known.
     private StrongBox<bool>? _holds;
 
-    /// <summary>The test itself where a field has no default value.</summary>
     public static PredicateNode Over(FieldSchema field, PredicateNode test) =>
         field.DefaultValueJson is null ? test : new DefaultValueNode(field, test);
 

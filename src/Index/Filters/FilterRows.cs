@@ -5,21 +5,21 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Asks an index by value; null where there is none of it.</summary>
+/// <summary>Looks up a range in a scalar index. Returns null if the value is not indexed.</summary>
 public delegate FoundRows? FindValues(IndexedValue of, ValueRange range);
 
 /// <summary>
-/// Which rows a filter may pass, as far as indexes by value can tell: the filter is evaluated on these alone. It finds more rows than pass,
-/// never fewer, so whatever it does not know costs time and changes no answer.
+/// Uses scalar indexes to narrow a filter to candidate rows, on which it is then evaluated. The candidates are a superset of the matches,
+/// so an unsupported condition costs time but never changes the result.
 /// </summary>
 internal static class FilterRows
 {
-    /// <summary>More constants than this are not looked up one by one: some milliseconds in ten million rows.</summary>
+    /// <summary>Longer lists are not looked up. This many lookups take a few milliseconds on ten million rows.</summary>
     private const int ConstantsMax = 64;
 
-    /// <summary>Null = it may be any.</summary>
-    /// <param name="rows">Of the segment.</param>
-    /// <param name="most">More rows than this are not worth it.</param>
+    /// <summary>Returns null if any row may match.</summary>
+    /// <param name="rows">The segment's row count.</param>
+    /// <param name="most">With more candidates than this, a scan is cheaper.</param>
     public static FoundRows? Find(FilterExpression filter, FindValues find, int rows, long most)
     {
         FoundRows? found = filter switch
@@ -53,7 +53,7 @@ internal static class FilterRows
 
     private static FoundRows? Least(IEnumerable<FoundRows?> parts, int rows) => parts.OfType<FoundRows>().MinBy(f => f.CountOf(rows));
 
-    /// <summary>What any of them finds, if all can tell.</summary>
+    /// <summary>The union, or null if any part is null.</summary>
     private static FoundRows? All(IEnumerable<FoundRows?> parts)
     {
         var found = new List<FoundRows>();

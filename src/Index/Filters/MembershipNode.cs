@@ -4,7 +4,7 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>A list of constants made ready for many look-ups, with the equality of <see cref="FilterValue.AreEqual"/>.</summary>
+/// <summary>A hash set of constants, with the equality of <see cref="FilterValue.AreEqual"/>.</summary>
 internal sealed class ConstantSet
 {
     private readonly HashSet<long> _integers = [];
@@ -36,7 +36,7 @@ internal sealed class ConstantSet
 
     public bool Contains(in FilterValue value) => value.Kind switch
     {
-        // Several integers beyond 2^53 are rounded to one double: it must be the integer itself.
+        // Beyond 2^53, several integers round to the same double, so require exact equality.
         FilterValueKind.Int => _integers.Contains(value.Int)
             || (_floats.Count > 0 && _floats.Contains(value.Number) && FilterValue.AreEqual(value, FilterValue.Of(value.Number))),
         // The same holds for the exact result of an overflow.
@@ -52,7 +52,7 @@ internal sealed class ConstantSet
         value == Math.Floor(value) && value is >= -9223372036854775808.0 and < 9223372036854775808.0 && _integers.Contains((long)value);
 }
 
-/// <summary>An integer column in a list of integers.</summary>
+/// <summary>Evaluates IN on an integer column.</summary>
 internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool isNegated) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -84,7 +84,7 @@ internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool is
     }
 }
 
-/// <summary>A VarChar column against a test of one string: comparison, membership, LIKE.</summary>
+/// <summary>Evaluates a comparison, IN or LIKE on a VarChar column.</summary>
 internal sealed class TextNode(Core.FieldId field, Func<string, CancellationToken, bool> test, bool isNegated) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)

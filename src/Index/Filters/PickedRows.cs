@@ -4,18 +4,17 @@ using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Evaluates a predicate on few rows of a segment, run after run: it costs what these cost. One owner, used once.</summary>
-/// <param name="predicate">What is asked.</param>
-/// <param name="few">The rows to look at; those that do not pass are taken out.</param>
-/// <param name="seed">Another chooses other rows for random_sample.</param>
-/// <param name="find">Asks an index for the words of texts, see <see cref="FindWords"/>.</param>
+/// <summary>Evaluates a predicate on candidate rows only, batch by batch. Single-use and not thread-safe.</summary>
+/// <param name="few">The candidates. Rows that do not match are cleared.</param>
+/// <param name="seed">The seed for random_sample.</param>
+/// <param name="find">The text index lookup, if any.</param>
 public sealed class PickedRows(ColumnPredicate predicate, BitSet few, ulong seed, FindWords? find)
 {
     private readonly KnownWords? _known = find is null ? null : new KnownWords(find);
     private int[] _rows = new int[64];
     private ulong[] _passing = new ulong[1];
 
-    /// <summary>Looks at those of a run.</summary>
+    /// <summary>Tests the candidates in one batch.</summary>
     public void Test(ImmutableArray<Column> columns, int firstRow, int rows, CancellationToken cancellationToken)
     {
         int count = 0, end = firstRow + rows;

@@ -5,11 +5,9 @@ using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Collects a predicate's answers for batch after batch into the bitmap of a whole segment. One owner, used once.</summary>
-/// <param name="predicate">What is asked.</param>
-/// <param name="rowsMax">Rows at most.</param>
-/// <param name="seed">Another chooses other rows for random_sample.</param>
-/// <param name="find">Asks an index for the words of texts, see <see cref="FindWords"/>.</param>
+/// <summary>Builds a segment's bitmap of matching rows, batch by batch. Single-use and not thread-safe.</summary>
+/// <param name="seed">The seed for random_sample.</param>
+/// <param name="find">The text index lookup, if any.</param>
 public sealed class PredicateBitmap(ColumnPredicate predicate, int rowsMax, ulong seed = 0, FindWords? find = null)
 {
     private readonly KnownWords? _known = find is null ? null : new KnownWords(find);
@@ -18,7 +16,7 @@ public sealed class PredicateBitmap(ColumnPredicate predicate, int rowsMax, ulon
     /// <summary>Rows appended so far.</summary>
     public int Rows { get; private set; }
 
-    /// <summary>Evaluates the first rows of the columns and puts their bits behind those of earlier batches.</summary>
+    /// <summary>Evaluates the leading rows of the columns and appends their bits.</summary>
     public void Append(ImmutableArray<Column> columns, int rows, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(rows, rowsMax - Rows);
@@ -36,7 +34,7 @@ public sealed class PredicateBitmap(ColumnPredicate predicate, int rowsMax, ulon
             {
                 _words[at + i] |= bits[i] << shift;
                 ulong carry = bits[i] >> (64 - shift);
-                // Bits past the last row are zero, so a carry beyond the last word is, too.
+                // Bits past the last row are zero, so nothing carries beyond the last word.
                 if (carry != 0) _words[at + i + 1] |= carry;
             }
 

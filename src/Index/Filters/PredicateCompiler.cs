@@ -52,7 +52,7 @@ internal static class PredicateCompiler
             new ScalarCompareNode<int>(field.Id, op, (int)value.Int, isNegated),
         DataType.Int64 when value.Kind == FilterValueKind.Int => new ScalarCompareNode<long>(field.Id, op, value.Int, isNegated),
         DataType.Float when value.IsNumber => new ScalarCompareNode<float>(field.Id, op, (float)value.Number, isNegated),
-        // An integer that is no double is compared as it is.
+        // An integer with no exact double takes the slow path.
         DataType.Double when value.IsNumber && FilterValue.AreEqual(value, FilterValue.Of(value.Number)) =>
             new ScalarCompareNode<double>(field.Id, op, value.Number, isNegated),
         DataType.VarChar or DataType.String when value.Kind == FilterValueKind.Text =>

@@ -5,19 +5,18 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>A part of a predicate. It overwrites every word; bits past the rows are zero.</summary>
+/// <summary>A node of a compiled filter. It overwrites every output word; unused bits are zero.</summary>
 internal abstract class PredicateNode
 {
     public abstract void Evaluate(in ColumnBatch batch, Span<ulong> into);
 
-    /// <summary>Sets the bits of all rows.</summary>
     protected static void SetAll(Span<ulong> into, int rows)
     {
         into.Fill(ulong.MaxValue);
         Trim(into, rows);
     }
 
-    /// <summary>Inverts if asked, drops the rows that are null and the bits past the rows.</summary>
+    /// <summary>Applies the negation, then clears unused bits and those of null rows.</summary>
     protected static void Finish(Span<ulong> into, int rows, bool isNegated, bool[]? valid)
     {
         if (isNegated)
@@ -38,7 +37,6 @@ internal abstract class PredicateNode
     }
 }
 
-/// <summary>Every row, or none.</summary>
 internal sealed class ConstantNode(bool value) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -48,7 +46,7 @@ internal sealed class ConstantNode(bool value) : PredicateNode
     }
 }
 
-/// <summary>All parts, or any part. Stops early when the rest cannot change the answer.</summary>
+/// <summary>AND or OR. AND short-circuits once no row is left.</summary>
 internal sealed class JoinNode(ImmutableArray<PredicateNode> parts, bool isAnd) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -81,7 +79,7 @@ internal sealed class FieldNullNode(Core.FieldId field, bool isNegated) : Predic
             return;
         }
 
-        // The rows with a value, then inverted if null is what is asked for.
+        // Compute IS NOT NULL, then invert it for IS NULL.
         SetAll(into, batch.Rows);
         Finish(into, batch.Rows, isNegated: false, column.Valid);
         if (!isNegated) Finish(into, batch.Rows, isNegated: true, valid: null);

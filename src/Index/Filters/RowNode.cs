@@ -4,10 +4,10 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Whatever has no loop of its own: operands are bound to the batch once, then asked row by row.</summary>
+/// <summary>The fallback for conditions without a columnar loop: binds the operands once, then evaluates row by row.</summary>
 internal abstract class RowNode(bool isNegated) : PredicateNode
 {
-    /// <summary>The test of a row: null = unknown.</summary>
+    /// <summary>Returns the row test, which yields null for unknown.</summary>
     protected abstract Func<int, bool?> Bind(in ColumnBatch batch);
 
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -80,7 +80,7 @@ internal sealed class StartsWithNode(StartsWithFilter filter, bool isNegated) : 
     }
 }
 
-/// <summary>Whether a JSON path leads to nothing, or to null.</summary>
+/// <summary>Whether the value at a JSON path is missing or null.</summary>
 internal sealed class JsonNullNode(JsonOperand operand, bool isNegated) : RowNode(isNegated)
 {
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
@@ -93,7 +93,7 @@ internal sealed class JsonNullNode(JsonOperand operand, bool isNegated) : RowNod
 internal sealed class ContainsNode(JsonOperand operand, ContainsMode mode, ImmutableArray<FilterValue> values, bool isNegated)
     : RowNode(isNegated)
 {
-    /// <summary>To compare so many pairs costs less than to make a set.</summary>
+    /// <summary>Up to this many comparisons are cheaper than building a set.</summary>
     private const int ComparedMax = 100;
     private readonly ConstantSet _set = new(values);
     private readonly bool _hasArrays = values.Any(v => v.Kind == FilterValueKind.Array);

@@ -4,12 +4,12 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>An operand bound to the columns of a batch: yields the value of a row, null where there is none.</summary>
+/// <summary>An operand bound to the columns of a batch.</summary>
 internal abstract class RowOperand
 {
     public abstract FilterValue At(int row);
 
-    /// <param name="isSingle">Computes with 32 bits.</param>
+    /// <param name="isSingle">Computes in single precision.</param>
     /// <param name="withArrays">Yields a JSON array as a value that can be compared.</param>
     public static RowOperand Bind(
         FilterOperand operand, in ColumnBatch batch, bool isSingle = false, bool withArrays = false) => operand switch
@@ -36,7 +36,7 @@ internal abstract class RowOperand
         return column is null ? new ConstantValue(missing) : new ColumnValueOr(column, missing);
     }
 
-    /// <summary>As a Float field holds it: 0.1f is not 0.1.</summary>
+    /// <summary>Rounds to the precision of a Float field: 0.1f is not 0.1.</summary>
     public static FilterValue Single(FilterValue value) => value.IsNumber ? FilterValue.Of((double)(float)value.Number) : value;
 
     private sealed class ConstantValue(FilterValue value) : RowOperand
@@ -49,13 +49,13 @@ internal abstract class RowOperand
         public override FilterValue At(int row) => column.ValueAt(row);
     }
 
-    /// <param name="missing">The field's default value: rows without one are older than the field.</param>
+    /// <param name="missing">The default value, for rows that predate the field.</param>
     private sealed class ColumnValueOr(Column column, FilterValue missing) : RowOperand
     {
         public override FilterValue At(int row) => column.IsNull(row) ? missing : column.ValueAt(row);
     }
 
-    /// <param name="absent">What an array has behind its end is equal and unequal to nothing, as in Milvus.</param>
+    /// <param name="absent">The value of a missing path. An out-of-range array element fails both == and !=, as in Milvus.</param>
     private sealed class JsonValue(JsonColumn column, JsonPath path, FilterValue absent, bool withArrays) : RowOperand
     {
         public override FilterValue At(int row)

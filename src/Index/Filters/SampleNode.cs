@@ -1,6 +1,6 @@
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>About a share of the rows, chosen anew for each seed.</summary>
+/// <summary>Bernoulli sampling of rows, determined by the seed.</summary>
 internal sealed class SampleNode(double share) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)

@@ -7,7 +7,7 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>A numeric column against a constant of its type: 256 bits at a time, one bit a row out.</summary>
+/// <summary>Compares a numeric column with a constant of the same type, using 256-bit SIMD.</summary>
 internal sealed class ScalarCompareNode<T>(Core.FieldId field, CompareOperator op, T constant, bool isNegated) : PredicateNode
     where T : unmanaged, INumber<T>
 {

@@ -6,12 +6,12 @@ using MiniMilvus.Index.Bitmaps;
 namespace MiniMilvus.Index.Filters;
 
 /// <summary>
-/// The rows, from the first on, whose texts have enough of the words, as an index knows them. It may know fewer rows than there are; null
-/// when it does not know the field.
+/// Looks up the rows that contain enough query tokens in a text index. The bitmap may cover only a prefix of the segment. Returns null if
+/// the field is not indexed.
 /// </summary>
 public delegate BitSet? FindWords(FieldId field, TextQuery query);
 
-/// <summary>Asks an index once for each part of a predicate, however many batches there are. One owner.</summary>
+/// <summary>Caches text index lookups across batches. Not thread-safe.</summary>
 internal sealed class KnownWords(FindWords find)
 {
     /// <summary>32 MiB of bitmaps. Further conditions read the texts instead.</summary>
@@ -29,7 +29,7 @@ internal sealed class KnownWords(FindWords find)
     }
 }
 
-/// <summary>Whether a text has some words, or a phrase. Texts that no index knows are read.</summary>
+/// <summary>Evaluates text_match or phrase_match. Unindexed rows are scanned.</summary>
 internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -61,10 +61,10 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
         Finish(into, batch.Rows, isNegated, column.Valid);
     }
 
-    /// <summary>Null where the index does not know the row.</summary>
+    /// <summary>Null if the row is not indexed.</summary>
     private static bool? IsFound(BitSet? found, int row) => found is not null && row < found.Length ? found.Get(row) : null;
 
-    /// <summary>The next row of the batch that was found.</summary>
+    /// <summary>The next match, relative to the batch.</summary>
     private static int Next(BitSet found, int firstRow, int from = 0) =>
         found.NextSet(firstRow + from) is >= 0 and var row ? row - firstRow : int.MaxValue;
 }

@@ -12,16 +12,21 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Ivf;
 
 /// <summary>
-/// Rows in lists, each around a centre (Jégou, Douze, Schmid 2011; Milvus: IVF_FLAT), searched where they lie: in an array or in a file
-/// mapped into memory. A search scans the lists whose centres are nearest. Opening checks every number that it relies on and copies
-/// nothing. The bytes must not change while the lists live.
+/// An inverted file index (Jégou, Douze, Schmid 2011; Milvus: IVF_FLAT). Each vector is stored in the list of its nearest centroid, and a
+/// search probes only the lists nearest to the query.
+/// <code>
+/// query ─┬─► centroid 0: rows 2 5 9 ─┬─► top k
+///        └─► centroid 1: rows 0 4 7 ─┘
+///            centroid 2: rows 1 3 6 8    (not probed)
+/// </code>
+/// The bytes, an array or a memory-mapped file, are validated on opening and searched in place. They must not change.
 /// </summary>
 public sealed class InvertedLists : VectorIndex
 {
-    /// <summary>What Milvus scans when it is not told how many.</summary>
+    /// <summary>The default nprobe of Milvus.</summary>
     private const int ProbesDefault = 8;
 
-    /// <summary>Where there are many lists, one of so many at least.</summary>
+    /// <summary>By default, at least one list in this many is probed.</summary>
     private const int ListsPerProbe = 16;
 
     private readonly ReadOnlyMemory<byte> _bytes;
@@ -33,19 +38,16 @@ public sealed class InvertedLists : VectorIndex
     /// <inheritdoc/>
     public override int Count => _layout.Rows;
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of lists.</summary>
     public int Lists => _layout.Lists;
 
     /// <inheritdoc/>
     public override long MemoryBytes => _layout.TotalBytes;
 
-    /// <summary>Whether bytes begin as inverted lists do.</summary>
+    /// <summary>Whether the bytes start with this format's magic number.</summary>
     public static bool IsInvertedLists(ReadOnlySpan<byte> bytes) => bytes.StartsWith(ListsLayout.Magic);
 
-    /// <summary>
-    /// Opens the lists of exactly the rows of the source, or says with an <see cref="InvalidDataException"/> what was expected and what was
-    /// found.
-    /// </summary>
+    /// <summary>Opens an index of the source's rows. Damage or a mismatch throws <see cref="InvalidDataException"/>.</summary>
     public static InvertedLists Open(ReadOnlyMemory<byte> bytes, VectorSource source)
     {
         ListsLayout layout = ListsLayout.Parse(bytes.Span);
@@ -55,10 +57,7 @@ public sealed class InvertedLists : VectorIndex
         return new InvertedLists(source, bytes, layout);
     }
 
-    /// <summary>
-    /// As <see cref="VectorIndex.Search"/>. Scans the lists asked for, and more of them where a filter or a range asks for it
-    /// (<see cref="ProbeEffort"/>).
-    /// </summary>
+    /// <summary>Probes the requested number of lists, or more for a filtered or range search (<see cref="ProbeEffort"/>).</summary>
     public override int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
@@ -93,7 +92,7 @@ public sealed class InvertedLists : VectorIndex
         }
     }
 
-    /// <summary>About how many rows a search looks at.</summary>
+    /// <summary>Estimates how many rows a search scans.</summary>
     /// <param name="probes">As in <see cref="IndexSearch.Probes"/>.</param>
     public int RowsOf(int probes) => (int)((long)Count * ProbesOf(probes) / Lists);
 
@@ -122,7 +121,7 @@ public sealed class InvertedLists : VectorIndex
         where TCentres : struct, IMetric
         where TFilter : struct, IRowFilter
     {
-        using MemoryHandle pin = _bytes.Pin(); // A mapping stays until this search has ended.
+        using MemoryHandle pin = _bytes.Pin(); // Keeps the file mapped during the search.
         ReadOnlySpan<byte> bytes = _bytes.Span;
         int dimension = _layout.Dimension;
         ReadOnlySpan<int> starts = ListsLayout.Section<int>(bytes, _layout.StartsAt, Lists + 1);
@@ -135,7 +134,7 @@ public sealed class InvertedLists : VectorIndex
         while (!effort.IsEnough(heap.Count) && order.TryNext(out int list))
         {
             (int from, int to) = (starts[list], starts[list + 1]);
-            if (from == to) continue; // It is none of those that are asked for.
+            if (from == to) continue; // An empty list does not count as a probe.
             int measured = Offer(measure, rows, from, to, filter, farthest, ref heap, out bool hasFound);
             effort.Add(to - from, measured, hasFound);
             stats.Hops++;
@@ -145,7 +144,7 @@ public sealed class InvertedLists : VectorIndex
         stats.DistanceComputations += Lists;
     }
 
-    /// <summary>Offers the allowed rows of a list, and returns how many they are.</summary>
+    /// <summary>Offers the allowed rows of a list to the heap and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int Offer<TMetric, TFilter>(
         in Measure<ContiguousRows, TMetric> measure, ReadOnlySpan<int> rows, int from, int to, TFilter filter, float farthest,

@@ -2,22 +2,22 @@ using MiniMilvus.Core.Catalog;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>How inverted lists are made (Milvus: IVF_FLAT).</summary>
+/// <summary>Build parameters of an IVF_FLAT index.</summary>
 public sealed record IvfOptions
 {
-    /// <summary>The most that Milvus takes.</summary>
+    /// <summary>The largest nlist that Milvus accepts.</summary>
     public const int ListsMax = 65536;
 
-    /// <summary>Fewer rows tell nothing about where the centre of a list should lie.</summary>
+    /// <summary>Fewer rows are not enough to train a centroid.</summary>
     private const int RowsPerListMin = 40;
 
-    /// <summary>Lists that rows are shared out to (Milvus: nlist), 1..65536; fewer where they would be too short.</summary>
+    /// <summary>The number of lists (Milvus: nlist), 1..65536. It is reduced for small segments.</summary>
     public int Lists { get; init; } = 128;
 
-    /// <summary>Seed of what chooses the rows that centres begin at. The same seed and rows give the same lists, byte for byte.</summary>
+    /// <summary>Seeds the initial centroids. The same seed and rows give a byte-identical index.</summary>
     public ulong Seed { get; init; } = 0x9E37_79B9_7F4A_7C15;
 
-    /// <summary>What an index asks for: nlist as given, else the default.</summary>
+    /// <summary>The options of an index definition, with defaults filled in.</summary>
     public static IvfOptions Of(IndexKind kind)
     {
         var options = new IvfOptions();

@@ -7,15 +7,15 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Ivf;
 
 /// <summary>
-/// Centres by k-means (Lloyd 1982), trained on a part of the rows. For IP and COSINE they have length 1, as the clusters are directions
-/// (Dhillon and Modha 2001). What comes out depends on rows, number and seed, not on how many workers share it.
+/// Trains centroids by k-means (Lloyd 1982) on a sample of the rows. For IP and COSINE they are normalized (spherical k-means, Dhillon and
+/// Modha 2001). The result does not depend on the number of workers.
 /// </summary>
 internal sealed class KMeans
 {
     private const int Rounds = 10;
     private const int RowsPerCentre = 64;
 
-    /// <summary>How far the halves of a divided cluster begin from its centre, on the way to its farthest row.</summary>
+    /// <summary>How far a split moves each centroid, as a fraction of the distance to the farthest row.</summary>
     private const float Apart = 1f / 8;
 
     private readonly VectorSource _source;
@@ -34,14 +34,14 @@ internal sealed class KMeans
         var random = new Random((int)(seed ^ seed >> 32));
         for (int centre = 0; centre < centres && _sample.Count > 0; centre++)
         {
-            // One from each stretch of the rows: they may have come in some order.
+            // Stratified sampling, because the rows may be sorted.
             int low = (int)((long)centre * _sample.Count / centres), high = (int)((centre + 1L) * _sample.Count / centres);
             source.Row(_sample.Row(random.Next(low, Math.Max(low + 1, high)))).CopyTo(Centre(centre));
             Direct(Centre(centre));
         }
     }
 
-    /// <returns>One centre after the other.</returns>
+    /// <returns>The centroids, concatenated.</returns>
     public static async Task<float[]> TrainAsync(
         VectorSource source, int centres, ulong seed, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
@@ -59,7 +59,7 @@ internal sealed class KMeans
 
     private Span<float> Centre(int centre) => _centres.AsSpan(centre * _dimension, _dimension);
 
-    /// <summary>Moves some centres into the middle of their rows. Each is summed by one worker, in the order of rows.</summary>
+    /// <summary>Moves each centroid to its cluster's mean. One worker sums it in row order, for determinism.</summary>
     private void Move(int from, int to)
     {
         var sums = new float[(to - from) * _dimension];
@@ -80,13 +80,13 @@ internal sealed class KMeans
         for (int centre = from; centre < to; centre++)
         {
             Span<float> sum = sums.AsSpan((centre - from) * _dimension, _dimension);
-            if (_rowsOf[centre] == 0 || !float.IsFinite(TensorPrimitives.Sum<float>(sum))) continue; // It stays where it is.
+            if (_rowsOf[centre] == 0 || !float.IsFinite(TensorPrimitives.Sum<float>(sum))) continue; // Keep the old centroid.
             TensorPrimitives.Divide(sum, _rowsOf[centre], Centre(centre));
             Direct(Centre(centre));
         }
     }
 
-    /// <summary>Gives centres without rows a half of one of the largest clusters each, cut across the way to its farthest row.</summary>
+    /// <summary>Refills each empty cluster by splitting one of the largest along the direction of its farthest row.</summary>
     private void Fill()
     {
         int[] largest = [.. Enumerable.Range(0, _rowsOf.Length).OrderByDescending(centre => _rowsOf[centre])];
@@ -95,7 +95,7 @@ internal sealed class KMeans
         float[] way = new float[_dimension];
         for (int next = 0, empty = largest.Length - 1; next < empty && _rowsOf[largest[empty]] == 0; next++)
         {
-            if (farthest[largest[next]] is not (>= 0 and var row)) continue; // copies of one row
+            if (farthest[largest[next]] is not (>= 0 and var row)) continue; // All rows are duplicates.
             Span<float> left = Centre(largest[next]), right = Centre(largest[empty--]);
             _ = DistanceTo(row, left, way);
             TensorPrimitives.MultiplyAdd(way, -Apart, left, right);
@@ -105,7 +105,7 @@ internal sealed class KMeans
         }
     }
 
-    /// <summary>Of each cluster the row that is farthest from its centre; −1 where all are as good as there.</summary>
+    /// <summary>The row farthest from each centroid; −1 if all rows nearly coincide with it.</summary>
     private int[] FindFarthest()
     {
         int[] farthest = new int[_rowsOf.Length];

@@ -6,7 +6,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>Lists from the nearest centre on, one at a time: a heap of all, for few of them are asked for.</summary>
+/// <summary>Yields lists by centroid distance. A heap is cheaper than sorting, since few lists are probed.</summary>
 internal struct ListOrder : IDisposable
 {
     private readonly ulong[] _heap;

@@ -4,18 +4,15 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>Makes inverted lists: finds the centres, gives each row to the nearest, and lays the rows of a list side by side.</summary>
+/// <summary>Builds an IVF index: trains centroids, assigns each row to the nearest, and stores each list contiguously.</summary>
 public static class ListsBuilder
 {
     /// <summary>
-    /// The bytes of the lists of all rows that the source has. They depend on rows, options and seed, not on the number of workers. When it
-    /// returns or throws, nothing reads the source any more.
+    /// Returns the encoded index, which does not depend on the number of workers. The source must not change during the build, and is no
+    /// longer read once the task completes or fails.
     /// </summary>
-    /// <param name="source">Its rows do not change meanwhile.</param>
-    /// <param name="options">How many lists.</param>
-    /// <param name="pool">Where the work is done.</param>
-    /// <param name="workers">How much of it is asked for at once; at least 1.</param>
-    /// <param name="cancellationToken">Seen between a few rows.</param>
+    /// <param name="workers">The degree of parallelism, at least 1.</param>
+    /// <param name="cancellationToken">Checked every few rows.</param>
     public static async Task<byte[]> BuildAsync(
         VectorSource source, IvfOptions options, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
@@ -40,7 +37,7 @@ public static class ListsBuilder
         foreach (int list in listOf) starts[list + 1]++;
         for (int list = 0; list < layout.Lists; list++) starts[list + 1] += starts[list];
         int[] next = starts.ToArray();
-        for (int row = 0; row < listOf.Length; row++) rows[next[listOf[row]]++] = row; // in a list they keep their order
+        for (int row = 0; row < listOf.Length; row++) rows[next[listOf[row]]++] = row; // Stable counting sort.
         int dimension = layout.Dimension;
         Span<float> vectors = ListsLayout.Section<float>(bytes.AsSpan(), layout.VectorsAt, layout.Rows * dimension);
         Span<float> norms = ListsLayout.Section<float>(bytes.AsSpan(), layout.NormsAt, layout.HasNorms ? layout.Rows : 0);

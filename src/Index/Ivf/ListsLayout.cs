@@ -7,7 +7,7 @@ using MiniMilvus.Index.Sealed;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>The header of inverted lists (docs/formats/lists.md), and where each section begins: at a multiple of 64 bytes.</summary>
+/// <summary>The header and 64-byte-aligned section offsets of an IVF index (docs/formats/lists.md).</summary>
 internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, int Lists)
 {
     public const int HeaderBytes = 64;
@@ -33,7 +33,7 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         BinaryPrimitives.WriteInt64LittleEndian(header[32..], TotalBytes);
     }
 
-    /// <summary>Reads a header and checks every number that a search follows without asking.</summary>
+    /// <summary>Parses the header and validates every offset and row number that a search uses unchecked.</summary>
     public static ListsLayout Parse(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith(Magic))
@@ -52,12 +52,10 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         return layout;
     }
 
-    /// <summary>A section of whole numbers or floats.</summary>
     public static ReadOnlySpan<T> Section<T>(ReadOnlySpan<byte> bytes, long at, int count)
         where T : struct =>
         MemoryMarshal.Cast<byte, T>(bytes[(int)at..])[..count];
 
-    /// <summary>The same, to be written.</summary>
     public static Span<T> Section<T>(Span<byte> bytes, long at, int count)
         where T : struct =>
         MemoryMarshal.Cast<byte, T>(bytes[(int)at..])[..count];

@@ -5,24 +5,21 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>
-/// Finds the nearest centre of some rows of a source, one of each stretch of it: for training a part, in the end all. Workers share the
-/// rows.
-/// </summary>
+/// <summary>Assigns rows to their nearest centroids in parallel: a stratified sample for training, or all rows.</summary>
 internal sealed class NearestCentre(VectorSource source, int count)
 {
-    /// <summary>Rows that are compared together, so that centres are read from a near cache. A multiple of four.</summary>
+    /// <summary>Rows are compared in tiles so that centroids stay in the CPU cache. A multiple of four.</summary>
     private const int TileRows = 16;
 
     private readonly int[] _centreOf = new int[count];
     private int _next;
 
-    /// <summary>Per row looked at its centre.</summary>
+    /// <summary>The centroid of each sampled row.</summary>
     public ReadOnlySpan<int> CentreOf => _centreOf;
 
     public int Count => _centreOf.Length;
 
-    /// <summary>The i-th row that is looked at. Where in its stretch changes from one to the next: rows may have come in turns.</summary>
+    /// <summary>The i-th sampled row. Its offset within the stratum varies, in case the data is periodic.</summary>
     public int Row(int i)
     {
         long from = (long)i * source.Count / _centreOf.Length, to = (i + 1L) * source.Count / _centreOf.Length;

@@ -7,18 +7,18 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Ivf;
 
 /// <summary>
-/// Centres laid out to be compared with many rows: sixteen side by side, value by value, so that a row's value meets sixteen of them at
-/// once and no sum is taken over the lanes of a register. Works with ‖c‖² / 2 − r·c, which orders centres as their distance does; seen from
-/// among the centres, as it is exact only near its origin.
+/// Centroids transposed in groups of 16, so that each element of a row is multiplied with 16 centroids at once, without horizontal sums.
+/// They are ranked by ‖c‖² / 2 − r·c, which has the same order as the distance. That form loses precision far from the origin, so
+/// coordinates are centered first.
 /// </summary>
 internal sealed class PackedCentres
 {
     private const int Together = 16;
 
-    /// <summary>Centres whose middle is the origin.</summary>
+    /// <summary>The number of centroids sampled to choose the origin.</summary>
     private const int OriginCentres = 31;
 
-    private readonly float[] _values; // negated: what is multiplied is added
+    private readonly float[] _values; // Negated, so the kernel can use multiply-add.
     private readonly float[] _halves;
     private readonly int _dimension;
 
@@ -37,17 +37,15 @@ internal sealed class PackedCentres
             TensorPrimitives.Subtract(centres.Slice(centre * _dimension, _dimension), Origin, from);
             Span<float> to = _values.AsSpan((centre / Together * Together * _dimension) + (centre % Together));
             for (int i = 0; i < from.Length; i++) to[i * Together] = -from[i];
-            // For IP and COSINE centres have one length, and a row's direction alone counts.
+            // For IP and COSINE all centroids have the same norm, so this term is omitted.
             if (space.Metric == MetricType.L2) _halves[centre] = TensorPrimitives.SumOfSquares<float>(from) / 2;
         }
     }
 
-    /// <summary>What rows are compared relative to.</summary>
     public float[] Origin { get; }
 
-    /// <summary>The nearest centres of a few rows, the first of equals; 0 for a row that is not made of numbers.</summary>
-    /// <param name="rows">A multiple of four rows, one after the other, less the <see cref="Origin"/>.</param>
-    /// <param name="nearest">One place a row.</param>
+    /// <summary>Finds each row's nearest centroid. Ties go to the first; a row with NaN gets 0.</summary>
+    /// <param name="rows">A multiple of four vectors, concatenated, each minus <see cref="Origin"/>.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Find(ReadOnlySpan<float> rows, Span<int> nearest)
     {
@@ -71,7 +69,7 @@ internal sealed class PackedCentres
         }
     }
 
-    /// <summary>Value by value the median of some centres: a few wild ones do not move it.</summary>
+    /// <summary>Uses the per-dimension median, which is robust to outliers.</summary>
     private void FindOrigin(ReadOnlySpan<float> centres, int count)
     {
         Span<float> values = stackalloc float[Math.Min(count, OriginCentres)];

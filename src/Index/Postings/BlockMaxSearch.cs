@@ -126,8 +126,6 @@ public readonly ref struct BlockMaxSearch
         for (int i = terms.Length - 1; i >= 0; i--) AddChunks(_block.ListAt(terms[i].Offset), terms[i].Scorer, threshold - weaker[i]);
     }
 
-    /// <param name="list">The postings of the term.</param>
-    /// <param name="scorer">Scores them.</param>
     /// <param name="needed">The estimate that a row needs after this term to still reach the threshold.</param>
     private void AddChunks(PostingList list, TermScorer scorer, float needed)
     {
@@ -233,7 +231,6 @@ public readonly ref struct BlockMaxSearch
     }
 
     /// <param name="Offset">The position of the term's list in the block.</param>
-    /// <param name="Scorer">Scores its postings.</param>
     /// <param name="Bound">The most that the term adds to a score. Not computed for a dense term.</param>
     private readonly record struct Term(int Offset, TermScorer Scorer, float Bound);
 }

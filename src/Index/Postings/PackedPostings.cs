@@ -27,7 +27,7 @@ public sealed class PackedPostings
         foreach (float length in Lengths) TotalLength += length;
     }
 
-    /// <summary>The segment's row that is the block's row 0.</summary>
+    /// <summary>The block's offset in the segment.</summary>
     public int FirstRow { get; }
 
     public int Rows { get; }
@@ -54,7 +54,7 @@ public sealed class PackedPostings
     /// <summary>The number of rows that contain a term: its document frequency.</summary>
     public int CountRows(uint term) => Find(term) is >= 0 and var offset ? ListAt(offset).Count : 0;
 
-    /// <summary>The same among the rows that are set in a bitmap with one word per range.</summary>
+    /// <summary>The document frequency within a bitmap that has one word per range.</summary>
     public int CountRows(uint term, ReadOnlySpan<ulong> among) => Find(term) is >= 0 and var offset ? ListAt(offset).CountAmong(among) : 0;
 
     internal static int RangesOf(int rows) => (rows + RangeRows - 1) / RangeRows;
@@ -85,7 +85,7 @@ public sealed class PackedPostings
         return block;
     }
 
-    /// <summary>Sets the rows in which the counts of the terms that occur add up to the minimum.</summary>
+    /// <summary>Sets the rows whose matching terms have a total count of at least the minimum.</summary>
     /// <param name="into">A bitmap of the segment's rows.</param>
     internal void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, Span<ulong> into)
     {

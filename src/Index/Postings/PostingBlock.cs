@@ -3,8 +3,12 @@ using MiniMilvus.Index.Bitmaps;
 namespace MiniMilvus.Index.Postings;
 
 /// <summary>
-/// An inverted index of up to <see cref="RowsMax"/> consecutive rows: for each term the rows that have it, ascending, each with the term's
-/// weight there, rounded up to 16 bits. So what is summed up from it is never less than the exact score. Immutable.
+/// An immutable inverted index of up to <see cref="RowsMax"/> consecutive rows. Each term has a posting list in row order. Weights are
+/// rounded up to 16 bits, so their sum is an upper bound of the exact score.
+/// <code>
+/// row 0: "red fox"  →  fox: (row 0, weight 1)
+/// row 1: "red red"     red: (row 0, weight 1) (row 1, weight 2)
+/// </code>
 /// </summary>
 public sealed class PostingBlock
 {
@@ -22,25 +26,25 @@ public sealed class PostingBlock
         foreach (float sum in sums ?? []) Total += sum;
     }
 
-    /// <summary>The segment's row that is the block's row 0.</summary>
+    /// <summary>The block's offset in the segment.</summary>
     public int FirstRow { get; }
 
     public int Rows { get; }
 
     public int End => FirstRow + Rows;
 
-    /// <summary>The sum of each row's weights (of token counts: how long the text is); null where nobody needs them.</summary>
+    /// <summary>The sum of each row's weights (for BM25, the document length); null if not needed.</summary>
     public float[]? Sums { get; }
 
-    /// <summary>Of all rows.</summary>
+    /// <summary>The total of <see cref="Sums"/>.</summary>
     public double Total { get; }
 
-    /// <summary>How many rows have which term, over all terms.</summary>
+    /// <summary>The number of postings.</summary>
     public int Count => _postings.Length;
 
     public long Bytes => (10L * _terms.Length) + (4L * _postings.Length) + (4L * (Sums?.Length ?? 0)) + 200;
 
-    /// <summary>The rows of a term, see <see cref="RowOf"/> and <see cref="WeightOf"/>, and the highest weight among them.</summary>
+    /// <summary>A term's postings and their highest weight. Decode them with <see cref="RowOf"/> and <see cref="WeightOf"/>.</summary>
     public ReadOnlyMemory<uint> Find(uint term, out float highest)
     {
         int place = Array.BinarySearch(_terms, term);
@@ -54,10 +58,10 @@ public sealed class PostingBlock
         return _postings.AsMemory(_starts[place].._starts[place + 1]);
     }
 
-    /// <summary>The block's row.</summary>
+    /// <summary>The row, relative to the block.</summary>
     public static int RowOf(uint posting) => (int)(posting >> 16);
 
-    /// <summary>At least the weight that the row has, and at most 1/128 more.</summary>
+    /// <summary>The weight, rounded up by at most 1/128 of its value.</summary>
     public static float WeightOf(uint posting) => BitConverter.UInt32BitsToSingle(posting << 16);
 
     internal ReadOnlySpan<uint> Terms => _terms;
@@ -67,14 +71,14 @@ public sealed class PostingBlock
 
     internal static float Widen(ushort weight) => BitConverter.UInt32BitsToSingle((uint)weight << 16);
 
-    /// <summary>The upper half of a float, rounded up; infinity where the next one is.</summary>
+    /// <summary>Rounds up to bfloat16, which may overflow to infinity.</summary>
     internal static ushort RoundUp(float weight)
     {
         uint bits = BitConverter.SingleToUInt32Bits(weight);
         return (ushort)((bits >> 16) + ((bits & 0xFFFF) == 0 ? 0u : 1u));
     }
 
-    /// <summary>Sets the rows whose terms count enough together.</summary>
+    /// <summary>Sets the rows whose matching terms have a total count of at least the minimum.</summary>
     public void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, BitSet into)
     {
         int[]? counts = null;

@@ -3,16 +3,16 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>Collects the terms of rows, row by row or block by block, and sorts them into a block. One owner, used once.</summary>
+/// <summary>Builds a posting block from rows or smaller blocks. Single-use and not thread-safe.</summary>
 public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposable
 {
-    /// <summary>A block ends at so many postings: it is sorted in 16 bytes for each.</summary>
+    /// <summary>Limits a block, because sorting needs 16 bytes per posting.</summary>
     public const int PostingsMax = 1 << 21;
 
     private const int DigitBits = 11;
     private const int Digits = 1 << DigitBits;
 
-    // term (32 bits), row (16), weight (16): in the order of rows, until they are sorted by term.
+    // Term (32 bits), row (16), weight (16). In row order until sorted by term.
     private ulong[] _entries = ArrayPool<ulong>.Shared.Rent(1024);
     private float[] _sums = hasSums ? new float[256] : [];
     private int _count;
@@ -21,7 +21,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
 
     public bool IsFull => Rows == PostingBlock.RowsMax || _count >= PostingsMax;
 
-    /// <summary>The next row. Terms come once each; what weighs nothing is left out.</summary>
+    /// <summary>Appends a row. Terms must be distinct; zero weights are skipped.</summary>
     public void Add(ReadOnlySpan<SparseElement> terms)
     {
         double sum = 0;
@@ -40,7 +40,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         Rows++;
     }
 
-    /// <summary>The rows of a block that lies behind those that are here.</summary>
+    /// <summary>Appends a block that starts at the next row.</summary>
     public void Add(PostingBlock block)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(block.FirstRow, firstRow + Rows);
@@ -72,7 +72,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
             }
 
             postings[i] = (uint)entries[i];
-            highest[term] = Math.Max(highest[term], (ushort)entries[i]); // Their order is that of the floats: none is negative.
+            highest[term] = Math.Max(highest[term], (ushort)entries[i]); // Non-negative floats sort like their bits.
         }
 
         starts[terms] = _count;
@@ -93,7 +93,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
 
     private static uint TermOf(ulong entry) => (uint)(entry >> 32);
 
-    /// <summary>By the digits of the term, the lowest first: entries of one term stay in the order of their rows.</summary>
+    /// <summary>LSD radix sort. It is stable, so each term's entries stay in row order.</summary>
     private void SortByTerm()
     {
         var counts = new int[Digits];
@@ -101,7 +101,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         {
             Array.Clear(counts);
             foreach (ulong entry in _entries.AsSpan(0, _count)) counts[(int)(entry >> shift) & (Digits - 1)]++;
-            if (Array.IndexOf(counts, _count) >= 0) continue; // All have the same one.
+            if (Array.IndexOf(counts, _count) >= 0) continue; // All entries share this digit.
             for (int digit = 0, before = 0; digit < Digits; digit++) (counts[digit], before) = (before, before + counts[digit]);
             ulong[] sorted = ArrayPool<ulong>.Shared.Rent(_count);
             foreach (ulong entry in _entries.AsSpan(0, _count)) sorted[counts[(int)(entry >> shift) & (Digits - 1)]++] = entry;

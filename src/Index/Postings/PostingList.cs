@@ -32,13 +32,13 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
     public bool IsDense => IsDenseAt(Count, _ranges);
 
-    /// <summary>Of a dense term: the code of each row.</summary>
+    /// <summary>Dense terms only: the code of each row.</summary>
     public ReadOnlySpan<byte> Codes => _body[..(RangeRows * _ranges)];
 
-    /// <summary>Of a dense term: the code of each range's maximum.</summary>
+    /// <summary>Dense terms only: the code of each range's maximum.</summary>
     public ReadOnlySpan<byte> RangeCodes => _body.Slice(RangeRows * _ranges, PaddedRanges(_ranges));
 
-    /// <summary>Of a dense term: the length of each range's maximum.</summary>
+    /// <summary>Dense terms only: the length of each range's maximum.</summary>
     public ReadOnlySpan<float> RangeLengths =>
         MemoryMarshal.Cast<byte, float>(_body[((RangeRows * _ranges) + PaddedRanges(_ranges))..])[..PaddedRanges(_ranges)];
 

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>Computes from a posting's code an upper bound of what a query term adds to the row's score.</summary>
+/// <summary>Computes an upper bound of a query term's score contribution from a quantized weight.</summary>
 internal readonly struct TermScorer
 {
     /// <summary>Raising smaller factors to this keeps estimates from underflowing to zero, which means "no match".</summary>

@@ -9,7 +9,7 @@ namespace MiniMilvus.Index.Postings;
 /// <summary>Tokenizes a text column and encodes it as <see cref="TextPostings"/>.</summary>
 public static class TextPostingsWriter
 {
-    /// <summary>Limits a job of the pool to some hundredths of a second.</summary>
+    /// <summary>Limits a pool job to tens of milliseconds.</summary>
     private const int RowsPerJob = 4_096;
 
     public static async Task<ReadOnlyMemory<byte>> BuildAsync(

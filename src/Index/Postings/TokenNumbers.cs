@@ -1,18 +1,18 @@
 namespace MiniMilvus.Index.Postings;
 
 /// <summary>
-/// Numbers the tokens of texts in the order in which they come, in plain arrays, so that the garbage collector has no object a token to
-/// follow. One writer, readers beside it: a token's characters are there before its slot is, and a table that has grown is published whole.
+/// A token dictionary that assigns sequential ids. It uses flat arrays, so the GC has no per-token objects to trace. Readers may run
+/// concurrently with one writer: characters are written before their slot, and a resized table is published atomically.
 /// </summary>
 public sealed class TokenNumbers
 {
     private const int CharactersMax = 1 << 30;
-    private int[] _slots = new int[1024]; // The number and one more; 0 = free.
+    private int[] _slots = new int[1024]; // Token id + 1; 0 = free.
     private char[] _characters = new char[4096];
-    private int[] _ends = new int[512]; // Of the tokens in the characters, behind a 0.
+    private int[] _ends = new int[512]; // Token i spans _ends[i].._ends[i + 1].
     private int _count;
 
-    /// <summary>No token more has room.</summary>
+    /// <summary>Whether the dictionary is at capacity.</summary>
     public bool IsFull => _ends[_count] > CharactersMax / 2;
 
     public long Bytes => (4L * (Volatile.Read(ref _slots).Length + Volatile.Read(ref _ends).Length))
@@ -20,7 +20,7 @@ public sealed class TokenNumbers
 
     internal int Count => _count;
 
-    /// <summary>The number of a token, a new one if need be.</summary>
+    /// <summary>Returns the token's id, assigning one if it is new.</summary>
     public uint Add(ReadOnlySpan<char> token)
     {
         if (2 * _count >= _slots.Length) Volatile.Write(ref _slots, Doubled());
@@ -35,7 +35,7 @@ public sealed class TokenNumbers
         return (uint)_count - 1;
     }
 
-    /// <summary>Null when no text has it.</summary>
+    /// <summary>The token's id, or null if it is unknown.</summary>
     public uint? Find(ReadOnlySpan<char> token)
     {
         SlotOf(token, Volatile.Read(ref _slots), out int found);
@@ -49,11 +49,11 @@ public sealed class TokenNumbers
         Volatile.Write(ref array, larger);
     }
 
-    /// <summary>Where the token is, or would be.</summary>
-    /// <param name="found">What the slot had when it was looked at: another token may take a free one meanwhile.</param>
+    /// <summary>Linear probing: returns the token's slot or the first free one.</summary>
+    /// <param name="found">The slot's value as read. The writer may fill a free slot afterwards.</param>
     private int SlotOf(ReadOnlySpan<char> token, int[] slots, out int found)
     {
-        // Seeded by the runtime: nobody can make texts whose tokens all meet in one place.
+        // The runtime randomizes this hash, which prevents hash flooding.
         for (int slot = string.GetHashCode(token) & (slots.Length - 1); ; slot = (slot + 1) & (slots.Length - 1))
         {
             found = Volatile.Read(ref slots[slot]);

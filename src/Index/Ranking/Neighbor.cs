@@ -1,8 +1,8 @@
 namespace MiniMilvus.Index.Ranking;
 
 /// <summary>
-/// A found row: its key (a row number, or whatever the caller counts in) and its internal distance, smaller is closer.
-/// The order is (distance, key), so ties always fall the same way.
+/// A search hit: a caller-defined key, such as a row number, and an internal distance (smaller is closer). Hits are ordered by (distance,
+/// key), so ties are deterministic.
 /// </summary>
 public readonly record struct Neighbor(long Key, float Distance) : IComparable<Neighbor>
 {

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace MiniMilvus.Index.Ranking;
 
 /// <summary>
-/// A distance and a row in one ulong whose unsigned order is (distance, row): high 32 bits the distance mapped to an ordered
-/// integer, then the row, then one bit free for a mark. Makes a sorted beam a plain sorted array. Not-a-number sorts last.
+/// Packs a distance and a row into a ulong that sorts by (distance, row), so a search beam is a plain sorted array. From the top: 32 bits
+/// of order-preserving distance, 31 of row, and a mark bit. NaN sorts last.
 /// </summary>
 internal static class OrderedKey
 {

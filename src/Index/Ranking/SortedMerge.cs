@@ -1,8 +1,8 @@
 namespace MiniMilvus.Index.Ranking;
 
 /// <summary>
-/// Merges sorted result lists into one order, an item at a time, so that the caller can drop duplicates by whatever its key stands
-/// for and stop when it has enough. Equal items come from the earlier list first. n lists cost one heap of n heads.
+/// A lazy k-way merge of sorted result lists, so the caller can drop duplicates and stop early. Ties go to the earlier list. The heap holds
+/// one item per list.
 /// </summary>
 public sealed class SortedMerge
 {

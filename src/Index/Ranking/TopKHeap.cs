@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace MiniMilvus.Index.Ranking;
 
 /// <summary>
-/// The k best of any number of offers, in a bounded heap with the worst on top. A mutable struct over one array: pass it by
-/// <c>ref</c>. Ties are broken by key; a distance that is not a number counts as infinitely far.
+/// Keeps the k best items in a bounded heap with the worst on top. It is a mutable struct: pass it by <c>ref</c>. Ties are broken by key,
+/// and NaN counts as infinitely far.
 /// <para>
 /// Indexes offer their rows almost in order, which is the worst case for a heap. The items are therefore kept as a sorted list until an
 /// offer arrives far out of order. The reversed list is a valid heap.
@@ -26,13 +26,13 @@ public struct TopKHeap
         _items = new Neighbor[k];
     }
 
-    /// <summary>The bound.</summary>
+    /// <summary>The capacity.</summary>
     public readonly int K => _items.Length;
 
     /// <summary>Items held, at most <see cref="K"/>.</summary>
     public readonly int Count => _count;
 
-    /// <summary>The distance above which an offer cannot enter: infinity until the heap is full. An equal one may, by its key.</summary>
+    /// <summary>Items beyond this distance are rejected; at a tie, the key decides. Infinity until the heap is full.</summary>
     public readonly float Threshold
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -44,7 +44,7 @@ public struct TopKHeap
     /// <summary>Empties the heap and keeps its memory.</summary>
     public void Clear() => (_count, _isHeap) = (0, false);
 
-    /// <summary>Offers an item; returns whether it entered.</summary>
+    /// <summary>Offers an item and returns whether it was kept.</summary>
     public bool Push(long key, float distance)
     {
         var offer = new Neighbor(key, float.IsNaN(distance) ? float.PositiveInfinity : distance);
@@ -62,7 +62,7 @@ public struct TopKHeap
         return true;
     }
 
-    /// <summary>Takes everything out, best first; the heap is empty afterwards.</summary>
+    /// <summary>Removes and returns all items, best first.</summary>
     public Neighbor[] DrainSorted()
     {
         var sorted = new Neighbor[_count];
@@ -70,7 +70,7 @@ public struct TopKHeap
         return sorted;
     }
 
-    /// <summary>Takes everything out into the span, best first, and returns how many; the heap is empty afterwards.</summary>
+    /// <summary>Moves all items into the span, best first, and returns their count.</summary>
     public int DrainSorted(Span<Neighbor> sorted)
     {
         int count = _count;

@@ -7,9 +7,9 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Scan;
 
 /// <summary>
-/// A query beside coded rows. The distance to what a code stands for, which is <c>base + factor · integer sum</c>, cannot be further from a
-/// row's own distance than both errors of coding allow (the triangle inequality; Cauchy and Schwarz for products). Whoever is beyond that
-/// is passed over, and nobody else.
+/// Prunes rows by their quantized vectors. The estimate, <c>base + factor · integer sum</c>, differs from the true distance by a bound
+/// derived from the quantization errors of query and row (triangle inequality; Cauchy-Schwarz for products). A row is skipped only if that
+/// bound rules it out.
 /// </summary>
 internal readonly ref struct CodedQuery
 {
@@ -20,7 +20,7 @@ internal readonly ref struct CodedQuery
     private readonly float _error;
     private readonly float _rounding;
 
-    /// <param name="prepared">As <see cref="VectorSpace.Prepare"/> leaves it.</param>
+    /// <param name="prepared">The output of <see cref="VectorSpace.Prepare"/>.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public CodedQuery(RowCodes codes, ReadOnlySpan<float> prepared)
     {
@@ -40,7 +40,7 @@ internal readonly ref struct CodedQuery
             lengths += values * values;
         }
 
-        // As fine as the sum of products leaves room for.
+        // Use the finest step at which the integer sum cannot overflow.
         float largest = 0;
         for (int lane = 0; lane < Vector256<float>.Count; lane++) largest = MathF.Max(largest, magnitudes[lane]);
         float step = largest > 0 ? largest / Math.Min(short.MaxValue, int.MaxValue / (128 * codes.Padded)) : 1;
@@ -67,12 +67,11 @@ internal readonly ref struct CodedQuery
             _rounding = length * (codes.MiddlesLength + codes.LengthMax);
         }
 
-        // The sums of a distance and of its estimate are rounded at each step, at most by this in all: 2⁻²³ of the largest term for each
-        // addition of a lane.
+        // Bounds the rounding error of a distance and its estimate: 2⁻²³ of the largest term per addition in a lane.
         _rounding *= (32 + (codes.Padded / 4)) / 8_388_608f;
     }
 
-    /// <summary>Which of the 64 rows from an index on, counted from the first coded one, may lie within a distance.</summary>
+    /// <summary>Tests 64 rows, starting at an index in the block. Returns a mask of those that may be within the distance.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public unsafe ulong Near(int index, float distance)
     {

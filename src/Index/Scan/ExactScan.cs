@@ -11,15 +11,15 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Scan;
 
 /// <summary>
-/// Top-k over a range of rows by looking at every allowed one: exact, deterministic, and the reference for the graph.
-/// Results enter a caller's heap under key <c>keyBase + row</c>, so that one heap can collect several sources.
-/// Several queries are scanned block by block, so that a block of rows is read from memory once.
+/// Brute-force top-k search: exact, deterministic, and the ground truth for graphs. Hits enter the caller's heap under the key
+/// <c>keyBase + row</c>, so one heap can serve several sources. Batched queries are scanned block by block, so each block is read from
+/// memory once.
 /// </summary>
 public static class ExactScan
 {
     private const int BlockBytes = 64 * 1024;
 
-    /// <summary>Of 64, up to which they are measured without asking their codes, which are summed for all 64.</summary>
+    /// <summary>With at most this many of 64 rows allowed, skip pruning, which always processes all 64.</summary>
     private const int FewRows = 12;
 
     /// <summary>
@@ -35,7 +35,7 @@ public static class ExactScan
         where TFilter : struct, IRowFilter =>
         ScanBatch(source, first, count, query, filter, MemoryMarshal.CreateSpan(ref heap, 1), keyBase);
 
-    /// <summary>Scans for several queries, laid one after the other; the n-th heap collects the n-th query's rows.</summary>
+    /// <summary>Scans for several concatenated queries, with one heap per query.</summary>
     public static void ScanBatch(
         VectorSource source, int first, int count, ReadOnlySpan<float> queries, BitSet? allowed, Span<TopKHeap> heaps, long keyBase = 0)
     {
@@ -102,7 +102,7 @@ public static class ExactScan
             int end = bits is null ? first + count : Math.Min(first + count, bits.Length);
             while (first < end)
             {
-                // Many small batches under a selective filter: go straight to the next one that has an allowed row.
+                // Skip to the next allowed row: a selective filter may exclude many small batches.
                 if (bits is not null) first = bits.NextSet(first);
                 if ((uint)first >= (uint)end) return;
                 if (source is BatchedVectors batches && batches.CodesOf(first) is { } codes)
@@ -143,7 +143,7 @@ public static class ExactScan
             return source.Run(first, buffer.AsSpan(0, rows * dimension));
         }
 
-        /// <summary>Asks the codes who may be near enough, 64 rows at a time, and measures only those.</summary>
+        /// <summary>Prunes 64 rows at a time by their quantized vectors, then computes exact distances for the rest.</summary>
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         private void Coded<TMetric>(
             BatchedVectors batches, RowCodes codes, int first, int end, ReadOnlySpan<float> query, ref TopKHeap heap)

@@ -3,14 +3,14 @@ using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Scan;
 
-/// <summary>Which rows may be found. Implement it as a struct: loops are compiled once per filter and no call in them is virtual.</summary>
+/// <summary>Selects the rows that a search may return. Implement it as a struct, so that the JIT avoids virtual calls.</summary>
 public interface IRowFilter
 {
-    /// <summary>True when the row may be found. Must be cheap and must not change while a search runs.</summary>
+    /// <summary>Whether the row may be returned. Must be cheap, and stable during a search.</summary>
     bool Allows(int row);
 }
 
-/// <summary>Lets every row pass.</summary>
+/// <summary>Allows every row.</summary>
 public readonly struct AllRows : IRowFilter
 {
     /// <inheritdoc/>
@@ -18,7 +18,7 @@ public readonly struct AllRows : IRowFilter
     public bool Allows(int row) => true;
 }
 
-/// <summary>Lets the rows of a bitmap pass; rows past its end do not.</summary>
+/// <summary>Allows the rows set in a bitmap, and none past its end.</summary>
 public readonly struct RowsIn(BitSet rows) : IRowFilter
 {
     private readonly BitSet _rows = rows;
@@ -28,7 +28,7 @@ public readonly struct RowsIn(BitSet rows) : IRowFilter
     public bool Allows(int row) => (uint)row < (uint)_rows.Length && _rows.Get(row);
 }
 
-/// <summary>Lets the rows below a bound pass.</summary>
+/// <summary>Allows the rows below a bound.</summary>
 public readonly struct RowsBelow(int end) : IRowFilter
 {
     private readonly int _end = end;
@@ -38,7 +38,6 @@ public readonly struct RowsBelow(int end) : IRowFilter
     public bool Allows(int row) => row < _end;
 }
 
-/// <summary>Lets the rows of a bitmap pass that lie below a bound.</summary>
 internal readonly struct RowsInBelow(BitSet rows, int end) : IRowFilter
 {
     private readonly BitSet _rows = rows;

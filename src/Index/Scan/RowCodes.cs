@@ -9,9 +9,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Scan;
 
 /// <summary>
-/// Some rows as signed bytes, a quarter of their vectors: row ≈ middles + scale · code. How far a row lies from its code is known, so a
-/// scan can ask the codes which rows may be near enough and measure only those (<see cref="CodedQuery"/>). For cosine the normalised rows
-/// are coded.
+/// A block of vectors quantized to int8, a quarter of their size: row ≈ middles + scale · code. The maximum error is known, so a scan can
+/// prune rows without losing hits (<see cref="CodedQuery"/>). For cosine, vectors are normalized first.
 /// </summary>
 internal sealed class RowCodes
 {
@@ -29,27 +28,27 @@ internal sealed class RowCodes
 
     public VectorSpace Space { get; }
 
-    /// <summary>The first row, in its source.</summary>
+    /// <summary>The block's offset in its source.</summary>
     public int First { get; }
 
     public int Rows { get; }
 
-    /// <summary>Bytes from one row's code to the next.</summary>
+    /// <summary>The row stride in bytes.</summary>
     public int Padded { get; }
 
     public sbyte[] Codes { get; }
 
-    /// <summary>‖scale · code‖² of each row for L2, else zeros: what a row adds to the distance by itself.</summary>
+    /// <summary>The query-independent distance term: ‖scale · code‖² for L2, otherwise zero.</summary>
     public float[] Squares { get; }
 
-    /// <summary>Padded with zeros as the codes are.</summary>
+    /// <summary>The midpoint of each dimension, zero-padded.</summary>
     public float[] Middles { get; }
 
     public float MiddlesLength { get; private set; }
 
     public float Scale { get; private set; }
 
-    /// <summary>The largest distance between a row and what its code stands for.</summary>
+    /// <summary>The largest reconstruction error of any row.</summary>
     public float ErrorMax { get; private set; }
 
     /// <summary>The largest ‖scale · code‖.</summary>
@@ -57,10 +56,10 @@ internal sealed class RowCodes
 
     public long Bytes => Codes.Length + (Squares.Length * sizeof(float));
 
-    /// <summary>Rows that are coded together: a power of two, at least 64.</summary>
+    /// <summary>Rows per block: a power of two, at least 64.</summary>
     public static int RowsFor(int dimension) => 1 << Math.Clamp(BitOperations.Log2((uint)(BytesMax / Pad(dimension))), 6, 12);
 
-    /// <summary>Null where a row is not made of finite numbers.</summary>
+    /// <summary>Returns null if a row is not finite.</summary>
     public static RowCodes? TryEncode(VectorSource source, int first, int rows)
     {
         var codes = new RowCodes(source.Space, first, rows);
@@ -77,7 +76,7 @@ internal sealed class RowCodes
 
     private static int Pad(int dimension) => (dimension + CodeSums.Padding - 1) / CodeSums.Padding * CodeSums.Padding;
 
-    // Compiled for good at once: after a restart this runs a few times, over very many rows.
+    // Bypasses tiered compilation: after a restart this runs only a few times, over many rows.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void FindRange(VectorSource source, float[] row)
     {

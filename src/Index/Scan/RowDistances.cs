@@ -5,13 +5,12 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Scan;
 
 /// <summary>
-/// The distances of consecutive rows to one query, each bit for bit the one that a search finds: for callers who rank rows by more than
-/// their distance.
+/// Distances from a query to consecutive rows, bit-identical to those of a search. Used when ranking depends on more than distance.
 /// </summary>
 public static class RowDistances
 {
-    /// <summary>Measures as many rows as <paramref name="into"/> has room for, from row <paramref name="first"/> on.</summary>
-    /// <param name="prepared">The query as <see cref="VectorSpace.Prepare"/> leaves it.</param>
+    /// <summary>Fills <paramref name="into"/> with distances, starting at row <paramref name="first"/>.</summary>
+    /// <param name="prepared">The output of <see cref="VectorSpace.Prepare"/>.</param>
     public static void Measure(VectorSource source, int first, ReadOnlySpan<float> prepared, Span<float> into)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(prepared.Length, source.Space.Dimension);

@@ -67,7 +67,7 @@ internal sealed class SphericalCap(Coordinate center, double meters)
 
     private static double Haversine(double degrees) => Math.Pow(double.SinPi(degrees / 360), 2);
 
-    /// <param name="Haversine">Of the angle to the center. It increases with the distance.</param>
+    /// <param name="Haversine">The haversine of the angle to the center; it increases with distance.</param>
     private readonly record struct Position(double X, double Y, double Haversine)
     {
         public bool IsGeographic => Math.Abs(X) <= DegreesMax && Math.Abs(Y) <= DegreesMax;

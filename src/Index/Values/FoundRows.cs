@@ -3,18 +3,18 @@ using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Values;
 
-/// <summary>Rows that an index by value has found, counted before anybody looks at them. A row may come twice.</summary>
-/// <param name="Known">So many rows, from the first on, are in the index.</param>
-/// <param name="Parts">Rows, numbered from the first row of their block on.</param>
+/// <summary>The result of a scalar index lookup, countable without reading the rows. It may contain duplicates.</summary>
+/// <param name="Known">The number of leading rows that the index covers.</param>
+/// <param name="Parts">The matches of each block, relative to its first row.</param>
 public sealed record FoundRows(int Known, ImmutableArray<(int FirstRow, ReadOnlyMemory<ushort> Rows)> Parts)
 {
-    /// <summary>How many of the first rows of a segment are to be looked at: those found, and those that the index does not know.</summary>
+    /// <summary>The number of candidates in a segment: matches plus unindexed rows.</summary>
     public long CountOf(int rows) => Math.Max(0, rows - Known) + Parts.Sum(p => (long)p.Rows.Length);
 
-    /// <summary>What is in one of them.</summary>
+    /// <summary>The union of several results.</summary>
     public static FoundRows Union(IReadOnlyCollection<FoundRows> all) => new(all.Min(f => f.Known), [.. all.SelectMany(f => f.Parts)]);
 
-    /// <summary>Those among the first rows of a segment that are to be looked at.</summary>
+    /// <summary>The bitmap of candidates: matches plus unindexed rows.</summary>
     public BitSet Of(int rows)
     {
         var found = new BitSet(rows);

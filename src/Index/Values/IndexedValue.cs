@@ -6,16 +6,16 @@ using MiniMilvus.Index.Filters;
 
 namespace MiniMilvus.Index.Values;
 
-/// <summary>What an index by value is of: a declared scalar field, or the value at a path in the documents of a JSON field.</summary>
+/// <summary>The key of a scalar index: a declared field, or a path in a JSON field.</summary>
 public sealed class IndexedValue(FieldSchema indexedField, ImmutableArray<JsonStep> path) : IEquatable<IndexedValue>
 {
-    // Made for the first row: to look rows up, nobody needs them.
+    // Created lazily, because lookups do not need them.
     private JsonPath? _path;
     private Column? _default;
 
     public FieldSchema Field => indexedField;
 
-    /// <summary>Null for what no index is of: sums, lengths, constants.</summary>
+    /// <summary>Null for operands that cannot be indexed: arithmetic, lengths and constants.</summary>
     public static IndexedValue? Of(FilterOperand operand) => operand switch
     {
         FieldOperand { Field.IsVector: false } o => new IndexedValue(o.Field, []),
@@ -32,14 +32,14 @@ public sealed class IndexedValue(FieldSchema indexedField, ImmutableArray<JsonSt
 
     private ImmutableArray<JsonStep> Path => path;
 
-    /// <summary>Adds a row under its value; under each element where that is an array.</summary>
-    /// <param name="column">Null where the rows are older than the field.</param>
-    /// <param name="elements">Room for those of an array.</param>
+    /// <summary>Indexes a row under its value, or under each element of an array.</summary>
+    /// <param name="column">Null if the rows predate the field.</param>
+    /// <param name="elements">A scratch buffer.</param>
     internal void Add(Column? column, int row, ValueBlockBuilder to, List<FilterValue> elements)
     {
         if (column is null || column.IsNull(row))
         {
-            // Older than the field: it has the default value.
+            // A row that predates the field has the default value.
             if (indexedField.DefaultValueJson is not null)
                 to.Add(KeyOf((_default ??= ColumnTypes.Of(indexedField).NewDefault(indexedField, 1)).ValueAt(0)));
         }

@@ -1,6 +1,6 @@
 namespace MiniMilvus.Index.Values;
 
-/// <summary>Each value once, in order, with the rows that have it.</summary>
+/// <summary>Sorted distinct values, each with the rows that contain it.</summary>
 internal sealed class SortedRows<T>
     where T : notnull
 {
@@ -8,9 +8,8 @@ internal sealed class SortedRows<T>
     private readonly int[] _starts;
     private readonly ushort[] _rows;
 
-    /// <param name="found">Each value's number, in any order.</param>
-    /// <param name="entries">A value's number and a row, in the order of the rows.</param>
-    /// <param name="order">Of the values.</param>
+    /// <param name="found">Maps each distinct value to an id.</param>
+    /// <param name="entries">Pairs of value id and row, in row order.</param>
     public SortedRows(Dictionary<T, int> found, List<(int Number, ushort Row)> entries, Comparison<T> order)
     {
         _values = [.. found.Keys];
@@ -27,17 +26,15 @@ internal sealed class SortedRows<T>
 
     public ReadOnlySpan<T> Values => _values;
 
-    /// <summary>Of all values.</summary>
+    /// <summary>The number of (value, row) pairs.</summary>
     public int Count => _rows.Length;
 
-    /// <summary>Bytes without those of texts.</summary>
+    /// <summary>Excludes the strings themselves.</summary>
     public long Bytes => (12L * _values.Length) + (2L * _rows.Length);
 
     public ReadOnlySpan<ushort> RowsOf(int place) => _rows.AsSpan(_starts[place].._starts[place + 1]);
 
-    /// <summary>The rows of the values that lie between two others.</summary>
-    /// <param name="isBelow">Whether a value lies below the first.</param>
-    /// <param name="isAbove">Whether a value lies above the last.</param>
+    /// <summary>The rows whose values are neither below nor above a range.</summary>
     public ReadOnlyMemory<ushort> Between(Func<T, bool> isBelow, Func<T, bool> isAbove)
     {
         int first = FirstNot(isBelow, 0), end = FirstNot(v => !isAbove(v), first);

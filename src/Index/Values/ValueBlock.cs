@@ -3,8 +3,12 @@ using MiniMilvus.Core.Rows;
 namespace MiniMilvus.Index.Values;
 
 /// <summary>
-/// An index by value of up to <see cref="RowsMax"/> consecutive rows: numbers and texts, each once and in order, with the rows that have
-/// them. Rows without a value are in it nowhere. Immutable.
+/// An immutable scalar index of up to <see cref="RowsMax"/> consecutive rows. Rows are grouped by sorted value, numbers and strings
+/// separately, so a range lookup is two binary searches. Nulls are not indexed.
+/// <code>
+/// values  3     7   9
+/// rows    1 4 │ 0 │ 2 3     7..9 → rows 0 2 3
+/// </code>
 /// </summary>
 public sealed class ValueBlock
 {
@@ -20,19 +24,19 @@ public sealed class ValueBlock
         foreach (string text in texts.Values) _textBytes += 24 + (2L * text.Length);
     }
 
-    /// <summary>The segment's row that is the block's row 0.</summary>
+    /// <summary>The block's offset in the segment.</summary>
     public int FirstRow { get; }
 
     public int Rows { get; }
 
     public int End => FirstRow + Rows;
 
-    /// <summary>Values of all rows: one may have those of an array.</summary>
+    /// <summary>The number of entries; an array has one per element.</summary>
     public int Count => _numbers.Count + _texts.Count;
 
     public long Bytes => _numbers.Bytes + _texts.Bytes + _textBytes + 200;
 
-    /// <summary>Those whose value lies in a range, numbered from <see cref="FirstRow"/> on.</summary>
+    /// <summary>The rows with a value in the range, relative to <see cref="FirstRow"/>.</summary>
     public ReadOnlyMemory<ushort> Find(ValueRange range)
     {
         if (!range.IsText) return _numbers.Between(v => v < range.Low, v => v > range.High);

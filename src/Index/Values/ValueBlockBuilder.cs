@@ -3,10 +3,10 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Values;
 
-/// <summary>Collects the values of rows, row by row or block by block, and sorts them into a block. One owner, used once.</summary>
+/// <summary>Builds a scalar index block from rows or smaller blocks. Single-use and not thread-safe.</summary>
 public sealed class ValueBlockBuilder(int firstRow)
 {
-    /// <summary>A block ends at so many values: a row may have those of an array.</summary>
+    /// <summary>Limits a block's entries, since an array adds one per element.</summary>
     public const int ValuesMax = 1 << 20;
 
     private readonly Dictionary<double, int> _numbers = [];
@@ -18,16 +18,15 @@ public sealed class ValueBlockBuilder(int firstRow)
 
     public bool IsFull => Rows == ValueBlock.RowsMax || _ofNumbers.Count + _ofTexts.Count >= ValuesMax;
 
-    /// <summary>The next row.</summary>
-    /// <param name="column">Null where the rows are older than the field.</param>
-    /// <param name="row">Of the column.</param>
+    /// <summary>Appends a row of the column.</summary>
+    /// <param name="column">Null if the rows predate the field.</param>
     public void Add(IndexedValue indexed, Column? column, int row)
     {
         indexed.Add(column, row, this, _elements);
         Rows++;
     }
 
-    /// <summary>The rows of a block that lies behind those that are here.</summary>
+    /// <summary>Appends a block that starts at the next row.</summary>
     public void Add(ValueBlock block)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(block.FirstRow, firstRow + Rows);
@@ -40,7 +39,7 @@ public sealed class ValueBlockBuilder(int firstRow)
         new SortedRows<double>(_numbers, _ofNumbers, static (a, b) => a.CompareTo(b)),
         new SortedRows<string>(_texts, _ofTexts, Utf8Order.Compare));
 
-    /// <summary>A value of the row that is being added. Objects, nulls and arrays in arrays are found by reading the rows.</summary>
+    /// <summary>Adds a value of the current row. Objects, nulls and nested arrays are not indexed.</summary>
     internal void Add(FilterValue value)
     {
         if (value.Kind == FilterValueKind.Text) Add(value.Text, Rows);

@@ -3,8 +3,8 @@ using MiniMilvus.Core.Expressions;
 namespace MiniMilvus.Index.Values;
 
 /// <summary>
-/// Values that a filter may pass, the ends among them. It may have a few more than the filter passes, never fewer: rows that are found by
-/// it are tested again. So all numbers are compared as doubles, which keeps their order, and true and false are 1 and 0.
+/// An inclusive range that covers every value a condition can match. False positives are harmless, because rows are rechecked. All numbers
+/// can therefore be compared as doubles, which preserves their order; true and false are 1 and 0.
 /// </summary>
 public readonly record struct ValueRange
 {
@@ -18,19 +18,19 @@ public readonly record struct ValueRange
     internal double Low { get; }
     internal double High { get; }
 
-    /// <summary>Null = from the first text on.</summary>
+    /// <summary>Null if unbounded.</summary>
     internal string? LowText { get; }
 
-    /// <summary>Null = up to the last text.</summary>
+    /// <summary>Null if unbounded.</summary>
     internal string? HighText { get; }
 
-    /// <summary>Up to the last text that begins with <see cref="HighText"/>.</summary>
+    /// <summary>Whether strings that start with <see cref="HighText"/> are included.</summary>
     internal bool IsPrefix { get; }
 
-    /// <summary>What begins with a text.</summary>
+    /// <summary>The strings with a given prefix.</summary>
     public static ValueRange Prefix(string text) => new(text, text, isPrefix: true);
 
-    /// <summary>What may compare so with a constant; null = anything may.</summary>
+    /// <summary>The range for a comparison with a constant; null if any value may match.</summary>
     public static ValueRange? Of(CompareOperator op, in FilterValue constant)
     {
         bool isLow = op is CompareOperator.Equal or CompareOperator.Greater or CompareOperator.GreaterOrEqual;
@@ -43,7 +43,6 @@ public readonly record struct ValueRange
             : null;
     }
 
-    /// <summary>Null where the value is no number.</summary>
     internal static double? NumberOf(in FilterValue value) => value.Kind switch
     {
         FilterValueKind.Int or FilterValueKind.Float when !double.IsNaN(value.Number) => value.Number,

@@ -6,9 +6,9 @@ using MiniMilvus.Index.Scan;
 namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
-/// The vectors of a growing segment: append-only, kept as the batches that arrived (views over log messages, no copy). One writer appends;
-/// any number of readers read rows below a <see cref="Count"/> they have seen, unblocked: what makes room is a copy, and readers on their
-/// way keep the old one. Costs 4 to 8 bytes a row for the row table, as many more for cosine, 32 a batch.
+/// The append-only vectors of a growing segment, kept as zero-copy views of log messages. One writer appends while readers access rows
+/// below a <see cref="Count"/> they have seen, without locks: arrays grow by copying, and active readers keep the old ones. The overhead is
+/// 4 to 8 bytes per row (double for cosine) and a small record per batch.
 /// </summary>
 public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
 {
@@ -30,11 +30,9 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
 
     internal override ReadOnlySpan<float> InverseNorms => Volatile.Read(ref _inverseNorms);
 
-    /// <summary>
-    /// Appends whole rows. The memory is kept by reference and must not change. Readers see the rows all at once, when this returns.
-    /// </summary>
-    /// <param name="rows">One after the other.</param>
-    /// <param name="valid">Which of them have a vector; null = all.</param>
+    /// <summary>Appends rows and publishes them atomically. The memory is kept by reference and must not change.</summary>
+    /// <param name="rows">The vectors, concatenated.</param>
+    /// <param name="valid">Which rows are non-null; null if all are.</param>
     public void Append(ReadOnlyMemory<float> rows, bool[]? valid = null)
     {
         int dimension = Space.Dimension;
@@ -43,7 +41,7 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         Append(new Batch(rows, null, valid, _count), rows.Length / dimension);
     }
 
-    /// <summary>Appends rows that stay in their own width. A source may have batches of both kinds.</summary>
+    /// <summary>Appends narrow rows without widening them. A source may mix both kinds of batch.</summary>
     public void Append(NarrowVectorColumn rows)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(rows.Dim, Space.Dimension);
@@ -109,18 +107,18 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         return batch.Valid is { } valid && !valid[row - batch.FirstRow];
     }
 
-    /// <summary>Bytes of the codes that scans are helped by.</summary>
+    /// <summary>The size of the quantized vectors that speed up scans.</summary>
     public long CodeBytes => Volatile.Read(ref _codes).Sum(c => c?.Bytes ?? 0);
 
     /// <summary>
-    /// Codes the rows that are here and that no graph links yet, and lets go of the codes of linked ones: scans read a quarter then, and
-    /// find the same. One caller at a time; searches and the writer are not held up.
+    /// Quantizes unindexed rows, and frees the quantized vectors of indexed ones. Scans then read a quarter of the bytes for the same
+    /// result. Calls must be serialized; they block neither searches nor the writer.
     /// </summary>
-    /// <param name="linked">Rows 0..linked−1 are found by a graph.</param>
-    /// <param name="cancellationToken">Seen between two blocks.</param>
+    /// <param name="linked">The number of leading rows in the graph.</param>
+    /// <param name="cancellationToken">Checked between blocks.</param>
     public void EncodeFrom(int linked, CancellationToken cancellationToken)
     {
-        if (linked < _linked * _codeRows) (_linked, _coded) = (0, 0); // Another graph has begun anew.
+        if (linked < _linked * _codeRows) (_linked, _coded) = (0, 0); // The graph is being rebuilt.
         for (; (_linked + 1) * _codeRows <= linked; _linked++)
         {
             if (_linked < _codes.Length) Volatile.Write(ref _codes[_linked], null);
@@ -134,14 +132,14 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         }
     }
 
-    /// <summary>The codes among which a row's is; null where there are none.</summary>
+    /// <summary>The quantized block that contains a row, or null.</summary>
     internal RowCodes? CodesOf(int row)
     {
         RowCodes?[] codes = Volatile.Read(ref _codes);
         return row / _codeRows is var index && index < codes.Length ? Volatile.Read(ref codes[index]) : null;
     }
 
-    // Both have the rows below a count that was read before.
+    // Both arrays cover all rows below any previously read Count.
     internal override BatchedRows View() => new(Volatile.Read(ref _batches), Volatile.Read(ref _batchOfRow), Space.Dimension);
 
     private ref readonly Batch BatchOf(int row)

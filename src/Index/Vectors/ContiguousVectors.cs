@@ -5,8 +5,8 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
-/// Vectors in one block of memory, row after row: a sealed segment's column, in an array or mapped from a file. Nothing is copied.
-/// For cosine one pass at creation computes the inverse norms (4 bytes a row).
+/// A zero-copy view of row-major vectors, such as a sealed segment's column in an array or a memory-mapped file. For cosine, the
+/// constructor computes the inverse norms (4 bytes per row).
 /// </summary>
 public sealed class ContiguousVectors : VectorSource
 {
@@ -47,7 +47,7 @@ public sealed class ContiguousVectors : VectorSource
     /// <summary>All values, row after row. Narrow rows are widened into new memory.</summary>
     public ReadOnlyMemory<float> Values => _narrow?.ToFloats().Values ?? _values;
 
-    /// <summary>Which rows have a vector; null = all.</summary>
+    /// <summary>Which rows are non-null; null if all are.</summary>
     public bool[]? Valid { get; init; }
 
     internal override ReadOnlySpan<float> InverseNorms => _inverseNorms;

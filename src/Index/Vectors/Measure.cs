@@ -7,9 +7,9 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
-/// Distances from one prepared query to rows, and between rows. Rows stay raw; for cosine the query is normalised beforehand and
-/// each row's dot product is multiplied by its inverse norm, one multiplication in place of a second pass or a normalised copy.
-/// Scans and graphs share this code, so a row has the same distance to a query bit for bit, whichever finds it.
+/// Computes distances from a prepared query to rows, and between rows. For cosine, the query is normalized and each dot product is
+/// multiplied by the row's inverse norm, which avoids a second pass or a normalized copy. Scans and graphs share this code, so their
+/// distances are bit-identical.
 /// </summary>
 internal readonly ref struct Measure<TRows, TMetric>
     where TRows : struct, IRowView, allows ref struct
@@ -36,7 +36,7 @@ internal readonly ref struct Measure<TRows, TMetric>
         return TMetric.UsesNorms ? distance * _inverseNorms[row] : distance;
     }
 
-    /// <summary>The distances to four rows, each bit for bit what <see cref="ToRow"/> gives.</summary>
+    /// <summary>Four distances, bit-identical to <see cref="ToRow"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Vector128<float> ToRows(int a, int b, int c, int d)
     {
@@ -57,7 +57,7 @@ internal readonly ref struct Measure<TRows, TMetric>
     public bool AreEqual(int a, int b) => MemoryMarshal.CreateReadOnlySpan(in _rows.At(a, 0), _dimension)
         .SequenceEqual(MemoryMarshal.CreateReadOnlySpan(in _rows.At(b, 1), _dimension));
 
-    /// <summary>Asks the cache for the start of a row; a hint only, so an address that moves meanwhile does no harm.</summary>
+    /// <summary>Prefetches the start of a row. This is only a hint, so the memory need not be pinned.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public unsafe void Prefetch(int row)
     {

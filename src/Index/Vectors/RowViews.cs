@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace MiniMilvus.Index.Vectors;
 
-/// <summary>How a loop reaches a row: compiled into the loop, no virtual call, no bounds check. Callers guarantee row &lt; count.</summary>
+/// <summary>Inlined row access without virtual calls or bounds checks. Callers guarantee row &lt; count.</summary>
 internal interface IRowView
 {
     /// <summary>A narrow row is widened into the slot, 0 to 3, and stays valid until that slot is used again.</summary>
@@ -14,7 +14,6 @@ internal interface IRowView
     ReadOnlySpan<byte> Stored(int row);
 }
 
-/// <summary>Rows in one block.</summary>
 internal readonly ref struct ContiguousRows(ReadOnlySpan<float> values, int dimension) : IRowView
 {
     private readonly ref readonly float _origin = ref MemoryMarshal.GetReference(values);

@@ -6,10 +6,10 @@ using MiniMilvus.Storage.Checksums;
 namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
-/// Rows of float vectors in one metric space, addressed 0..Count−1: what scans and graphs read. A row never changes and never moves
-/// once it is counted. The two kinds are <see cref="ContiguousVectors"/> (one block) and <see cref="BatchedVectors"/> (a list of batches);
-/// loops ask for their row view once and then make no virtual call. Memory belongs to whoever supplied it and must outlive the source.
-/// Float16, bfloat16 and int8 rows stay in their own width and are widened when they are read, so every distance is computed from floats.
+/// The vectors that scans and graphs read, numbered 0..Count−1. A published row never changes its value or number. Rows are stored in one
+/// block (<see cref="ContiguousVectors"/>) or in batches (<see cref="BatchedVectors"/>); loops obtain a row view once to avoid virtual
+/// calls. The caller owns the memory, which must outlive the source. Narrow rows (float16, bfloat16, int8) are widened on read, so every
+/// distance is computed from floats.
 /// </summary>
 public abstract class VectorSource
 {
@@ -25,10 +25,10 @@ public abstract class VectorSource
     /// <summary>Metric and dimension of every row.</summary>
     public VectorSpace Space { get; }
 
-    /// <summary>Rows that may be read; never falls.</summary>
+    /// <summary>The number of readable rows; never decreases.</summary>
     public abstract int Count { get; }
 
-    /// <summary>Rows that there is room for, with those that are there; a growing source makes more.</summary>
+    /// <summary>The allocated size in rows; it increases as a source grows.</summary>
     internal abstract int Capacity { get; }
 
     /// <summary>The raw vector of a row. A narrow row is widened into new memory.</summary>
@@ -57,14 +57,13 @@ public abstract class VectorSource
     /// <summary>The column and position of a narrow row. The column is null for a row of floats.</summary>
     internal virtual (NarrowVectorColumn? Column, int Index) NarrowAt(int row) => default;
 
-    /// <summary>A view of the rows that have been counted so far.</summary>
+    /// <summary>A view of the rows published so far.</summary>
     internal abstract BatchedRows View();
 
-    /// <summary>The longest stretch of rows that lies in one piece and starts at the given row; at least one row.</summary>
+    /// <summary>The longest contiguous run that starts at the given row; at least one row.</summary>
     public abstract ReadOnlySpan<float> Run(int firstRow);
 
     /// <summary>The CRC-32C of the first rows as floats, so that it does not depend on their stored width.</summary>
-    /// <param name="count">The number of rows.</param>
     /// <param name="floatsPerYield">If given, the thread yields after at most this many floats.</param>
     public uint ChecksumOf(int count, int? floatsPerYield = null)
     {
@@ -82,10 +81,10 @@ public abstract class VectorSource
         return Crc32C.Finish(state);
     }
 
-    /// <summary>Per row 1/‖row‖ (0 for a zero row) where the metric is cosine, else empty.</summary>
+    /// <summary>For cosine, 1/‖row‖ of each row (0 for a zero vector); otherwise empty.</summary>
     internal abstract ReadOnlySpan<float> InverseNorms { get; }
 
-    /// <summary>Whether a row has no vector: zeros fill its place, and no search may find it.</summary>
+    /// <summary>Whether the vector is null. It is stored as zeros, and searches must not return it.</summary>
     internal virtual bool IsAbsent(int row) => false;
 
     private protected void WriteInverseNorms(int first, int count, ReadOnlySpan<float> floats, NarrowVectorColumn? narrow, float[] to)

@@ -6,15 +6,15 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.StreamingNode.Append;
 
-/// <summary>What waits for the sequencer: an append, a tick signal, or the opening rollback of a new term.</summary>
+/// <summary>An item in the sequencer's queue: an append, a tick signal or a stored tick.</summary>
 internal abstract record SequencerRequest;
 
 internal sealed record AppendRequest(
     VChannel Channel, ImmutableArray<MessageBody> Bodies, AppendAttempt Attempt, TaskCompletionSource<AppendResult> Done) : SequencerRequest
 {
     /// <summary>
-    /// Whether a log that is too full may refuse it. Everything but rows and deletes is small and may be what makes room: a flush or a
-    /// drop, and also the first message of a collection, for until that is there nothing is truncated.
+    /// Whether backpressure applies. Control messages are exempt because they are small and may free space: a flush, a drop, or a
+    /// collection's first message, without which the log cannot be truncated.
     /// </summary>
     public bool IsRefusable => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
 }
@@ -25,10 +25,10 @@ internal sealed record SignalRequest(Timestamp AtLeast, bool WaitsForLog, TaskCo
 /// <summary>A tick that enters the log (<c>StreamingNode:TimeTickPersist</c> = All).</summary>
 internal sealed record StoredTickRequest : SequencerRequest;
 
-/// <summary>What waits for its durability, in log order: the messages of one request, a tick, or a recovery checkpoint.</summary>
+/// <summary>An item that awaits durability, in log order: a request's messages, a tick or a recovery checkpoint.</summary>
 internal abstract record UnackedItem;
 
-/// <param name="Durable">Completes when all messages are durable, and everything before them.</param>
+/// <param name="Durable">Completes when these and all earlier messages are durable.</param>
 internal sealed record UnackedAppend(
     ImmutableArray<(LogMessage Message, int Bytes)> Messages, Task Durable, ImmutableArray<SegmentId> Sealed,
     TaskCompletionSource<AppendResult>? Done) : UnackedItem;

@@ -3,7 +3,7 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.StreamingNode.Append;
 
-/// <summary>Log bytes above the lowest checkpoint (Q8), to within one step: a small part of the bound, at most a few megabytes.</summary>
+/// <summary>Counts the log bytes above the lowest checkpoint (Q8), in steps of 1/32 of the limit, at most 4 MiB.</summary>
 internal sealed class BacklogGauge(long bytesMax)
 {
     private readonly long _stepBytes = Math.Min(4L << 20, bytesMax / 32);
@@ -45,7 +45,7 @@ internal sealed class BacklogGauge(long bytesMax)
         }
     }
 
-    /// <summary>Every consumer has persisted what lies below.</summary>
+    /// <summary>Releases the bytes below a position that every consumer has persisted.</summary>
     /// <param name="next">Receives the released bytes.</param>
     public void Release(LogPosition below, BacklogGauge? next = null)
     {

@@ -6,8 +6,8 @@ using MiniMilvus.Core.Memory;
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>
-/// Slows and refuses appends when the log's backlog or the memory of the process is nearly full (Q8): above a low mark in proportion, above
-/// the high one at once. Both end when segments have been flushed.
+/// Applies backpressure when the log backlog or process memory nears its limit (Q8). Appends are delayed proportionally above the low
+/// watermark and rejected above the high one, until segments are flushed.
 /// </summary>
 internal sealed class BacklogThrottle(
     PChannel channel, BacklogGauge gauge, MemoryBudget memory, StreamingNodeOptions options, TimeProvider time)
@@ -33,7 +33,7 @@ internal sealed class BacklogThrottle(
         var delay = options.BacklogDelayMax * Math.Max(Pressure, full);
         if (delay == TimeSpan.Zero || gauge.Bytes > _marks.High || full >= 1)
         {
-            return default; // who is refused is told at once
+            return default; // Rejections are not delayed.
         }
 
         Interlocked.Increment(ref _slowed);

@@ -19,6 +19,10 @@ namespace MiniMilvus.StreamingNode.Append;
 /// <summary>
 /// Owns one pchannel for one term. It fences the log, replays it, rolls back any open transaction, writes the first tick, and then serves
 /// appends. Any failure stops the owner permanently, and the channel is reassigned in a higher term.
+/// <code>
+/// append ─► BacklogThrottle ─► Sequencer ─► log ─► AckTracker ─┬─► 1. TailBuffer ─► readers
+///                                                              └─► 2. ack
+/// </code>
 /// </summary>
 internal sealed class ChannelOwner : IAsyncDisposable
 {

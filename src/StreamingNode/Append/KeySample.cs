@@ -3,8 +3,8 @@ using MiniMilvus.Core.Rows;
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>
-/// Estimates from one key in sixteen how much of a growing segment has been deleted. To count deletes is not enough: an upsert deletes its
-/// keys, whether a row has them or not.
+/// Estimates the deleted fraction of a growing segment by sampling one key in 16. Counting deletes would overestimate it, because an upsert
+/// also deletes keys that do not exist.
 /// </summary>
 internal sealed class KeySample(long inserted, long deleted, IEnumerable<uint> present)
 {
@@ -21,13 +21,13 @@ internal sealed class KeySample(long inserted, long deleted, IEnumerable<uint> p
 
     public KeySample Copy() => new(Inserted, Deleted, _present);
 
-    /// <summary>The hashes of the keys that are looked at: the same ones in every message.</summary>
+    /// <summary>The hashes of the sampled keys. Every message samples the same keys.</summary>
     public static List<uint> Of(Column keys)
     {
         var sampled = new List<uint>();
         for (var i = 0; i < keys.Count; i++)
         {
-            var hash = RowBatch.KeyOf(keys, i).StableHash() * 2654435769u; // mixed again, for the keys of a shard have remainders in common
+            var hash = RowBatch.KeyOf(keys, i).StableHash() * 2654435769u; // Remix: a shard's hashes are equal modulo the shard count.
             if (hash <= Limit)
             {
                 sampled.Add(hash);
@@ -44,6 +44,6 @@ internal sealed class KeySample(long inserted, long deleted, IEnumerable<uint> p
         _present.UnionWith(sampled);
     }
 
-    /// <param name="sampled">As <see cref="Of"/> gives them.</param>
+    /// <param name="sampled">The result of <see cref="Of"/>.</param>
     public void Delete(List<uint> sampled) => Deleted += sampled.Count(_present.Remove);
 }

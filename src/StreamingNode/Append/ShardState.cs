@@ -5,13 +5,13 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.StreamingNode.Append;
 
-/// <summary>A growing segment as its owner counts it.</summary>
+/// <summary>The owner's size accounting for a growing segment.</summary>
 internal sealed record GrowingAssignment(SegmentId Id)
 {
     public long Rows { get; init; }
     public long Bytes { get; init; }
 
-    /// <summary>Shared by all states of the segment: it is an estimate anyway.</summary>
+    /// <summary>Shared by all versions of this record, which is acceptable for an estimate.</summary>
     public KeySample Keys { get; init; } = new(0, 0, []);
 
     public GrowingAssignment With(RowBatch rows)
@@ -22,8 +22,8 @@ internal sealed record GrowingAssignment(SegmentId Id)
 }
 
 /// <summary>
-/// What the owner of a pchannel knows of one vchannel: enough to refuse what does not belong (S11) and to place rows (S1). Each append
-/// keeps the state before it, however many partitions there are.
+/// The owner's state for one vchannel, used to validate appends (S11) and assign rows to segments (S1). It is immutable, so each append can
+/// save it for rollback at a cost independent of the partition count.
 /// </summary>
 internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
 {
@@ -38,7 +38,7 @@ internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
     public ShardState Copy() =>
         this with { Growing = Growing.ToImmutableSortedDictionary(g => g.Key, g => g.Value with { Keys = g.Value.Keys.Copy() }) };
 
-    /// <summary>Takes the deletes of a message into account for the growing segments that it may concern.</summary>
+    /// <summary>Records deletes in the key samples of the affected growing segments.</summary>
     public void Delete(PartitionId partition, Column keys)
     {
         if (partition != PartitionId.All)

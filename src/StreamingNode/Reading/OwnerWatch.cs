@@ -5,9 +5,8 @@ using MiniMilvus.Core.Streaming;
 namespace MiniMilvus.StreamingNode.Reading;
 
 /// <summary>
-/// The owner that a read listens to. Cancels the subscription when the channel has a newer one. The old one would end it too, unless it is
-/// paused: then it says nothing, for as long as the pause lasts, and every Strong search would be refused. Asks this process's view of the
-/// catalog, and nobody else.
+/// Cancels a tail subscription when the channel gets a new owner. The old owner normally closes it, but a paused process cannot, and Strong
+/// searches would fail until it resumed. Polls only the local catalog view.
 /// </summary>
 internal sealed class OwnerWatch : IAsyncDisposable
 {
@@ -25,7 +24,7 @@ internal sealed class OwnerWatch : IAsyncDisposable
 
     public IStreamingHandler Handler { get; }
 
-    /// <summary>Canceled when there is a newer owner, and with the read.</summary>
+    /// <summary>Canceled when the owner changes or the read ends.</summary>
     public CancellationToken Token => _stop.Token;
 
     public async ValueTask DisposeAsync()
@@ -49,7 +48,7 @@ internal sealed class OwnerWatch : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or MiniMilvusException)
         {
-            // The subscription has ended; or nobody owns the channel, and then the old owner ends it.
+            // Either the subscription has ended, or the channel is unassigned and the old owner will close it.
         }
     }
 }

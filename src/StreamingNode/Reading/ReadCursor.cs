@@ -3,8 +3,8 @@ using MiniMilvus.Core;
 namespace MiniMilvus.StreamingNode.Reading;
 
 /// <summary>
-/// Where one read of a log is, for whoever looks on: everything below <see cref="Next"/> has been handled by its consumer. One thread moves
-/// it; while it goes on to another log segment, somebody else may for a moment see it at that segment's start, or at its old one's.
+/// A reader's progress: its consumer has processed everything below <see cref="Next"/>. One thread updates it. During a move to another log
+/// segment, other threads may briefly see the start of the old or the new segment.
 /// </summary>
 internal sealed class ReadCursor : IDisposable
 {

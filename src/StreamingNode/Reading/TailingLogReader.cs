@@ -14,6 +14,9 @@ namespace MiniMilvus.StreamingNode.Reading;
 /// <summary>
 /// Station 13: delivers every message once, in order (T4). A reader at the tail is served from the owner's tail buffer. A lagging reader
 /// catches up directly from Woodpecker, so replay puts no load on the owner and continues during a failover.
+/// <code>
+/// from ── Woodpecker ──► subscription.Start ── tail buffer ──► live
+/// </code>
 /// </summary>
 public sealed class TailingLogReader(
     IWoodpecker woodpecker, IAssignmentResolver resolver, TimeProvider time, IStationSink stations) : ILogReader

@@ -6,10 +6,9 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.StreamingNode.Reading;
 
 /// <summary>
-/// Turns stored messages into what consumers see: transactions whole, at their commit's tick, or not at all (S10). A transaction's messages
-/// lie together in the log, so at most one is open. A reader that begins at the earliest entry there is may find the rest of a transaction
-/// whose Begin is truncated: nobody needs it any more, and it is passed over. Also the place that treats a tick that does not rise as
-/// corruption (W15).
+/// Delivers each transaction atomically at its commit tick, or not at all (S10). A transaction's messages are contiguous in the log, so at
+/// most one is open. If a read starts inside a transaction whose Begin was truncated, the remainder is no longer needed and is skipped. A
+/// non-increasing tick is reported as corruption (W15).
 /// </summary>
 internal sealed class TransactionAssembler(PChannel channel, bool startsAnywhere = false)
 {
@@ -24,7 +23,7 @@ internal sealed class TransactionAssembler(PChannel channel, bool startsAnywhere
     /// <summary>The highest tick seen.</summary>
     public Timestamp LastTick => _last;
 
-    /// <summary>Takes the next stored message; hands on what it makes deliverable, in order.</summary>
+    /// <summary>Consumes the next message and outputs any that become deliverable, in order.</summary>
     public void Add(LogMessage message, List<LogMessage> deliver)
     {
         if (message.TimeTick <= _last)

@@ -12,17 +12,17 @@ namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
 /// Takes over this node's share of the channels: one at a time from nodes that have more, and all at once from nodes that are stopping. It
-/// reads a log while the owner still works, and requests the channel when little is left to read, so writes pause only for the handover.
+/// replays a log while the owner is still serving and requests the channel once nearly caught up, so writes pause only for the handover.
 /// </summary>
-/// <param name="opened">Returns when this node serves a channel, or cannot within a bound.</param>
+/// <param name="opened">Waits until this node serves the channel, with a timeout.</param>
 internal sealed class ChannelRebalancer(
     IWoodpecker woodpecker, IChannelAssigner assigner, CatalogView catalog, StreamingNodeOptions options,
     Func<ChannelAssignment, CancellationToken, Task> opened, TimeProvider time, ILogger logger)
 {
-    /// <summary>What a new owner may still have to read when it asks for the channel.</summary>
+    /// <summary>A replay round shorter than this counts as caught up.</summary>
     private static readonly TimeSpan s_remainder = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Where a log grows faster than it is read, no more rounds help.</summary>
+    /// <summary>Bounds the catch-up if the log grows faster than it is replayed.</summary>
     private const int RoundsMax = 10;
 
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(5);
@@ -38,12 +38,12 @@ internal sealed class ChannelRebalancer(
 
     public RecoveryStore? Checkpoints { get; init; }
 
-    /// <summary>Ends when this node has its share.</summary>
+    /// <summary>Completes when this node has its share.</summary>
     public Task Running { get; private set; } = Task.CompletedTask;
 
     public bool IsHoldingOff => HoldOffLeft() > TimeSpan.Zero;
 
-    /// <summary>Begins when there is something to take. The caller serializes the calls.</summary>
+    /// <summary>Starts rebalancing if needed. Calls must be serialized.</summary>
     public void Follow(CatalogSnapshot view, long node, CancellationToken ct)
     {
         if (Running.IsCompleted && FindNext(view, node).Count > 0)
@@ -53,8 +53,7 @@ internal sealed class ChannelRebalancer(
     }
 
     /// <summary>
-    /// For a node that fails with a channel, which another one may get: it takes none for a while, longer after each time. It may read the
-    /// logs well and be unable to write them.
+    /// Suspends takeovers with exponential backoff after a channel fails here. This node may be able to read logs but not write them.
     /// </summary>
     public void HoldOff()
     {
@@ -68,7 +67,7 @@ internal sealed class ChannelRebalancer(
         }
     }
 
-    /// <summary>A channel has opened here, so its log can be written.</summary>
+    /// <summary>Resets the backoff: opening a channel proves that this node can write.</summary>
     public void ForgetFailures()
     {
         lock (_gate)
@@ -79,7 +78,7 @@ internal sealed class ChannelRebalancer(
         _opened.Pulse();
     }
 
-    /// <summary>What has been read of a channel that this node has asked for; null for any other.</summary>
+    /// <summary>Removes and returns the state replayed ahead of a takeover, or null.</summary>
     public ChannelRecovery? Take(PChannel channel) => _prepared.TryRemove(channel, out var recovery) ? recovery : null;
 
     /// <summary>The channels that <paramref name="node"/> should take now; none if it has its share or is stopping.</summary>
@@ -95,7 +94,7 @@ internal sealed class ChannelRebalancer(
         var candidates = view.Assignments.Values.Where(a => a.NodeId != node && !_damaged.ContainsKey(a.Channel)
             && nodes.TryGetValue(a.NodeId, out var owner)
             && ChannelShares.IsWorthMoving(owned[a.NodeId], owner.IsLeaving, owned.GetValueOrDefault(node))).ToList();
-        // Nodes that act together begin with different channels.
+        // Nodes that rebalance concurrently start with different channels.
         var takers = nodes.Values.Where(n => !n.IsLeaving).Select(n => n.NodeId).Order().ToList();
         var rank = takers.IndexOf(node);
         var urgent = candidates.Where(a => nodes[a.NodeId].IsLeaving).Where((_, i) => i % takers.Count == rank).ToList();
@@ -128,7 +127,7 @@ internal sealed class ChannelRebalancer(
 
     private async Task TakeOverAllAsync(List<ChannelAssignment> channels, long node, CancellationToken ct)
     {
-        using var turn = await _taking.EnterAsync(CancellationToken.None); // The holder ends with the same token.
+        using var turn = await _taking.EnterAsync(CancellationToken.None); // The same token cancels the holder.
         await Task.WhenAll(channels.Select(channel => TakeOverOneAsync(channel, node, ct)));
     }
 

@@ -15,6 +15,9 @@ namespace MiniMilvus.StreamingNode.Recovery;
 /// may retry. It replays the log from the last recovery checkpoint or, if that is unusable, from the truncation point. In that case, shards
 /// whose CreateCollection message has been truncated come from the catalog. In a planned move, most of the replay happens while the
 /// previous owner is still serving.
+/// <code>
+/// truncation point ── skipped ──► recovery checkpoint ── replayed ──► fence ── new term ──►
+/// </code>
 /// </summary>
 internal sealed class ChannelRecovery(
     PChannel channel, IEnumerable<CollectionRecord> collections, StreamingNodeOptions options, RecoveryStore? checkpoints = null)
@@ -32,7 +35,7 @@ internal sealed class ChannelRecovery(
 
     public RecentAppends Recent { get; } = new(options.RecentAppendsMax);
 
-    /// <summary>Only those in the replayed entries. <see cref="ReceiptArchive"/> adds the earlier ones.</summary>
+    /// <summary>The replayed receipts. <see cref="ReceiptArchive"/> adds the earlier ones.</summary>
     public RecentReceipts Receipts { get; } = new(channel, options);
 
     /// <summary>The Begin message of a transaction that the previous owner left open, or null.</summary>

@@ -28,7 +28,7 @@ internal sealed class LoadReporter(
                 var rates = appended.Where(a => previous.ContainsKey(a.Key))
                     .ToDictionary(a => a.Key.Channel, a => (long)((a.Value - previous[a.Key]) / seconds));
                 (previous, previousAt) = (appended, time.GetTimestamp());
-                // A node that has just failed to write a log must get no other, so it takes no part.
+                // After a recent write failure, skip the report so that no channel is suggested.
                 if (!rebalancer.IsHoldingOff && await assigner.ReportLoadAsync(node, rates, ct) is { } suggested)
                 {
                     await rebalancer.TakeOverAsync(suggested, node, ct);

@@ -27,7 +27,7 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
     private volatile bool _isLoaded;
     private Timestamp _savedUntil;
 
-    /// <summary>Completes the receipts with those of the newest file, once.</summary>
+    /// <summary>Merges in the receipts of the newest file, once.</summary>
     public Task LoadAsync(CancellationToken ct) => _isLoaded ? Task.CompletedTask : RunLoadedAsync(_ => Task.CompletedTask, ct);
 
     /// <param name="until">Every append up to this tick is durable.</param>

@@ -4,8 +4,8 @@ using MiniMilvus.Core;
 namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
-/// The delay before a failed channel is opened in another term: short after the first failure, twice as long after each that follows soon,
-/// up to a bound. A term costs metadata writes and a fence, and a disk that is full stays full for a while.
+/// Capped exponential backoff for reopening a failed channel. Each term costs metadata writes and a fence, and failures such as a full disk
+/// tend to persist.
 /// </summary>
 internal sealed class ReopenBackoff
 {
@@ -14,7 +14,7 @@ internal sealed class ReopenBackoff
     private readonly ConcurrentDictionary<PChannel, TimeSpan> _next = new();
 
     /// <param name="owned">
-    /// How long the failed term lasted. After a long one, such as a wait for log stores, a long pause would only delay recovery.
+    /// How long the failed term lasted. A long term, such as a wait for log stores, resets the backoff to speed up recovery.
     /// </param>
     public TimeSpan After(PChannel channel, TimeSpan owned)
     {

@@ -10,26 +10,29 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.StreamingNode.Tail;
 
 /// <summary>
-/// The recent confirmed messages of a pchannel and its newest tick: publish/subscribe without an external queue (claim 17). Holds decoded
-/// messages that all consumers share, at most <c>bytesMax</c> of them; a subscriber that falls further behind is cut off and
-/// resumes from the stored log, so it pins neither memory nor the writer (Q8). Few messages are kept once they are old or every
-/// subscriber has taken them.
+/// Caches a pchannel's recent confirmed messages and newest tick: publish/subscribe without an external queue (claim 17). All subscribers
+/// share the decoded messages, up to <c>bytesMax</c>. A subscriber that falls further behind is disconnected and resumes from the stored
+/// log, so it neither pins memory nor blocks the writer (Q8). Old or fully consumed messages are evicted early.
+/// <code>
+/// evict ◄─ [ 41 42 43 44 45 ] ◄─ publish
+///               ▲        ▲ subscriber cursors
+/// </code>
 /// </summary>
 internal sealed class TailBuffer(LogPosition start, long bytesMax)
 {
     private const int FramesPerTurn = 256;
 
-    /// <summary>The share of the room in which messages stay however old they are.</summary>
+    /// <summary>Eviction by age stops at the capacity divided by this.</summary>
     private const int RestShare = 16;
 
     /// <summary>Messages that every subscriber has taken are kept up to this size, for readers that reconnect.</summary>
     private const long TakenBytesMax = 4L << 20;
 
-    /// <summary>Who needs a message has taken it by then, or reads the stored log.</summary>
+    /// <summary>Older messages may be evicted; late readers use the stored log.</summary>
     private static readonly TimeSpan s_fresh = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
-    /// <summary>From <see cref="_head"/> on; every wake takes some from the middle, so it is found by its number.</summary>
+    /// <summary>A queue that starts at <see cref="_head"/>. It is a list because subscribers need random access.</summary>
     private readonly List<(LogMessage Message, long Bytes)> _messages = [];
     private int _head;
     private readonly List<Cursor> _cursors = [];
@@ -54,7 +57,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         }
     }
 
-    /// <summary>Counts the messages until <see cref="Close"/>. Called after recovery, which drops buffers without closing them.</summary>
+    /// <summary>Charges the budget until <see cref="Close"/>. Called after recovery, which drops buffers without closing them.</summary>
     public void CountIn(MemoryBudget budget) => _memory = budget.Charge(Bytes);
 
     /// <summary>The newest messages, at most <paramref name="count"/>, in log order.</summary>
@@ -74,7 +77,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
             _messages.Add((message, bytes));
             _memory.Add(bytes);
 
-            // A confirmed message is a tick of its own: everything stamped before it is durable too (W2, T1).
+            // A confirmed message also acts as a tick: everything stamped before it is durable (W2, T1).
             _tick = new TimeTick(message.Term, message.TimeTick, message.Position.Next);
             Evict(bytesMax, Timestamp.Max);
             if (Bytes > TakenBytesMax && SlowestIndex() is { } slowest)
@@ -211,7 +214,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
                 index++;
             }
 
-            // A tick only after everything up to its position (T7).
+            // Deliver a tick only after all messages that precede it (T7).
             if (index == _firstIndex + _messages.Count - _head && _tick.Tick > delivered.Tick)
             {
                 delivered = _tick;
