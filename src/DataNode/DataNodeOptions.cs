@@ -5,38 +5,34 @@ using MiniMilvus.Segments.Compaction;
 
 namespace MiniMilvus.DataNode;
 
-/// <summary>
-/// Settings of the data node (configuration section <c>DataNode</c>): numbers only; the clock and the stores are components.
-/// </summary>
+/// <summary>Settings of the data node (configuration section <c>DataNode</c>).</summary>
 public sealed record DataNodeOptions
 {
-    /// <summary>The pchannels that this node persists; empty: all that the coordinator has.</summary>
+    /// <summary>The pchannels that this node may persist. Empty means all.</summary>
     public ImmutableArray<PChannel> PChannels { get; init; } = [];
 
-    /// <summary>Where this node answers; "" in one process.</summary>
+    /// <summary>This node's address. Empty in a single-process server.</summary>
     public string Address { get; init; } = "";
 
     /// <summary>
-    /// Bytes of rows and deletes held in memory over all channels. Reading stops at it while uploads make room; when nothing is on its way
-    /// out, the largest growing buffer is let go and read again from the log at its flush. Must exceed the largest segment.
+    /// The limit on buffered rows and deletes across all channels. At the limit, reading pauses until uploads free memory. If none is
+    /// running, the largest growing buffer is evicted, and replayed from the log at its flush. Must exceed the largest segment.
     /// </summary>
     public long BufferBytesMax { get; init; } = 512L << 20;
 
     /// <summary>Above this many bytes the node asks for the largest growing segment to be sealed.</summary>
     public long SealPressureBytes { get; init; } = 256L << 20;
 
-    /// <summary>A growing segment older than this is asked to be sealed.</summary>
+    /// <summary>A seal is requested for a growing segment of this age.</summary>
     public TimeSpan SealAgeMax { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>
-    /// A growing segment without a new row for this long is asked to be sealed (Milvus: maxIdleTime); zero = never for that reason.
-    /// </summary>
+    /// <summary>A seal is requested after this long without a new row (Milvus: maxIdleTime). Zero disables this.</summary>
     public TimeSpan SealIdle { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>A growing segment that holds back more than this many bytes of its pchannel's log is asked to be sealed (S3).</summary>
+    /// <summary>A seal is requested for a growing segment that retains this many bytes of its pchannel's log (S3).</summary>
     public long SealBacklogBytes { get; init; } = 1L << 30;
 
-    /// <summary>At most one request to seal a shard in this time, except for a large segment that began since.</summary>
+    /// <summary>The minimum time between a shard's seal requests, except for a large segment created since the last one.</summary>
     public TimeSpan SealRequestInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Segments uploaded at the same time, over all channels.</summary>
@@ -45,7 +41,7 @@ public sealed record DataNodeOptions
     /// <summary>Concurrent index builds. A build of at most a quarter the size of every running one starts regardless.</summary>
     public int IndexConcurrency { get; init; } = 1;
 
-    /// <summary>Parts of one index's build that are queued on the compute pool at the same time. The index does not depend on it.</summary>
+    /// <summary>The parallelism of one index build. It does not affect the resulting index.</summary>
     public int IndexThreads { get; init; } = Environment.ProcessorCount;
 
     /// <summary>Whether dense indexes get a cold index. The server sets it when objects are stored in a bucket.</summary>
@@ -54,7 +50,7 @@ public sealed record DataNodeOptions
     /// <summary>For the simulation: even columns that are small enough to read whole get a cold index.</summary>
     internal bool WritesSmallColdIndexes { get; init; }
 
-    /// <summary>A shard's deletes become a file at this many keys …</summary>
+    /// <summary>A shard's deletes are flushed at this many keys …</summary>
     public int DeleteCountMax { get; init; } = 100_000;
 
     /// <summary>… or this many bytes …</summary>
@@ -69,24 +65,22 @@ public sealed record DataNodeOptions
     /// <summary>At most one checkpoint per shard in this time, unless a ManualFlush waits for it.</summary>
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The same for a shard with no message of its own since its last checkpoint: it moves with its pchannel (S3).</summary>
+    /// <summary>The checkpoint interval of a shard without new messages. Its checkpoint follows the pchannel (S3).</summary>
     public TimeSpan IdleCheckpointInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How often files that nothing names are looked for and deleted; zero = never.</summary>
+    /// <summary>How often unreferenced files are deleted. Zero means never.</summary>
     public TimeSpan GarbageInterval { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>What is compacted, and when; the section <c>DataCoord</c>.</summary>
+    /// <summary>The compaction policy (section <c>DataCoord</c>).</summary>
     public CompactionOptions Compaction { get; init; } = new();
 
     /// <summary>How long deleted rows are kept for reads of an earlier time; the section <c>Common</c>.</summary>
     public RetentionOptions Retention { get; init; } = new();
 
-    /// <summary>A compaction waits this long, again and again, while more than <see cref="SealPressureBytes"/> are buffered.</summary>
+    /// <summary>The polling interval of a compaction that is paused by <see cref="SealPressureBytes"/>.</summary>
     public TimeSpan PressurePause { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>
-    /// The first pause before an operation that was Unavailable is tried again; doubles up to <see cref="RetryDelayMax"/>.
-    /// </summary>
+    /// <summary>The initial backoff after an Unavailable error. It doubles up to <see cref="RetryDelayMax"/>.</summary>
     public TimeSpan RetryDelayMin { get; init; } = TimeSpan.FromMilliseconds(100);
 
     public TimeSpan RetryDelayMax { get; init; } = TimeSpan.FromSeconds(10);

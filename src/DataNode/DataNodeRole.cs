@@ -20,8 +20,12 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode;
 
 /// <summary>
-/// Tails the log and makes it durable as segments: collects rows, uploads sealed segments and delete files, commits them, builds their
-/// indexes, and moves checkpoints so that the log may be truncated (stations 15 to 20). The catalog view is run by the host.
+/// The data node: turns the log into segment, delete and index files, so that the log can be truncated (stations 15 to 20). The host runs
+/// the catalog view.
+/// <code>
+/// log → buffer → upload → catalog commit ─┬→ checkpoint → log truncation
+///                                         └→ indexing, compaction, garbage collection
+/// </code>
 /// </summary>
 public sealed class DataNodeRole : IDisposable
 {
@@ -39,8 +43,8 @@ public sealed class DataNodeRole : IDisposable
     private readonly CompactionJob _compaction;
     private readonly IComputePool _compute;
 
-    /// <param name="flushing">For flushes: writes wait for them in the end, so nothing else may hold them up.</param>
-    /// <param name="compute">For indexes and compactions.</param>
+    /// <param name="flushing">Reserved for flushes, because delayed flushes eventually block writes.</param>
+    /// <param name="compute">For index builds and compactions.</param>
     public DataNodeRole(
         ILogReader logReader, ICoordinator coordinator, CatalogView catalog, IObjectStore objects, IComputePool flushing,
         IComputePool compute, ISealRequester seals, IGrowingGraphs graphs,
@@ -70,15 +74,10 @@ public sealed class DataNodeRole : IDisposable
         _compaction = new CompactionJob(files, compute, _live, _gate, memory, time, stations, _metrics, _log);
     }
 
-    /// <summary>
-    /// The most bytes that buffers held at once since the start; never much above <see cref="DataNodeOptions.BufferBytesMax"/>.
-    /// </summary>
+    /// <summary>Peak buffer usage. It may slightly exceed <see cref="DataNodeOptions.BufferBytesMax"/>.</summary>
     public long BufferedBytesPeak => _budget.Peak;
 
-    /// <summary>
-    /// Runs until cancelled, with this node's share of the channels. Throws the first failure that is neither Unavailable nor Fenced; a
-    /// role never limps.
-    /// </summary>
+    /// <summary>Runs this node's channels until cancelled. Fails fast on errors other than Unavailable and Fenced.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -103,7 +102,7 @@ public sealed class DataNodeRole : IDisposable
             first = await Task.WhenAny(running);
             running.Remove(first);
         }
-        while (first.IsCompletedSuccessfully); // what the settings switch off
+        while (first.IsCompletedSuccessfully); // A disabled task returns immediately.
 
         stop.Cancel();
         foreach (var task in running)
@@ -114,7 +113,7 @@ public sealed class DataNodeRole : IDisposable
             }
             catch (Exception e) when (e is OperationCanceledException or MiniMilvusException)
             {
-                // The role is ending already, for its own reason.
+                // Ignored: the role is already stopping.
             }
         }
 

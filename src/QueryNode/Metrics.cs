@@ -4,7 +4,7 @@ using MiniMilvus.QueryNode.Channels;
 
 namespace MiniMilvus.QueryNode;
 
-/// <summary>What a query node counts. Milvus's names where one fits.</summary>
+/// <summary>Metrics of the query node, under Milvus's names where one fits.</summary>
 internal sealed class QueryNodeMetrics : IDisposable
 {
     public const string MeterName = "MiniMilvus.QueryNode";
@@ -58,7 +58,6 @@ internal sealed class QueryNodeMetrics : IDisposable
             "{row}", "deleted rows that growing and resident segments still hold");
     }
 
-    /// <summary>The lag of the slowest shard behind the clock.</summary>
     public void ObserveLag(Func<double> seconds) =>
         _meter.CreateObservableGauge(
             "milvus_querynode_tsafe_lag_seconds", seconds, "s", "how far the slowest shard's tSafe is behind the clock");

@@ -5,18 +5,18 @@ using MiniMilvus.Index.Hnsw;
 
 namespace MiniMilvus.QueryNode;
 
-/// <summary>The numbers of a query node. Components (clock, stores, pools) come through constructors.</summary>
+/// <summary>Settings of the query node.</summary>
 public sealed record QueryNodeOptions
 {
-    /// <summary>An answer at most, as Milvus's proxy sends it.</summary>
+    /// <summary>The maximum response size, as in Milvus's proxy.</summary>
     public const int MessageBytesMax = 512 << 20;
 
     private const int UsualDimension = 128, GraphStepRowsMin = 128;
 
-    /// <summary>Where other processes reach this node; "" = in this process only.</summary>
+    /// <summary>This node's address. Empty in a single-process server.</summary>
     public string Address { get; init; } = "";
 
-    /// <summary>What resource groups may ask for; null = nothing.</summary>
+    /// <summary>Optional labels by which resource groups select nodes.</summary>
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
     /// <summary>How long a read waits for its guarantee before it fails with a retriable error (Q6).</summary>
@@ -25,14 +25,14 @@ public sealed record QueryNodeOptions
     /// <summary>How long a read waits for a collection that is being loaded, after a restart for example.</summary>
     public TimeSpan LoadWait { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A guarantee further ahead of the oracle's time than this is refused (Q1).</summary>
+    /// <summary>A guarantee further ahead of the oracle's time than this is rejected (Q1).</summary>
     public TimeSpan GuaranteeAheadMax { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The graph of a growing segment is extended when so many rows wait for it.</summary>
+    /// <summary>The graph of a growing segment is extended when this many rows are unindexed.</summary>
     [Range(1, 1 << 24)]
     public int GraphStepRows { get; init; } = 1024;
 
-    /// <summary>Of long vectors fewer wait: what a search scans is their floats.</summary>
+    /// <summary>The step shrinks for high-dimensional vectors, which cost more to scan.</summary>
     public int GraphStepOf(int dimension) =>
         (int)Math.Clamp((long)GraphStepRows * UsualDimension / dimension, Math.Min(GraphStepRows, GraphStepRowsMin), GraphStepRows);
 
@@ -41,36 +41,36 @@ public sealed record QueryNodeOptions
     public int GraphWorkers { get; init; } = Math.Max(1, Environment.ProcessorCount - 1);
 
     /// <summary>
-    /// The graph of a growing segment has the M that its index asks for, up to this; its links take 8 · M bytes a row. Where an index asks
-    /// for more, the data node builds its graph from the first row on.
+    /// The maximum M of a growing graph, whose edges take 8 · M bytes per row. If an index specifies more, the data node builds its graph
+    /// from scratch.
     /// </summary>
     [Range(2, 2048)]
     public int GrowingMMax { get; init; } = 64;
 
-    /// <summary>The same for efConstruction, which costs time.</summary>
+    /// <summary>The corresponding limit for efConstruction, which bounds indexing time.</summary>
     [Range(1, HnswOptions.EfConstructionMax)]
     public int GrowingEfConstructionMax { get; init; } = 400;
 
-    /// <summary>How often the node looks which graphs of growing segments are worth a save.</summary>
+    /// <summary>How often to check whether growing graphs should be saved.</summary>
     internal TimeSpan GraphSaveInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Rows that have been linked since the last save, for another one.</summary>
+    /// <summary>The minimum number of newly indexed rows between saves.</summary>
     internal int GraphSaveRowsMin { get; init; } = 2048;
 
-    /// <summary>Breadth of the graph walk for requests that name none.</summary>
+    /// <summary>The default ef (candidate list size) of a graph search.</summary>
     public int EfDefault { get; init; } = 64;
 
-    /// <summary>How many times k rows of an index with int8 codes are re-ranked by their vectors, for requests that name none.</summary>
+    /// <summary>By default, an int8-quantized index reranks this multiple of k candidates at full precision.</summary>
     public float RefineKDefault { get; init; } = 3;
 
     /// <summary>Queries searched by one job of the compute pool.</summary>
     public int QueriesPerJob { get; init; } = 16;
 
-    /// <summary>Floats to scan for one query from which on another thread helps.</summary>
+    /// <summary>The work per thread, in floats scanned, at which a query is parallelized.</summary>
     [Range(1, 1 << 30)]
     public int SliceFloats { get; init; } = 1 << 20;
 
-    /// <summary>Threads that may be at one query at once.</summary>
+    /// <summary>The maximum number of threads per query.</summary>
     [Range(1, 1024)]
     public int SearchThreads { get; init; } = Environment.ProcessorCount;
 
@@ -89,26 +89,26 @@ public sealed record QueryNodeOptions
     /// <summary>Rows that one retrieve may return or sort.</summary>
     public int RetrieveRowsMax { get; init; } = 4_000_000;
 
-    /// <summary>Bytes of an answer's vectors at most. Its texts and documents may fill the message.</summary>
+    /// <summary>The maximum size of the vectors in a result. Text and JSON are limited only by the message size.</summary>
     [Range(1024, MessageBytesMax)]
     public int ResultBytesMax { get; init; } = 100 << 20;
 
-    /// <summary>Whether indexes are walked or rows scanned; the comparison of both is what the other values are for.</summary>
+    /// <summary>Chooses between index search and scan. Values other than Auto exist to compare the two.</summary>
     public SearchPath SearchPath { get; init; } = SearchPath.Auto;
 
     /// <summary>For the simulation, whose model is exact: cold indexes of any size are searched, and all their rows are reranked.</summary>
     internal bool IsColdSearchExact { get; init; }
 
-    /// <summary>Shards of a pchannel from which on those to which nothing comes share one read of it.</summary>
+    /// <summary>Idle shards share one reader if their pchannel has at least this many shards.</summary>
     internal int IdleShardsMin { get; init; } = 5;
 
-    /// <summary>How often the node looks whether a shard that was assigned to it has caught up.</summary>
+    /// <summary>How often to check whether a newly assigned shard has caught up.</summary>
     internal TimeSpan ReplicaReportInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How often reader positions are reported to the coordinator, when they have changed (S3).</summary>
     public TimeSpan ReportInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Wait before a failed load or tail is tried again; doubles up to <see cref="RetryDelayMax"/>.</summary>
+    /// <summary>The initial backoff after a failed load or log read. It doubles up to <see cref="RetryDelayMax"/>.</summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(200);
 
     public TimeSpan RetryDelayMax { get; init; } = TimeSpan.FromSeconds(15);

@@ -23,8 +23,13 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.QueryNode;
 
 /// <summary>
-/// The query node: keeps the shards of loaded collections current from the log, and answers searches and queries at a guarantee
-/// timestamp. It writes nothing durable. If its store is a <see cref="CachingObjectStore"/>, it loads flushed segments on demand.
+/// The query node: keeps the shards of loaded collections current from the log, and answers searches and queries at a guarantee timestamp.
+/// All its state can be rebuilt. If its store is a <see cref="CachingObjectStore"/>, it loads flushed segments on demand.
+/// <code>
+/// log   → growing segments ─┬─────────────┐
+/// files → sealed segments  ─┘             ↓
+/// search → wait for tSafe ≥ guarantee → snapshot → visible rows → top k → output fields
+/// </code>
 /// </summary>
 public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 {
@@ -46,7 +51,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>The catalog snapshot for which shards were last started and stopped. Null while the node is not running.</summary>
     private volatile CatalogSnapshot? _reconciled;
 
-    /// <summary>Its id; 0 until it is registered.</summary>
+    /// <summary>This node's id, or 0 until it is registered.</summary>
     private long _node;
 
     public QueryNodeRole(
@@ -84,10 +89,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     /// <summary>Bytes of growing rows and their graphs.</summary>
     internal long GrowingBytes => _parts.Growing.Used;
 
-    /// <summary>Bytes of memory that sealed segments take.</summary>
     internal long SealedBytes => _parts.Sealed.Used + _parts.Cold.UsedBytes;
 
-    /// <summary>Follows the catalog and keeps what is loaded there loaded here, until cancelled.</summary>
+    /// <summary>Loads and releases shards as the catalog changes, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -271,7 +275,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
     }
 
-    // A background loop never ends before it is told to: if one has, its failure is this role's.
+    // Waits for a catalog change. A background loop exits early only on failure, which then fails the role.
     private async Task<CatalogSnapshot> NextViewAsync(long revision, Task[] background, CancellationToken ct)
     {
         var changed = _catalog.ChangedAsync(revision, ct).AsTask();
@@ -310,8 +314,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 .Select(v => KeyValuePair.Create(v, new WantedShard(c.Id, VectorIndexes(c))))).ToDictionary();
 
     /// <summary>
-    /// The node of a server in one process has all shards, also while nodes of before still count as alive. One that has lost its session
-    /// for a moment keeps its own until others have them: to load them again takes longer.
+    /// A single-process server owns all shards, even while sessions from before a restart are still alive. A cluster node that briefly
+    /// loses its session keeps its shards until they are reassigned, because reloading them would take longer.
     /// </summary>
     private bool IsAssigned(CatalogSnapshot view, VChannel channel, long node) => _options.Address.Length == 0
         || (view.Replicas.TryGetValue(channel, out var assigned)
@@ -320,9 +324,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     private static ImmutableHashSet<long> VectorIndexes(CollectionRecord collection) =>
         [.. collection.Indexes.Where(i => collection.Schema.Find(i.Field)?.IsVector == true).Select(i => i.Id)];
 
-    /// <summary>
-    /// Whether every shard of the collection that this node is to have is loaded, or cannot be for a reason that does not pass by itself.
-    /// </summary>
+    /// <summary>Whether each of the collection's shards assigned to this node has loaded or failed permanently.</summary>
     public bool IsSettled(CollectionId collection)
     {
         var (view, node) = (_catalog.Current, Volatile.Read(ref _node));
@@ -340,7 +342,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var catalog = _catalog.Current;
         if (catalog.FindCollection(collection) is not { IsLoaded: true } known || known.Schema.Version < schemaVersion)
         {
-            // The proxy may know more: that the collection is there, or that a name in the filter is a field's and no longer a dynamic key.
+            // The proxy's catalog may be newer: it may have the collection, or a new field that this node would treat as a dynamic key.
             catalog = await _catalog.RefreshAsync(ct);
         }
 
@@ -382,9 +384,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         return (record, shards.MoveToImmutable());
     }
 
-    /// <summary>
-    /// A shard that is ready. One that loads (after a restart, say) is waited for a little; a part that is missing fails the whole (Q6).
-    /// </summary>
+    /// <summary>Waits briefly for a shard that is loading. If it is still not ready, the entire read fails (Q6).</summary>
     private async ValueTask<LoadedShard> ReadyAsync(
         CollectionRecord record, VChannel channel, CancellationToken loadTimeout, CancellationToken ct)
     {
@@ -401,7 +401,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             if (changed is null || failure is not null || loadTimeout.IsCancellationRequested)
             {
                 ct.ThrowIfCancellationRequested();
-                // Damage does not pass by itself: to try again would only hide it.
+                // Corruption is not transient, so a retriable error would only hide it.
                 throw IsFinal(failure)
                     ? MiniMilvusException.Corrupted(ErrorReason.SegmentLoadFailed, $"collection {record.Name}: {failure!.Message}", failure)
                     : MiniMilvusException.Unavailable(

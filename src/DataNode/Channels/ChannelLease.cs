@@ -8,8 +8,8 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// This node's right to persist a pchannel: its term. Every commit passes here, so that after the first Fenced answer nothing more
-/// is written for the channel, whoever tries (S9).
+/// This node's right to persist a pchannel during one term. All commits go through the lease, so none is attempted after the first Fenced
+/// error (S9).
 /// </summary>
 internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coordinator, Retry retry) : IDisposable
 {
@@ -23,15 +23,12 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
 
     public bool IsLost => _lost.IsCancellationRequested;
 
-    /// <summary>Collections that this node has written files of, for garbage collection.</summary>
+    /// <summary>The collections that this node has written files for. Used by garbage collection.</summary>
     public IEnumerable<CollectionId> Written => _written.Keys;
 
-    /// <summary>What is written from here on counts anew.</summary>
     public void Forget(CollectionId written) => _written.TryRemove(written, out _);
 
-    /// <summary>
-    /// Commits, trying again while the coordinator is unavailable. Throws Fenced when the term is stale, now or from before.
-    /// </summary>
+    /// <summary>Commits, retrying while the coordinator is unavailable. Throws Fenced if the term is stale.</summary>
     public async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
     {
         if (commit.Term != Term || commit.Channel.PChannel != Channel)
@@ -42,7 +39,7 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
 
         if (commit is not ConfirmTerm)
         {
-            _written.TryAdd(commit.Channel.Collection, true); // behind its files
+            _written.TryAdd(commit.Channel.Collection, true); // Registered after its files are written.
         }
 
         await GuardAsync(commit.GetType().Name, async token =>
@@ -55,7 +52,7 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
     public ValueTask<long> AllocateIdAsync(CancellationToken ct) =>
         GuardAsync("id allocation", token => coordinator.AllocateIdsAsync(1, token), ct);
 
-    /// <summary>The oracle's time: ages of stored things are told by no wall clock.</summary>
+    /// <summary>The oracle's time. The age of stored data is never measured with a wall clock.</summary>
     public ValueTask<Timestamp> NowAsync(CancellationToken ct) =>
         GuardAsync("timestamp allocation", async token => (await coordinator.AllocateTimestampsAsync(1, token)).First, ct);
 

@@ -7,10 +7,7 @@ using MiniMilvus.DataNode.Checkpoints;
 
 namespace MiniMilvus.DataNode.Channels;
 
-/// <summary>
-/// Station 13 as this node uses it: one read of a pchannel that opens again where it was when the log is unavailable, and gives each
-/// message once (T4).
-/// </summary>
+/// <summary>Station 13 on the data node: reads a pchannel, resumes after outages, and delivers each message once (T4).</summary>
 internal sealed class ChannelReader(
     ILogReader log, PChannel channel, LogPosition from, DataNodeOptions options, TimeProvider time, ILogger logger) : IAsyncDisposable
 {

@@ -8,8 +8,12 @@ using MiniMilvus.DataNode.Flush;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// One pchannel's loop: the only owner of its shards' state. It reads on while uploads run, stops reading when the node's buffers are full,
-/// and wakes for what jobs report and for the clock. Idle, it waits on one read and holds no timer.
+/// The event loop of one pchannel, and the sole owner of its shards' state. It keeps reading during uploads and pauses when the node's
+/// buffers are full. Job results and a timer also wake it. When idle, it waits for the log without a timer.
+/// <code>
+/// log ─┬─ Insert → WriteBuffer  ─ Flush message → segment files ─┬→ catalog commit → checkpoint
+///      └─ Delete → DeleteBuffer ─ size or age   → delete file   ─┘
+/// </code>
 /// </summary>
 internal sealed class ChannelWorker
 {
@@ -34,8 +38,8 @@ internal sealed class ChannelWorker
     }
 
     /// <summary>
-    /// Runs until cancelled, or until the channel is lost: then it returns. Throws the first failure, but for a damaged log: that is this
-    /// channel's alone, and read again after a while, when somebody may have mended it.
+    /// Runs until cancelled, or returns when the lease is lost. Throws the first failure, except for corruption: a damaged log affects only
+    /// this channel, and is read again after a delay in case it has been repaired.
     /// </summary>
     public static async Task RunAsync(NodeContext context, ChannelLease lease, CancellationToken ct)
     {
@@ -56,8 +60,8 @@ internal sealed class ChannelWorker
     }
 
     /// <returns>
-    /// Whether the log was truncated above what was read last. It is kept for no collection that is gone: where those that are left begin
-    /// later, a reader that lags behind finds nothing to go on from.
+    /// True if the log was truncated past this reader. That can happen to a lagging reader, because the log is not retained for dropped
+    /// collections.
     /// </returns>
     private async Task<bool> ReadAsync(CancellationToken ct)
     {
@@ -114,7 +118,7 @@ internal sealed class ChannelWorker
         {
             while (true)
             {
-                var woken = _wake.Next; // Before looking, so that no wake-up is lost.
+                var woken = _wake.Next; // Read first, so that no wake-up is lost.
                 ct.ThrowIfCancellationRequested();
                 var now = _context.Time.GetTimestamp();
                 while (_jobs.TryTake(out var outcome))
@@ -185,7 +189,7 @@ internal sealed class ChannelWorker
         }
     }
 
-    /// <summary>What the clock brings: checkpoints that were held up by the rate limit, deletes and segments that grew old.</summary>
+    /// <summary>Starts time-based work: rate-limited checkpoints, flushes of old deletes and seal requests.</summary>
     private void Sweep(MessageConsumer consumer, ShardScheduler scheduler, long now, ITimer timer)
     {
         _sweepAt = null;
@@ -246,7 +250,7 @@ internal sealed class ChannelWorker
 
     private void AskForLargest(ShardScheduler scheduler, long now)
     {
-        // Looking through the buffers costs something, so not for every message.
+        // Rate limited, because scanning the buffers for every message is too expensive.
         if (_pressedAt is { } at && _context.Time.GetElapsedTime(at, now) < _context.Options.CheckpointInterval)
         {
             return;
@@ -313,7 +317,7 @@ internal sealed class ChannelWorker
         }
         catch (Exception e) when (e is OperationCanceledException or MiniMilvusException)
         {
-            // The loop is ending already, for its own reason.
+            // Ignored: the loop is already exiting.
         }
     }
 

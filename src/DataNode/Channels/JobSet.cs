@@ -5,14 +5,13 @@ using MiniMilvus.DataNode.Flush;
 
 namespace MiniMilvus.DataNode.Channels;
 
-/// <summary>What a background job tells the loop that owns the state.</summary>
 internal abstract record JobOutcome
 {
     private JobOutcome()
     {
     }
 
-    /// <param name="WasKept">False when the catalog no longer wanted it.</param>
+    /// <param name="WasKept">False if the segment has been dropped or compacted.</param>
     public sealed record SegmentDone(Shard Shard, WriteBuffer Buffer, bool WasKept) : JobOutcome;
 
     public sealed record DeletesDone(Shard Shard) : JobOutcome;
@@ -24,7 +23,7 @@ internal abstract record JobOutcome
     public sealed record Failed(Exception Error) : JobOutcome;
 }
 
-/// <summary>The jobs of one channel: they run beside the loop and report to it; their number is bounded by what the loop starts.</summary>
+/// <summary>Runs a channel's background jobs and queues their results for its loop. The loop limits their number.</summary>
 internal sealed class JobSet(AsyncSignal wake)
 {
     private readonly ConcurrentQueue<JobOutcome> _outcomes = new();
@@ -38,7 +37,7 @@ internal sealed class JobSet(AsyncSignal wake)
 
     public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out JobOutcome? outcome) => _outcomes.TryDequeue(out outcome);
 
-    /// <summary>Waits until every job has ended, after cancelling them.</summary>
+    /// <summary>Waits for all jobs. The caller must cancel them first.</summary>
     public Task WhenEndedAsync() => Task.WhenAll(_running);
 
     private async Task RunAsync(Func<Task<JobOutcome>> job)
@@ -50,7 +49,7 @@ internal sealed class JobSet(AsyncSignal wake)
         }
         catch (Exception e)
         {
-            outcome = new JobOutcome.Failed(e); // The loop throws it again: a channel never limps.
+            outcome = new JobOutcome.Failed(e); // The loop rethrows it, so the channel fails fast.
         }
 
         _outcomes.Enqueue(outcome);

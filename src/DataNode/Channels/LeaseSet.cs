@@ -5,13 +5,13 @@ using MiniMilvus.Core.Concurrency;
 
 namespace MiniMilvus.DataNode.Channels;
 
-/// <summary>The pchannels that this node persists now. Those that it has lost are left out.</summary>
+/// <summary>The leases that this node holds. Enumeration skips lost leases.</summary>
 internal sealed class LeaseSet : IEnumerable<ChannelLease>, IDisposable
 {
     private readonly AsyncSignal _added = new();
     private ImmutableArray<ChannelLease> _all = [];
 
-    /// <summary>Completes with the next lease. Take it before looking at those that are there.</summary>
+    /// <summary>Completes when a lease is added. Read it before enumerating, so that no lease is missed.</summary>
     public Task Added => _added.Next;
 
     public void Add(ChannelLease lease)
@@ -26,7 +26,7 @@ internal sealed class LeaseSet : IEnumerable<ChannelLease>, IDisposable
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>When nobody works for any of them any more, also of those that were lost.</summary>
+    /// <summary>Call only after all work under any lease, including lost ones, has stopped.</summary>
     public void Dispose()
     {
         foreach (var lease in _all)

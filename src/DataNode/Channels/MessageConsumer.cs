@@ -9,12 +9,12 @@ using MiniMilvus.DataNode.Flush;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// What each message does to its shard's buffers. Total: a message that is not wanted (below the shard's checkpoint, of a segment that is
-/// no longer growing, of a dropped collection) is skipped, and the same message again has no further effect (S5).
+/// Applies log messages to their shard's buffers. Replay is idempotent (S5): a message is skipped if it is below the shard's checkpoint,
+/// its segment is no longer growing, or its collection has been dropped.
 /// </summary>
 internal sealed class MessageConsumer(NodeContext context, ShardSet shards, ShardScheduler scheduler)
 {
-    /// <summary>Bytes of rows and deletes consumed from the pchannel; tells how much of the log a segment holds back.</summary>
+    /// <summary>Bytes of rows and deletes consumed from the pchannel. Used to measure how much log a segment retains.</summary>
     public long LogBytes { get; private set; }
 
     public void Consume(LogMessage message, ResumePoint consumed, long now)
@@ -47,13 +47,13 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 Seal(shard, flush.Segment, message.Position);
                 break;
             case ManualFlushBody:
-                // Its wait ends when the checkpoint's tick reaches this message's: segments flushed, deletes in files.
+                // The flush completes when the checkpoint reaches this tick, which requires all earlier rows and deletes to be in files.
                 shard.AwaitedTick = Timestamp.Later(shard.AwaitedTick, message.CommitTick);
                 shard.DeletesDue = true;
                 scheduler.StartDueWork(shard, consumed, now);
                 break;
             case CreateCollectionBody:
-                scheduler.StartDueWork(shard, consumed, now); // A checkpoint at once: a restart need not read the log from its beginning.
+                scheduler.StartDueWork(shard, consumed, now); // Checkpoint now, so that a restart need not replay the entire log.
                 break;
             case DropCollectionBody drop:
                 Log.CollectionDropped(context.Log, shard.Channel, drop.Collection);
@@ -65,7 +65,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 scheduler.StartDueWork(shard, consumed, now);
                 break;
             case CreatePartitionBody or SchemaChangeBody:
-                break; // The catalog tells; a segment keeps the schema version that it began with.
+                break; // Known from the catalog. A segment keeps its initial schema version.
             default:
                 break; // Ticks and transaction markers carry nothing to keep.
         }
@@ -143,10 +143,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         }
     }
 
-    /// <summary>
-    /// A segment that the catalog does not show yet counts as growing: the catalog's view may lag behind the log, never the log behind
-    /// it.
-    /// </summary>
+    /// <summary>An unknown segment counts as growing, because the catalog view may lag behind the log.</summary>
     private bool IsGrowing(Shard shard, SegmentId segment) =>
         context.Catalog.Current.FindSegment(shard.Collection, segment) is null or { State: SegmentState.Growing };
 }

@@ -8,7 +8,6 @@ using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Channels;
 
-/// <summary>What the channels of a node share.</summary>
 internal sealed record NodeContext(
     ILogReader LogReader, CatalogView Catalog, SegmentFlusher Flusher, Deletes.DeleteFlusher DeleteFlusher, ISealRequester Seals,
     MemoryQuota Budget, MemoryBudget Memory, Retry Retry, TimeProvider Time, IStationSink Stations, Metrics Metrics, ILogger Log,

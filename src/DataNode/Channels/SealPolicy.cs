@@ -3,8 +3,8 @@ using MiniMilvus.DataNode.Flush;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// Why a growing segment should be sealed now, beyond its size, which the owner of the channel watches: age, idleness, memory, and the part
-/// of the log that it holds back (S3). Null = let it grow.
+/// Decides when to request a seal because of age, idleness, memory or retained log (S3). The streaming node enforces the size limit. A null
+/// reason means that the segment may keep growing.
 /// </summary>
 internal sealed class SealPolicy(DataNodeOptions options, TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class SealPolicy(DataNodeOptions options, TimeProvider time)
         : buffer.IsEvicted ? "memory"
         : null;
 
-    /// <summary>How long until <see cref="Reason"/> may change by the clock alone.</summary>
+    /// <summary>The time until <see cref="Reason"/> may change without new messages.</summary>
     public TimeSpan Until(WriteBuffer buffer, long now)
     {
         var age = options.SealAgeMax - time.GetElapsedTime(buffer.CreatedAt, now);

@@ -8,9 +8,7 @@ using MiniMilvus.DataNode.Flush;
 
 namespace MiniMilvus.DataNode.Channels;
 
-/// <summary>
-/// What one loop knows of one vchannel: unflushed segments, uncommitted deletes, and how far it has come. Owned by the channel's loop.
-/// </summary>
+/// <summary>The unflushed segments, uncommitted deletes and checkpoint of one vchannel. Owned by the channel's loop.</summary>
 internal sealed class Shard(
     VChannel channel,
     CollectionId collection,
@@ -23,18 +21,18 @@ internal sealed class Shard(
 
     public VChannel Channel { get; } = channel;
     public CollectionId Collection { get; } = collection;
-    /// <summary>The committed checkpoint; messages below it are not for this shard again.</summary>
+    /// <summary>The committed checkpoint. Messages below it are skipped.</summary>
     public ResumePoint Committed { get; private set; } = committed;
     public bool HasCheckpoint { get; private set; } = hasCheckpoint;
-    /// <summary>Unflushed segments, sealed ones too.</summary>
+    /// <summary>Unflushed segments, including sealed ones.</summary>
     public IReadOnlyDictionary<SegmentId, WriteBuffer> Segments => _segments;
     public DeleteBuffer Deletes { get; } = new(buffers.Charge());
     public bool IsDropped { get; set; }
-    /// <summary>A message of its own came since its last checkpoint.</summary>
+    /// <summary>Whether the shard has received a message since its last checkpoint.</summary>
     public bool IsActive { get; set; }
-    /// <summary>Deletes are to become a file now, whatever their number.</summary>
+    /// <summary>Whether to flush the deletes now, regardless of their number.</summary>
     public bool DeletesDue { get; set; }
-    /// <summary>Somebody waits for the checkpoint's tick to reach this.</summary>
+    /// <summary>The checkpoint tick that a ManualFlush is waiting for.</summary>
     public Timestamp AwaitedTick { get; set; }
     public bool CheckpointInFlight { get; set; }
     public long CheckpointAt { get; set; }
@@ -59,7 +57,7 @@ internal sealed class Shard(
 
     public void End(WriteBuffer buffer) => _segments.Remove(buffer.Segment);
 
-    /// <summary>S4, S7: before every unflushed segment and every uncommitted delete; else as far as the pchannel was consumed.</summary>
+    /// <summary>The next checkpoint: the consumed point, held back by unflushed segments and uncommitted deletes (S4, S7).</summary>
     public ResumePoint Candidate(ResumePoint consumed)
     {
         var point = consumed;
@@ -76,7 +74,7 @@ internal sealed class Shard(
         || !HasCheckpoint
         || (candidate.Tick > Committed.Tick && IsAwaited && candidate.Position == Committed.Position);
 
-    /// <summary>The wait of a ManualFlush would end with this checkpoint.</summary>
+    /// <summary>Whether this checkpoint would complete a pending ManualFlush.</summary>
     public bool Satisfies(ResumePoint candidate) => IsAwaited && candidate.Tick >= AwaitedTick;
 
     public void Advance(ResumePoint point, long now)

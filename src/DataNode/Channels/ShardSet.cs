@@ -9,9 +9,8 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// The shards of one pchannel. A shard is known from the catalog or from its CreateCollection in the log; a collection that is in neither
-/// is dropped (S5): the intent to create it preceded its CreateCollection, which lies above where reading began if the catalog did not
-/// show it then.
+/// The shards of one pchannel, discovered from the catalog or from CreateCollection messages. A collection found in neither has been
+/// dropped (S5): its catalog record precedes its message, so the message of a newer collection is always still ahead of the reader.
 /// </summary>
 internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuota buffers, ILogger log)
 {
@@ -19,7 +18,7 @@ internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuo
 
     public IReadOnlyCollection<Shard> All => _shards.Values;
 
-    /// <summary>Takes the shards of the catalog. Returns where reading begins: the lowest of their checkpoints (S3).</summary>
+    /// <summary>Adds the shards in the catalog. Returns their lowest checkpoint, where reading starts (S3).</summary>
     public LogPosition Open()
     {
         LogPosition? from = null;
@@ -57,7 +56,6 @@ internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuo
         return false;
     }
 
-    /// <summary>Forgets a shard whose collection is gone from log and catalog.</summary>
     public void Remove(Shard shard) => _shards.Remove(shard.Channel);
 
     private Shard Add(VChannel channel, CollectionId collection)

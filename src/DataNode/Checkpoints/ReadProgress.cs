@@ -6,15 +6,14 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Checkpoints;
 
 /// <summary>
-/// How far a pchannel has been consumed. After a message of a transaction the point stays before the transaction, since more of it may
-/// follow and a read must not start inside; the next other message moves it. A tick moves only the tick: a tick that was not stored never
-/// becomes a position (T5).
+/// Tracks how far a pchannel has been consumed. A read must not start inside a transaction, so the resume point stays before one until a
+/// message outside it arrives. A tick never advances the position, because it may not be stored in the log (T5).
 /// </summary>
 internal struct ReadProgress(ResumePoint start)
 {
     private Timestamp _transaction;
 
-    /// <summary>Where reading would go on with nothing lost.</summary>
+    /// <summary>The point from which reading can resume without loss.</summary>
     public ResumePoint Point { get; private set; } = start;
 
     /// <summary>The last message consumed.</summary>
@@ -43,7 +42,7 @@ internal struct ReadProgress(ResumePoint start)
 
         if (message.Body is ManualFlushBody)
         {
-            // Last of its request, so its transaction has come whole: whoever waits for its tick need not wait for another message.
+            // A ManualFlush ends its transaction, so its tick is reached without waiting for another message.
             Point = Point with { Tick = Timestamp.Later(Point.Tick, message.CommitTick) };
         }
     }

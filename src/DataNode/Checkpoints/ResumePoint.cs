@@ -5,12 +5,12 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Checkpoints;
 
 /// <summary>
-/// A place where reading may start again: everything with a tick at or below <see cref="Tick"/> lies below <see cref="Position"/>,
-/// or need not be read again.
+/// A point from which reading can resume. Every message at or below <see cref="Tick"/> either precedes <see cref="Position"/> or need not
+/// be replayed.
 /// </summary>
 internal readonly record struct ResumePoint(LogPosition Position, Timestamp Tick)
 {
-    /// <summary>The point that still includes the message, with the whole of its transaction (S4, T3).</summary>
+    /// <summary>The point from which the message and its entire transaction are replayed (S4, T3).</summary>
     public static ResumePoint Before(LogMessage message)
     {
         var first = message.Transaction != Timestamp.Zero && message.Transaction < message.TimeTick

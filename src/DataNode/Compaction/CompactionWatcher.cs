@@ -14,10 +14,13 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
-/// Compacts the segments of this node's channels, one plan at a time. Manual requests run first. Then, every
-/// <see cref="CompactionOptions.TriggerInterval"/> while the catalog changes, it runs the plans of the policies and merges delete files.
-/// When idle, it waits for a catalog change without a timer. A segment with damaged files is skipped and does not block the compaction of
-/// other segments; reads of its rows report the damaged files.
+/// Compacts the segments of this node's channels, one plan at a time. Manual requests run first. Automatic compaction and delete file
+/// merging run every <see cref="CompactionOptions.TriggerInterval"/> while the catalog changes; an idle watcher needs no timer. A damaged
+/// segment is skipped without blocking the others, and reads of its rows report the damage.
+/// <code>
+/// segment 5: a b ─┬─ purge b (deleted before the retention horizon) → segment 9: a c d
+/// segment 6: c d ─┘
+/// </code>
 /// </summary>
 internal sealed class CompactionWatcher(
     CatalogView catalog,
@@ -32,13 +35,13 @@ internal sealed class CompactionWatcher(
     DataNodeOptions options)
 {
     private const string AutomaticProperty = "collection.autocompaction.enabled";
-    private const long WearingDeletesMin = 50_000; // fewer are no hurry
+    private const long WearingDeletesMin = 50_000; // Fewer do not shorten the interval.
     private static readonly TimeSpan s_indexWaitMax = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan s_busyInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1); // A delay below it is none, and the wait would spin.
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1); // A shorter delay returns at once, so the wait would spin.
     private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
-    private readonly HashSet<string> _refused = new(StringComparer.Ordinal); // by their manifests: files that are written again may be read
+    private readonly HashSet<string> _refused = new(StringComparer.Ordinal); // Keyed by manifest, so repaired segments are retried.
     private long _lookedAt = time.GetTimestamp();
     private long _lookedTo = -1;
     private long _lastFile;
@@ -68,7 +71,7 @@ internal sealed class CompactionWatcher(
         }
     }
 
-    // ---- what somebody asked for ----------------------------------------------------------------------------------
+    // ---- Manual compaction ----
 
     private (ChannelLease Lease, CompactionRecord Request, CompactionPlan Plan)? Asked(CatalogSnapshot snapshot)
     {
@@ -98,24 +101,21 @@ internal sealed class CompactionWatcher(
             : inputs.All(s => s is { State: SegmentState.Compacted }) ? CompactionPlanState.Completed : CompactionPlanState.Failed;
         if (state is CompactionPlanState.Executing)
         {
-            return; // Its commit wrote it down; or the channel was lost, and the next owner carries it out.
+            return; // The commit recorded the result, or the lease was lost and the next owner runs the plan.
         }
 
         var end = new EndCompactionPlan(plan.Channel, lease.Term, request.Collection, request.Id, plan.Inputs, state);
         await GuardAsync(lease, token => lease.CommitAsync(end, token).AsTask(), ct);
     }
 
-    // ---- what the policies say ------------------------------------------------------------------------------------
+    // ---- Automatic compaction ----
 
     private bool IsDue(CatalogSnapshot snapshot) => IsWorthALook(snapshot) && time.GetElapsedTime(_lookedAt) >= IntervalFor(snapshot);
 
     private bool IsWorthALook(CatalogSnapshot snapshot) =>
         options.Compaction.IsAutomatic && (snapshot.Revision != _lookedTo || _isWaitingForAge || _wasShortOfMemory);
 
-    /// <summary>
-    /// The usual interval, or a short one when so many deletes have come since the last look that a good part of
-    /// what is stored is likely gone.
-    /// </summary>
+    /// <summary>The trigger interval, shortened if the deletes since the last pass may have removed a large share of a shard.</summary>
     private TimeSpan IntervalFor(CatalogSnapshot snapshot)
     {
         var usual = options.Compaction.TriggerInterval;
@@ -134,9 +134,7 @@ internal sealed class CompactionWatcher(
             && deletes >= options.Compaction.DeletedShare * FlushedRows(snapshot, collection.Id, channel);
     }
 
-    /// <summary>
-    /// Carries out every plan that the policies make of what is there, until they make none or somebody asks for something.
-    /// </summary>
+    /// <summary>Runs automatic compactions until no plan is left or a manual request arrives.</summary>
     private async Task LookAsync(CancellationToken ct)
     {
         var tried = new HashSet<SegmentId>();
@@ -163,14 +161,14 @@ internal sealed class CompactionWatcher(
             await RunAsync(lease, plan, 0, snapshot, ct);
             if (!plan.Inputs.Any(s => _refused.Contains(s.ManifestPath)))
             {
-                tried.UnionWith(plan.Inputs.Select(s => s.Id)); // else the others are tried again without the damaged ones
+                tried.UnionWith(plan.Inputs.Select(s => s.Id)); // Otherwise, retry without the damaged inputs.
             }
 
             await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
         }
     }
 
-    /// <summary>Behind the segments, which leave less to merge.</summary>
+    /// <summary>Runs after segment compaction, which leaves fewer deletes to merge.</summary>
     private async Task MergeDeletesAsync(CatalogSnapshot snapshot, CancellationToken ct)
     {
         foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created && IsAutomatic(c)).OrderBy(c => c.Id))
@@ -232,8 +230,8 @@ internal sealed class CompactionWatcher(
     }
 
     /// <summary>
-    /// Whether a segment takes the place of what it was compacted from only with its index. Where rows are replaced steadily, each would
-    /// be compacted again before that, and query nodes would keep the first ones, and all that was flushed since.
+    /// Whether a compaction output still needs its index to replace its inputs on query nodes. It must not be compacted again yet: under
+    /// steady upserts no output would ever be indexed, and query nodes would keep the original inputs and every later flush.
     /// </summary>
     private bool AwaitsIndex(CollectionRecord collection, SegmentRecord segment, Timestamp horizon) =>
         collection.IsLoaded && !segment.CompactedFrom.IsEmpty
@@ -266,9 +264,9 @@ internal sealed class CompactionWatcher(
         return worn;
     }
 
-    // ---- both -----------------------------------------------------------------------------------------------------
+    // ---- Shared ----
 
-    /// <returns>Executing when there is nothing more to write down about it.</returns>
+    /// <returns>The plan state to record, or Executing if there is nothing to record.</returns>
     private async Task<CompactionPlanState> RunAsync(
         ChannelLease lease, PlannedCompaction plan, long request, CatalogSnapshot snapshot, CancellationToken ct)
     {
@@ -289,14 +287,14 @@ internal sealed class CompactionWatcher(
             }
             catch (OutOfMemoryException)
             {
-                state = CompactionPlanState.Failed; // Else one that was asked for would begin again at once.
+                state = CompactionPlanState.Failed; // Otherwise a manual request would restart immediately.
                 throw;
             }
         }, ct);
         return state;
     }
 
-    /// <summary>When the last of the rows became visible that come from an import into its partition.</summary>
+    /// <summary>The latest time at which imported rows among the inputs became visible.</summary>
     private static Timestamp ImportedUntil(CatalogSnapshot snapshot, PlannedCompaction plan) =>
         snapshot.FindCollection(plan.Inputs[0].Collection)?.Partitions
             .Where(p => p.Id != plan.Partition && plan.Inputs.Any(s => s.Partition == p.Id))
@@ -307,21 +305,20 @@ internal sealed class CompactionWatcher(
         var isDamaged = e.Kind is not ErrorKind.Conflict && await ReportDamagedAsync(lease, segments, ct);
         if (!isDamaged && e.Kind is not ErrorKind.Corrupted)
         {
-            // Dropped meanwhile, or a delete file was discarded: the next look has another picture.
+            // An input was dropped or a delete file was discarded. The next pass uses a newer snapshot.
             Log.CompactionUnwanted(log, segments[0].Channel, e.Message);
             return;
         }
 
         if (!isDamaged)
         {
-            _refused.UnionWith(segments.Select(s => s.ManifestPath)); // something else of theirs is damaged: a delete file
+            _refused.UnionWith(segments.Select(s => s.ManifestPath)); // The damage is in one of their delete files.
         }
 
         Log.NotCompacted(log, segments[0].Channel, e.Message);
     }
 
-    /// <summary>Has the files of damaged segments written again, and leaves those alone, not the others.</summary>
-    /// <returns>Whether there were any.</returns>
+    /// <summary>Reports the damaged segments for repair and excludes them from compaction. Returns true if there were any.</summary>
     private async Task<bool> ReportDamagedAsync(ChannelLease lease, ImmutableArray<SegmentRecord> segments, CancellationToken ct)
     {
         var snapshot = await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
@@ -351,7 +348,7 @@ internal sealed class CompactionWatcher(
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            lease.Lose(); // The channel's worker ends and says so.
+            lease.Lose(); // The channel's worker logs this and exits.
         }
         catch (OutOfMemoryException)
         {
@@ -360,7 +357,7 @@ internal sealed class CompactionWatcher(
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            // The channel was lost meanwhile: its next data node goes on.
+            // The lease was lost. The next owner continues the work.
         }
     }
 
@@ -381,7 +378,7 @@ internal sealed class CompactionWatcher(
         await first;
     }
 
-    /// <summary>What was deleted or expired by then no read needs. Null when the channel was lost meanwhile.</summary>
+    /// <summary>Rows deleted or expired by the returned timestamp may be purged. Null if the lease was lost.</summary>
     private async Task<Timestamp?> HorizonAsync(ChannelLease lease, CollectionRecord collection, CancellationToken ct)
     {
         Timestamp? horizon = null;

@@ -8,15 +8,15 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
-/// How much of a segment old enough deletes have removed. Delete files say nothing of segments, so keys are compared; but only when so many
-/// deletes came since the last look that the answer may have become another, and half as many as were looked at then: where new rows are
-/// upserted, every segment would else be compared with all deletes again and again.
+/// Measures the share of a segment's rows that can be purged. Delete files do not name segments, so this requires comparing keys. A segment
+/// is measured again only if the new deletes could change the answer and the total has grown by half. Otherwise, upserts of new keys would
+/// cause every segment to be compared with all deletes repeatedly.
 /// </summary>
 internal sealed class DeleteShare(IObjectStore objects, IComputePool compute, CompactionOptions options)
 {
     private readonly Dictionary<SegmentId, Measure> _measured = [];
 
-    /// <param name="files">Delete files of the shard that are old enough to be applied for good, in log order.</param>
+    /// <param name="files">The shard's delete files that are old enough to purge their rows, in log order.</param>
     /// <param name="shareMin">Raises the configured share of deleted rows.</param>
     public async ValueTask<bool> IsWorthAsync(
         SegmentRecord segment, IReadOnlyList<DeleteFileRecord> files, CancellationToken ct, double shareMin = 0)
@@ -36,7 +36,6 @@ internal sealed class DeleteShare(IObjectStore objects, IComputePool compute, Co
         return selection.Inputs[0].Dropped >= enough;
     }
 
-    /// <summary>Forgets what is no longer there.</summary>
     public void Keep(CatalogSnapshot snapshot)
     {
         var measured = _measured.Select(m => (m.Key, Record: snapshot.FindSegment(m.Value.Collection, m.Key)));
@@ -46,7 +45,7 @@ internal sealed class DeleteShare(IObjectStore objects, IComputePool compute, Co
         }
     }
 
-    /// <param name="Compared">Deletes that the segment was compared with.</param>
-    /// <param name="Deleted">Its rows that they had removed.</param>
+    /// <param name="Compared">The number of deletes compared with the segment.</param>
+    /// <param name="Deleted">The number of rows that they removed.</param>
     private readonly record struct Measure(CollectionId Collection, LogPosition Until, long Compared, long Deleted);
 }

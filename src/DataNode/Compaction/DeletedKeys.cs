@@ -6,10 +6,7 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>
-/// One delete file as a compaction looks things up in it: for each key that is deleted in a partition, before when rows go and the latest
-/// tick.
-/// </summary>
+/// <summary>Indexes one delete file for one partition: maps each key to its latest insert cutoff and delete tick.</summary>
 internal sealed class DeletedKeys
 {
     private readonly Dictionary<PrimaryKey, (Timestamp Before, Timestamp Tick)> _latest;
@@ -31,7 +28,7 @@ internal sealed class DeletedKeys
         }
     }
 
-    /// <summary>Marks the rows that a delete of the file removes (S6: those inserted before it). Returns the latest such delete.</summary>
+    /// <summary>Drops the rows inserted before a delete of their key (S6). Returns the latest tick of those deletes.</summary>
     public Timestamp Mark(KeptRows rows)
     {
         var last = Timestamp.Zero;

@@ -7,25 +7,24 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
-/// Segments since whose begin so many deletes have come that most of their rows are probably gone. An index, or a merge with others, would
-/// be made for nothing: they are left alone for a while, until a compaction drops what is deleted. Deletes of other segments' rows count
-/// as well, so no longer than that.
+/// Tracks segments whose rows are probably mostly deleted. Indexing or merging them would be wasted work, so both are deferred until a
+/// compaction purges the rows. The delay is limited, because the estimate also counts deletes of other segments' rows.
 /// </summary>
-/// <param name="retention">How long deleted rows are kept. Where that is longer than the wait, nothing would be dropped by its end.</param>
+/// <param name="retention">How long deleted rows are kept. If it outlasts the delay, waiting is useless and is skipped.</param>
 internal sealed class DyingSegments(TimeSpan retention, TimeProvider time)
 {
-    /// <summary>How long a segment is left alone.</summary>
+    /// <summary>The maximum delay.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Until then, a compaction must purge this share of it, or else it would copy and index deleted rows.</summary>
+    /// <summary>During the delay, a compaction must purge this share of a segment, or it would copy and index deleted rows.</summary>
     public const double PurgedShareMin = 0.9;
 
     private readonly Dictionary<SegmentId, (CollectionId Collection, long Since)> _seen = [];
 
-    /// <summary>Whether one of them will have been left alone long enough without a change of the catalog.</summary>
+    /// <summary>Whether any delay is still running. It can expire without a catalog change.</summary>
     public bool IsAnyRecent => _seen.Values.Any(s => IsRecent(s.Since));
 
-    /// <param name="deletes">Files of the segment's channel whose effect is not known.</param>
+    /// <param name="deletes">The shard's delete files whose effect is unknown.</param>
     public bool Contains(SegmentRecord segment, IEnumerable<DeleteFileRecord> deletes)
     {
         if (retention >= Patience || 2 * deletes.Where(f => CompactionPlanner.Concerns(f, segment)).Sum(f => f.Deletes) < segment.Rows)
@@ -41,7 +40,6 @@ internal sealed class DyingSegments(TimeSpan retention, TimeProvider time)
         return IsRecent(seen.Since);
     }
 
-    /// <summary>Forgets what is no longer there.</summary>
     public void Keep(CatalogSnapshot snapshot)
     {
         var seen = _seen.Select(s => (s.Key, Record: snapshot.FindSegment(s.Value.Collection, s.Key)));

@@ -5,13 +5,13 @@ using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>Which rows of a shard have outlived the collection's time to live for so long that no read can see them any more.</summary>
-/// <param name="Until">Those committed at or below it; zero = none.</param>
-/// <param name="Life">How long a row lives.</param>
-/// <param name="Since">The time to live may have been longer before this, so no row counts as expired earlier (F5).</param>
+/// <summary>Selects the rows of a shard whose time to live (TTL) expired so long ago that no read can see them.</summary>
+/// <param name="Until">Rows committed at or below this are selected. Zero means none.</param>
+/// <param name="Life">The TTL.</param>
+/// <param name="Since">The TTL may have been longer before this, so no row counts as expired earlier (F5).</param>
 internal readonly record struct Expiry(Timestamp Until, TimeSpan Life, Timestamp Since)
 {
-    /// <param name="horizon">Reads below it are refused.</param>
+    /// <param name="horizon">Reads below it are rejected.</param>
     public static Expiry Of(CatalogSnapshot catalog, CollectionId id, VChannel channel, Timestamp horizon)
     {
         if (catalog.FindCollection(id) is not { } collection || TimeToLive.LongestSince(collection, horizon) is not { } life
@@ -20,22 +20,22 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Life, Timestamp
             return default;
         }
 
-        // No row is younger than the checkpoint says.
+        // Measure ages no later than the shard's checkpoint.
         var now = checkpoint.Tick < horizon ? checkpoint.Tick : horizon;
         var since = collection.FormerTimesToLive?.LastOrDefault(former => former.Until <= horizon)?.Until ?? Timestamp.Zero;
         return new Expiry(now.Minus(life), life, since);
     }
 
     /// <summary>
-    /// About which part of a segment it is, as if rows had come evenly. A compaction drops every such row, so an error costs one rewrite
-    /// at most.
+    /// Estimates the expired share of a segment, assuming a constant insert rate. A compaction drops all expired rows, so a wrong estimate
+    /// costs at most one rewrite.
     /// </summary>
     public double ShareOf(SegmentRecord segment) =>
         Until < segment.MinTick ? 0
         : Until >= segment.MaxTick ? 1
         : (double)(Until.Value - segment.MinTick.Value) / (segment.MaxTick.Value - segment.MinTick.Value);
 
-    /// <summary>Marks the expired rows. Returns when the last of them ended.</summary>
+    /// <summary>Drops the expired rows and returns their latest expiry time.</summary>
     public Timestamp Mark(KeptRows rows)
     {
         var last = Timestamp.Zero;

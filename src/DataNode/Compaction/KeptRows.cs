@@ -4,7 +4,7 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>The rows of one input, by key and tick, and which of them are still there.</summary>
+/// <summary>The keys and ticks of one compaction input, and which of its rows survive.</summary>
 internal sealed class KeptRows(SegmentRecord segment, SegmentReader reader, Column keys, ReadOnlyMemory<long> ticks)
 {
     private readonly bool[] _dropped = new bool[keys.Count];
@@ -18,7 +18,7 @@ internal sealed class KeptRows(SegmentRecord segment, SegmentReader reader, Colu
 
     public ulong TickOf(int row) => (ulong)ticks.Span[row];
 
-    /// <summary>False when it was dropped already.</summary>
+    /// <summary>Returns false if the row was already dropped.</summary>
     public bool Drop(int row)
     {
         if (_dropped[row])
@@ -30,7 +30,7 @@ internal sealed class KeptRows(SegmentRecord segment, SegmentReader reader, Colu
         return _dropped[row] = true;
     }
 
-    /// <summary>The rows that stay, in order.</summary>
+    /// <summary>The surviving rows, ascending.</summary>
     public int[] Rows()
     {
         var rows = new int[Kept];

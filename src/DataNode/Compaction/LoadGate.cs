@@ -2,10 +2,9 @@ using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>Holds background work back while the node's buffers are under pressure: what is fresh goes first.</summary>
+/// <summary>Pauses background work while the write buffers are under pressure, so that ingestion has priority.</summary>
 internal sealed class LoadGate(MemoryQuota budget, DataNodeOptions options, TimeProvider time)
 {
-    /// <summary>Returns when the buffers are below the mark at which segments are asked to be sealed.</summary>
     public async ValueTask WaitAsync(CancellationToken ct)
     {
         while (budget.Used >= options.SealPressureBytes)

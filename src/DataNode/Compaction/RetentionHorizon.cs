@@ -3,9 +3,9 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
-/// The timestamp below which everything is older than a span. What lies below it is deleted for good, so a clock that jumps ahead must not
-/// move it: since the first look this process's steady clock says how much time has passed, and a jump counts when it is itself that old.
-/// (Before the first look a jump cannot be told from a server that was down.)
+/// Computes the current time minus a retention period. Data below this horizon is deleted permanently, so a forward clock jump must not
+/// advance it. The horizon follows the monotonic clock instead, and accepts a jump only after a full period. A jump before the first call
+/// is indistinguishable from downtime.
 /// </summary>
 internal sealed class RetentionHorizon(TimeSpan span, TimeProvider time)
 {
@@ -13,7 +13,7 @@ internal sealed class RetentionHorizon(TimeSpan span, TimeProvider time)
     private (Timestamp Timestamp, long At)? _from;
     private long? _jumpedAt;
 
-    /// <param name="now">Granted by the oracle just now.</param>
+    /// <param name="now">A fresh timestamp from the oracle.</param>
     public Timestamp At(Timestamp now)
     {
         lock (_lock)

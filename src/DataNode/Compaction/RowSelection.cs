@@ -9,22 +9,20 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>
-/// Which rows of some segments are still there when old enough deletes are applied. Holds keys and ticks, and one delete file at a time.
-/// </summary>
+/// <summary>Selects the rows that survive a compaction. Holds only keys, ticks and one delete file at a time.</summary>
 internal sealed class RowSelection
 {
     private RowSelection(IReadOnlyList<KeptRows> inputs, Timestamp purgedUntil) => (Inputs, PurgedUntil) = (inputs, purgedUntil);
 
     public IReadOnlyList<KeptRows> Inputs { get; }
 
-    /// <summary>The latest delete that removed a row: below it a read would miss that row (Q7). Or see one too early (S12).</summary>
+    /// <summary>A read below this timestamp would miss a purged row (Q7) or see an imported row too early (S12).</summary>
     public Timestamp PurgedUntil { get; }
 
     public int Kept => Inputs.Sum(i => i.Kept);
 
-    /// <param name="files">Delete files old enough to be applied for good.</param>
-    /// <param name="enough">How many deleted rows need to be found.</param>
+    /// <param name="files">The delete files that are old enough to purge their rows.</param>
+    /// <param name="enough">No more files are read once this many rows have been dropped.</param>
     public static async ValueTask<RowSelection> MakeAsync(
         IObjectStore objects, IComputePool compute, IReadOnlyList<SegmentRecord> segments, IReadOnlyList<DeleteFileRecord> files,
         CancellationToken ct, Expiry expiry = default, int enough = int.MaxValue, Timestamp importedUntil = default)
@@ -57,9 +55,7 @@ internal sealed class RowSelection
         return new RowSelection(inputs, purged);
     }
 
-    /// <summary>
-    /// The rows of all inputs in tick order, as places in the inputs' kept rows one after the other; null when that is their order already.
-    /// </summary>
+    /// <summary>Sorts the surviving rows by tick. Order indexes their concatenation, and is null if that is already sorted.</summary>
     public (long[] Ticks, int[]? Order) Arrange()
     {
         var ticks = new long[Kept];
@@ -90,7 +86,6 @@ internal sealed class RowSelection
         return ([.. order.Select(i => ticks[i])], order);
     }
 
-    /// <summary>The keys and ticks of a segment.</summary>
     public static async ValueTask<KeptRows> OpenAsync(IObjectStore objects, SegmentRecord segment, CancellationToken ct)
     {
         var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
@@ -116,7 +111,7 @@ internal sealed class RowSelection
 
     private static Timestamp Apply(DeleteBatch batch, List<KeptRows> inputs)
     {
-        // All inputs are of one partition or its parts.
+        // All inputs belong to one partition or its imported parts.
         var keys = new DeletedKeys(batch, inputs[0].Segment.Partition);
         return inputs.Aggregate(Timestamp.Zero, (last, input) => Timestamp.Later(last, keys.Mark(input)));
     }

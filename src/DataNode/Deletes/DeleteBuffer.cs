@@ -7,14 +7,14 @@ using MiniMilvus.DataNode.Checkpoints;
 
 namespace MiniMilvus.DataNode.Deletes;
 
-/// <summary>The keys of one Delete message; from its tick on, rows inserted before <paramref name="Before"/> are gone (S6).</summary>
+/// <summary>One Delete message. From its tick on, it hides its keys' rows inserted before <paramref name="Before"/> (S6).</summary>
 internal readonly record struct BufferedDelete(PartitionId Partition, Column Keys, Timestamp Tick, Timestamp Before);
 
-/// <summary>Deletes on their way into one file: all those of the shard with positions in [From, Until).</summary>
+/// <summary>The contents of one delete file: all of the shard's deletes at positions in [From, Until).</summary>
 internal sealed record PendingDeletes(
     List<BufferedDelete> Deletes, long Count, LogPosition From, LogPosition Until, Timestamp MaxTick, ResumePoint ResumeFrom);
 
-/// <summary>The deletes of one shard that are in no committed delete file. The checkpoint may not pass the first of them (S7).</summary>
+/// <summary>Buffers a shard's deletes until their file is committed. The checkpoint may not pass the first of them (S7).</summary>
 internal sealed class DeleteBuffer(Reservation memory) : IDisposable
 {
     private List<BufferedDelete> _open = [];
@@ -26,7 +26,7 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
     public long Count { get; private set; }
     public long Bytes { get; private set; }
     public long OldestAt { get; private set; }
-    /// <summary>The batch on its way into a file, if any.</summary>
+    /// <summary>The batch being uploaded, if any.</summary>
     public PendingDeletes? InFlight { get; private set; }
 
     /// <summary>Where the first uncommitted delete can be read again.</summary>
@@ -37,7 +37,7 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
         if (Count == 0)
         {
             _resumeFrom = ResumePoint.Before(message);
-            _from = _resumeFrom.Position; // where it can be read again: a transaction from its Begin on
+            _from = _resumeFrom.Position; // A transaction is replayed from its Begin.
             OldestAt = now;
         }
 

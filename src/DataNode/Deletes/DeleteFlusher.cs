@@ -20,9 +20,7 @@ internal sealed class DeleteFlusher(
         ChannelLease lease, VChannel channel, CollectionId collection, PendingDeletes pending, CancellationToken ct) =>
         await WriteAsync(lease, channel, await compute.RunAsync(() => Assemble(collection, pending), ct), pending.MaxTick, null, ct);
 
-    /// <summary>
-    /// Writes a damaged file again, from a copy that somebody has put back or from the log; the new one takes its place in its record.
-    /// </summary>
+    /// <summary>Rewrites a damaged file from a restored copy or from the log, and points its record to the new file.</summary>
     public async Task RepairAsync(ChannelLease lease, DeleteFileRecord damaged, CancellationToken ct)
     {
         DeleteBatch batch;
@@ -40,7 +38,7 @@ internal sealed class DeleteFlusher(
         Log.DeletesRepaired(log, damaged.Channel, damaged.Path);
     }
 
-    /// <param name="damaged">Whose record the file takes over; null = it gets one of its own.</param>
+    /// <param name="damaged">The record to replace, or null to create one.</param>
     private async Task WriteAsync(
         ChannelLease lease, VChannel channel, DeleteBatch batch, Timestamp maxTick, DeleteFileRecord? damaged, CancellationToken ct)
     {
@@ -62,7 +60,7 @@ internal sealed class DeleteFlusher(
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound)
         {
-            Log.CollectionUnknown(log, channel, batch.Collection); // Dropped meanwhile: nobody needs its deletes.
+            Log.CollectionUnknown(log, channel, batch.Collection); // The collection was dropped meanwhile.
             return;
         }
 

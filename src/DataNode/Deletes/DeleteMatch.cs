@@ -5,16 +5,13 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Deletes;
 
-/// <summary>
-/// Which deletes of a batch take away a row of the segments that it is matched with: of each row only the first that does. Without the
-/// others a read sees the same rows at any time.
-/// </summary>
+/// <summary>Finds the first delete of each row in the given segments. Dropping all other deletes changes no read result.</summary>
 internal sealed class DeleteMatch
 {
     private readonly Dictionary<(PrimaryKey Key, long Partition), int> _groups = [];
-    private readonly int[] _starts; // where each group begins in the arrays below, and where the last one ends
-    private readonly int[] _deletes; // by group, in the order of the log, which is that of their ticks
-    private readonly ulong[] _before; // before when rows go, by this delete or an earlier one of its group
+    private readonly int[] _starts; // Each group's offset in the arrays below, plus the end offset.
+    private readonly int[] _deletes; // Sorted by group, then in log (tick) order.
+    private readonly ulong[] _before; // The running maximum of the insert cutoff within each group.
     private readonly bool[] _isNeeded;
 
     public DeleteMatch(DeleteBatch batch)
@@ -63,7 +60,7 @@ internal sealed class DeleteMatch
         }
     }
 
-    /// <summary>Places of the deletes that a row needs, in order.</summary>
+    /// <summary>The batch indexes of the deletes to keep, ascending.</summary>
     public int[] Needed() => [.. Enumerable.Range(0, _isNeeded.Length).Where(i => _isNeeded[i])];
 
     private int First(PrimaryKey key, PartitionId partition, ulong tick)

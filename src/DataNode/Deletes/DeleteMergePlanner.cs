@@ -6,28 +6,26 @@ using MiniMilvus.Segments.Compaction;
 
 namespace MiniMilvus.DataNode.Deletes;
 
-/// <summary>Delete files that lie behind each other in the log and are to become one.</summary>
-/// <param name="IsMatched">Whether deletes that take no row of a sealed segment away are left out, for which the segments are read.</param>
+/// <summary>Delete files to merge, consecutive in log order.</summary>
+/// <param name="IsMatched">Whether to read the sealed segments and drop the deletes that match no row.</param>
 internal sealed record PlannedMerge(ImmutableArray<DeleteFileRecord> Files, bool IsMatched);
 
 /// <summary>
-/// Decides which delete files of a shard are merged. Their number stays logarithmic: older files are merged with newer ones once those have
-/// as many deletes. The number of deletes stays below the number of rows: when a tenth as many have come as there are rows, all of them are
-/// matched with the rows. So each delete is written again as often as their number doubles, and costs a look at ten rows.
+/// Chooses which delete files of a shard to merge. An older file is merged once the newer ones have as many deletes, which keeps the file
+/// count logarithmic and rewrites a delete once per doubling. When the unmatched deletes reach a tenth of the row count, all deletes are
+/// matched against the rows. That bounds their number by the row count, at an amortized cost of ten row lookups each.
 /// </summary>
 internal static class DeleteMergePlanner
 {
-    /// <summary>So many files can give way to one in a transaction of the metadata.</summary>
+    /// <summary>The most files that one metadata transaction can replace.</summary>
     public const int FilesMax = 100;
 
     private const int RowsPerDelete = 10;
-    private const long DeletesWorthMatching = 10_000; // else they wait until there are enough files
+    private const long DeletesWorthMatching = 10_000; // Fewer wait until there are enough files.
 
-    /// <param name="files">Of one shard.</param>
-    /// <param name="checkpoint">Of the shard: a row that a later delete takes away may be in no segment yet.</param>
-    /// <param name="horizon">Deletes up to here are old enough to be applied for good.</param>
-    /// <param name="retention">How long they take for that.</param>
-    /// <param name="rows">In the shard's sealed segments; null when not all of them can be read.</param>
+    /// <param name="checkpoint">Deletes above it are not merged, because their rows may be unflushed.</param>
+    /// <param name="horizon">Deletes up to this timestamp are old enough to purge their rows.</param>
+    /// <param name="rows">The row count of the shard's sealed segments, or null if any is unreadable.</param>
     public static List<PlannedMerge> Plan(IEnumerable<DeleteFileRecord> files, LogPosition checkpoint, Timestamp horizon,
         TimeSpan retention, long? rows, CompactionOptions options)
     {
@@ -40,12 +38,12 @@ internal static class DeleteMergePlanner
                 .. Split(settled, AgeOf, f => f.IsDamaged).SelectMany(s => Fit(s, options)).Select(s => new PlannedMerge([.. s], true))];
         }
 
-        // What is nearly full only costs to be written again.
+        // A file that is more than half full is not worth rewriting.
         return [
             .. Split(settled, AgeOf, f => f.IsDamaged || 2 * f.Deletes > options.SegmentRowsMax).Select(s => Outgrown(s, options))
                 .Where(s => s.Count > 1).Take(1).Select(s => new PlannedMerge([.. s], false))];
 
-        // A merged file is as young as its youngest delete, and only what is old can be applied for good: so one has a tenth of the time.
+        // The newest delete of a file delays the purge of all its rows, so merge only within a tenth of the retention period.
         long AgeOf(DeleteFileRecord file) => file.MaxTick <= horizon
             ? 0
             : 1 + (file.MaxTick.UnixMilliseconds / Math.Max(1, (long)(retention / 10).TotalMilliseconds));
@@ -75,8 +73,8 @@ internal static class DeleteMergePlanner
     }
 
     /// <summary>
-    /// From the first file on that has no more deletes than all newer ones together; none while that are few. Of very many, those that lie
-    /// together and have the fewest deletes: the others follow when these are one.
+    /// Selects the files starting at the first that has no more deletes than all newer ones together, or none if they are too few. If they
+    /// are too many for one merge, selects the consecutive files with the fewest deletes.
     /// </summary>
     private static List<DeleteFileRecord> Outgrown(List<DeleteFileRecord> files, CompactionOptions options)
     {
@@ -107,7 +105,7 @@ internal static class DeleteMergePlanner
         return Fit(files.GetRange(start, width), options).First();
     }
 
-    /// <summary>No merged file has more deletes than a segment has rows.</summary>
+    /// <summary>Groups files so that no merged file has more deletes than a full segment has rows.</summary>
     private static IEnumerable<List<DeleteFileRecord>> Fit(List<DeleteFileRecord> files, CompactionOptions options)
     {
         var (part, deletes) = (new List<DeleteFileRecord>(), 0L);

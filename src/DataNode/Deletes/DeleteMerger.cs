@@ -16,17 +16,16 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode.Deletes;
 
 /// <summary>
-/// Keeps the delete files of a shard few and free of what no segment needs: whoever loads a segment reads them all. A merged file is
-/// written first and then takes the place of the others in one transaction; they go with the next round of garbage collection, for who is
-/// just reading them. Only deletes below the checkpoint are merged: every row that they can take away is in a flushed segment (S7), and
-/// what comes later is younger.
+/// Merges a shard's delete files and drops obsolete deletes, because loading a segment reads them all. The output is written first and then
+/// replaces its inputs in one transaction. The inputs stay readable until the next garbage collection. Only deletes below the checkpoint
+/// are merged, because every row that they can affect is already flushed (S7).
 /// </summary>
 internal sealed class DeleteMerger(
     CatalogView catalog, IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, Retry retry, ILogger log,
     DataNodeOptions options)
 {
-    /// <summary>Merges as long as it is worth it.</summary>
-    /// <param name="horizon">Deletes up to here are old enough to be applied for good.</param>
+    /// <summary>Merges until no worthwhile plan is left.</summary>
+    /// <param name="horizon">Deletes up to this timestamp are old enough to purge their rows.</param>
     /// <param name="isCompactionDue">Checked after each round, because a steady stream of deletes always leaves another one.</param>
     public async Task RunAsync(
         ChannelLease lease, VChannel channel, CollectionId id, Timestamp horizon, Func<bool> isCompactionDue, CancellationToken ct)
@@ -77,7 +76,7 @@ internal sealed class DeleteMerger(
     private async Task<bool> MergeAsync(
         ChannelLease lease, VChannel channel, PlannedMerge plan, List<SegmentRecord> segments, CancellationToken ct)
     {
-        // The newest first: where keys are long, these are the small ones.
+        // Read the newest, smallest files first, because long keys may exceed the size limit.
         var (batches, bytes) = (new List<DeleteBatch>(plan.Files.Length), 0L);
         for (var i = plan.Files.Length - 1; i >= 0; i--)
         {
@@ -122,7 +121,7 @@ internal sealed class DeleteMerger(
         var id = attempt.Is(await lease.AllocateIdAsync(ct));
         var path = ObjectPaths.DeleteFile(batch.Collection, channel, id);
         await DeleteFile.WriteAsync(objects, path, batch, ct);
-        // The tick of all: should the file have to be made again from the log, it has them all.
+        // MaxTick covers the dropped deletes too, because a rebuild from the log restores them.
         var record = new DeleteFileRecord(
             id, channel, batch.Collection, path, batch.Count, batch.From, batch.Until, files.Max(f => f.MaxTick))
         {
@@ -150,7 +149,7 @@ internal sealed class DeleteMerger(
         return await compute.RunAsync(() => batch.Take(match.Needed()), ct);
     }
 
-    /// <summary>What is damaged is reported now, while the log may still have it.</summary>
+    /// <summary>Report damage immediately, while the log may still have the data.</summary>
     private async ValueTask<DeleteBatch> ReadAsync(ChannelLease lease, DeleteFileRecord file, CancellationToken ct)
     {
         try

@@ -5,7 +5,7 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Flush;
 
-/// <summary>Puts the batches of a segment together, column by column, in log order.</summary>
+/// <summary>Concatenates a segment's batches column by column, in log order.</summary>
 internal static class ColumnAssembly
 {
     // One segment has one schema version (S11), so every batch has the same fields.
@@ -22,7 +22,6 @@ internal static class ColumnAssembly
                     $"field {field}: expected one type among {first.Columns.Length} columns in every batch");
     }
 
-    /// <summary>The tick of each row: when it becomes visible.</summary>
     public static long[] Ticks(IReadOnlyList<BufferedRows> batches)
     {
         var ticks = new long[batches.Sum(b => b.Rows.Count)];

@@ -9,9 +9,8 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Flush;
 
 /// <summary>
-/// Writes files of segments and of deletes once more that were found missing or damaged: the log is the database, and a reader that needs
-/// them holds it for them (S3). One after the other, each set of files once; what the log no longer has is named and left to whoever has a
-/// copy.
+/// Rebuilds missing or damaged segment and delete files from the log, which the reader that needs them retains (S3). Repairs run
+/// sequentially and are attempted once. If the log no longer has the data, an error names the files to restore from a backup.
 /// </summary>
 internal sealed class FileRepair(
     CatalogView catalog, LeaseSet leases, SegmentFlusher flusher, DeleteFlusher deletes, ILogger log)
@@ -72,12 +71,12 @@ internal sealed class FileRepair(
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            lease.Lose(); // The channel's worker ends and says so.
+            lease.Lose(); // The channel's worker logs this and exits.
             _tried.Remove(path);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            _tried.Remove(path); // The channel was lost meanwhile: its next data node does it, which may be this one.
+            _tried.Remove(path); // The lease was lost. The next owner, possibly this node, retries.
         }
     }
 }

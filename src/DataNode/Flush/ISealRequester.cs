@@ -3,8 +3,8 @@ using MiniMilvus.Core;
 namespace MiniMilvus.DataNode.Flush;
 
 /// <summary>
-/// Asks the owner of a shard to seal its growing segments (the Host appends a ManualFlush). The data node never seals by itself: the log
-/// fixes a segment's last row (S1). Errors: Unavailable, NotFound, Conflict or Fenced mean "not now"; the node asks again after a while.
+/// Asks a shard's owner to seal its growing segments (the Host appends a ManualFlush). The data node never seals a segment itself, because
+/// the log determines its last row (S1). Unavailable, NotFound, Conflict and Fenced errors are retried later.
 /// </summary>
 public interface ISealRequester
 {

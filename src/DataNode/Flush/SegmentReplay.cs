@@ -11,14 +11,11 @@ using MiniMilvus.DataNode.Deletes;
 
 namespace MiniMilvus.DataNode.Flush;
 
-/// <summary>Reads again from the log what a buffer that was let go or a damaged file had: the log is the database.</summary>
+/// <summary>Recovers the contents of an evicted buffer or a damaged file from the log.</summary>
 internal sealed class SegmentReplay(ILogReader log, Retry retry)
 {
-    /// <summary>
-    /// Every row of a sealed segment, in log order, as the first reading had them (S1, T4), but for those that a compaction has left out
-    /// because of a delete (S8).
-    /// </summary>
-    /// <param name="logged">The segment itself, or those whose rows a compaction made it of, as the log has them.</param>
+    /// <summary>Replays a sealed segment's rows in log order (S1, T4), omitting deleted rows that a compaction purged (S8).</summary>
+    /// <param name="logged">The segment itself or, for a compaction output, its originally flushed ancestors.</param>
     public async ValueTask<List<BufferedRows>> CollectAsync(
         SegmentRecord segment, IReadOnlyCollection<LoggedSegment> logged, CancellationToken ct)
     {
@@ -49,7 +46,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         return [.. found.Select(f => f.Rows).OfType<BufferedRows>().Where(b => b.Rows.Count > 0)];
     }
 
-    /// <summary>Drops the deleted rows of the segments that had the deletes below just this position applied.</summary>
+    /// <summary>Applies the deletes below the position to the segments whose DeletesUntil equals it.</summary>
     private static void DropDeleted(List<Found> found, LogPosition deletesUntil)
     {
         var deletedBefore = new Dictionary<PrimaryKey, Timestamp>();
@@ -82,7 +79,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         return kept.Length == batch.Rows.Count ? batch : batch with { Rows = batch.Rows.Take(kept) };
     }
 
-    /// <summary>Every delete of a file, in log order, as the first reading had them (S7, T4).</summary>
+    /// <summary>Replays a file's deletes in log order (S7, T4).</summary>
     public async ValueTask<PendingDeletes> CollectAsync(DeleteFileRecord file, CancellationToken ct)
     {
         var deletes = await retry.RunAsync(
@@ -93,13 +90,13 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         var count = deletes.Sum(d => (long)d.Keys.Count);
         if (file.Matched is not null)
         {
-            return new PendingDeletes(deletes, count, file.From, file.Until, file.MaxTick, default); // also what a merge left out
+            return new PendingDeletes(deletes, count, file.From, file.Until, file.MaxTick, default); // Includes those a merge dropped.
         }
 
         var first = 0;
         while (count > file.Deletes)
         {
-            count -= deletes[first++].Keys.Count; // Of a transaction that was cut between two files, the earlier one has the beginning.
+            count -= deletes[first++].Keys.Count; // The start of a split transaction belongs to the previous file.
         }
 
         return count == file.Deletes
@@ -127,7 +124,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
 
             if (message.Position.Next >= until)
             {
-                return found; // Nothing may follow for a long time.
+                return found; // The next message might not arrive for a long time.
             }
         }
 
@@ -135,10 +132,10 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         throw MiniMilvusException.Unavailable($"the read of {channel.PChannel} ended before {until}");
     }
 
-    /// <param name="At">Of a delete, its position; of rows, that below which their segment had the deletes applied.</param>
+    /// <param name="At">For a delete, its log position. For rows, their segment's DeletesUntil.</param>
     private readonly record struct Found(LogPosition At, BufferedRows? Rows, BufferedDelete? Delete);
 }
 
-/// <summary>A segment as the log has it.</summary>
-/// <param name="DeletesUntil">Below it every delete of its rows was applied, by a compaction that it has been through.</param>
+/// <summary>A segment as originally written to the log.</summary>
+/// <param name="DeletesUntil">Compactions have applied all deletes below this position to its rows.</param>
 internal readonly record struct LoggedSegment(SegmentRecord Record, LogPosition DeletesUntil);

@@ -1,17 +1,12 @@
 namespace MiniMilvus.DataNode.Garbage;
 
-/// <summary>
-/// The attempts that this node has under way: files that are being written, or are written and not committed yet, under the number of their
-/// attempt. Garbage collection leaves them alone (S9).
-/// </summary>
+/// <summary>Tracks this node's uncommitted uploads by attempt number, so that garbage collection skips their files (S9).</summary>
 internal sealed class LiveAttempts
 {
     private readonly Lock _gate = new();
     private readonly HashSet<Attempt> _under = [];
 
-    /// <summary>
-    /// Begins one, before its number is allocated. It lasts until it is disposed: after its commit, or when it was given up.
-    /// </summary>
+    /// <summary>Call before allocating the attempt's number. Dispose the attempt once it is committed or abandoned.</summary>
     public Attempt Begin()
     {
         var attempt = new Attempt(this);
@@ -23,7 +18,7 @@ internal sealed class LiveAttempts
         return attempt;
     }
 
-    /// <summary>The numbers under way; null while one is being allocated, which may be any.</summary>
+    /// <summary>The numbers of the running attempts, or null if any is still unknown.</summary>
     public IReadOnlySet<long>? Numbers()
     {
         lock (_gate)

@@ -46,7 +46,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
 
                 foreach (var unwanted in running.Values.Where(b => !IsWanted(b.Index)))
                 {
-                    unwanted.Stop.Cancel(); // compacted, or its index dropped: what took its place waits
+                    unwanted.Stop.Cancel(); // The segment was compacted or the index dropped, so free the slot.
                 }
 
                 // Text postings come last, because query nodes can build them in memory.
@@ -71,7 +71,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                     wait.Cancel();
                 }
 
-                stop.Token.ThrowIfCancellationRequested(); // Else the next wait would end at once, and so on.
+                stop.Token.ThrowIfCancellationRequested(); // Otherwise the loop would spin.
                 if (changed.IsCompleted)
                 {
                     await changed;
@@ -107,7 +107,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
             }
             catch (Exception e) when (e is OperationCanceledException or MiniMilvusException)
             {
-                // The watcher is ending already, for its own reason.
+                // Ignored: the watcher is already stopping.
             }
         }
     }
@@ -116,7 +116,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
         catalog.Current.FindCollection(missing.Collection.Id)?.AllIndexes().Any(i => i.Id == missing.Index.Id) == true
         && catalog.Current.FindSegment(missing.Collection.Id, missing.Segment.Id) is { State: SegmentState.Flushed };
 
-    /// <param name="own">Of this build alone.</param>
+    /// <param name="own">Cancels only this build.</param>
     private async Task BuildAsync(MissingIndex missing, CancellationToken own, CancellationToken ct)
     {
         try
@@ -144,26 +144,26 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
             }
             catch (Exception e) when (e is not (MiniMilvusException or OperationCanceledException))
             {
-                // Too large for a file, or a mistake of ours: the node would only come to it again after a restart.
+                // The index is too large for a file, or this is a bug. Failing the node would only repeat the error after a restart.
                 _refused.TryAdd((missing.Segment.ManifestPath, missing.Index.Id), true);
                 Log.IndexGivenUp(log, missing.Segment.Id, missing.Index.Id, e);
                 return;
             }
 
-            // The picture shows it as built or unwanted now. If it is missing still, somebody has found the new file bad already.
+            // Refresh to avoid building it twice. If the index is still missing, a reader has already reported the new file as damaged.
             await retry.RunAsync("reading the catalog", catalog.RefreshAsync, either.Token);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            missing.Lease.Lose(); // The channel's worker ends and says so.
+            missing.Lease.Lose(); // The channel's worker logs this and exits.
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            // The channel was lost meanwhile: its next data node builds the index. Or nobody wants it any more.
+            // The index is no longer needed, or the lease was lost and the next owner builds it.
         }
     }
 
-    /// <summary>Query nodes keep what it was compacted from until it has its index, and compactions leave it alone as long.</summary>
+    /// <summary>Until a compaction output is indexed, query nodes keep its inputs and it is not compacted again.</summary>
     private static bool IsAwaited(CollectionRecord collection, SegmentRecord segment) =>
         collection.IsLoaded && !segment.CompactedFrom.IsEmpty;
 

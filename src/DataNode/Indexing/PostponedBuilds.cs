@@ -4,8 +4,8 @@ using MiniMilvus.Core;
 namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
-/// Builds that found no memory. It mostly comes back when a burst of writes has been flushed; where it does not, each try costs a full
-/// garbage collection, so the pauses double.
+/// Delays index builds that ran out of memory, which usually frees up once a write burst is flushed. The backoff is exponential, because
+/// each failed attempt costs a full garbage collection.
 /// </summary>
 internal sealed class PostponedBuilds(TimeSpan pauseFirst, TimeProvider time)
 {
@@ -13,7 +13,7 @@ internal sealed class PostponedBuilds(TimeSpan pauseFirst, TimeProvider time)
 
     private readonly ConcurrentDictionary<(SegmentId Segment, long Index), (long Since, TimeSpan Pause)> _builds = [];
 
-    /// <returns>How long it waits.</returns>
+    /// <returns>The delay before the next attempt.</returns>
     public TimeSpan Add(MissingIndex build)
     {
         var pause = _builds.TryGetValue(KeyOf(build), out var before) ? 2 * before.Pause : pauseFirst;
@@ -22,8 +22,8 @@ internal sealed class PostponedBuilds(TimeSpan pauseFirst, TimeProvider time)
         return pause;
     }
 
-    /// <summary>Takes out those that wait, and forgets those that are not missing any more.</summary>
-    /// <returns>When the first of them is due; null if none waits.</returns>
+    /// <summary>Removes the postponed builds from the list, and forgets those that are no longer in it.</summary>
+    /// <returns>The time until the next one is due, or null if none is postponed.</returns>
     public TimeSpan? TakeOutOf(List<MissingIndex> missing)
     {
         if (_builds.IsEmpty)
@@ -37,7 +37,7 @@ internal sealed class PostponedBuilds(TimeSpan pauseFirst, TimeProvider time)
         }
 
         var waiting = _builds.Select(b => (b.Key, Left: b.Value.Pause - time.GetElapsedTime(b.Value.Since)))
-            .Where(b => b.Left.TotalMilliseconds >= 1).ToDictionary(); // A shorter delay is none.
+            .Where(b => b.Left.TotalMilliseconds >= 1).ToDictionary(); // A shorter delay returns at once.
         missing.RemoveAll(m => waiting.ContainsKey(KeyOf(m)));
         return waiting.Count == 0 ? null : waiting.Values.Min();
     }

@@ -2,15 +2,11 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Channels;
 
-/// <summary>
-/// How far a shard has come in reading the log up to now, by the ticks of what it has read: the end of a log is known only once it is
-/// reached.
-/// </summary>
+/// <summary>Estimates replay progress from timestamps, because the end of the log is unknown until it is reached.</summary>
 internal sealed class CatchUpProgress(Timestamp from, TimeProvider time)
 {
     private ulong _reached = from.Value;
 
-    /// <summary>0 … 99.</summary>
     public int Percent
     {
         get

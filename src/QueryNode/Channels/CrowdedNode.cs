@@ -8,15 +8,14 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Asks the coordinator to give shards to other nodes where this one has no room for them any more. Where fresh rows have filled it for a
-/// while, its shards no longer follow the log: the one with the most of them goes, and another until the rest can go on. A shard whose
-/// files found no room when it was loaded anew goes too.
+/// Asks the coordinator to reassign shards when this node is out of memory. If growing rows keep blocking log consumption, it gives up
+/// shards one at a time, largest first, until the rest can continue. It also gives up a shard that no longer fits after a reload.
 /// </summary>
 internal sealed class CrowdedNode(
     CatalogView catalog, ICoordinator coordinator, ShardRunners shards, MemoryQuota budget, QueryNodeOptions options, TimeProvider time,
     ILogger logger)
 {
-    /// <summary>Looks in a row at which a shard waits for room. Usually segments that become files make some.</summary>
+    /// <summary>Consecutive checks that must find a shard waiting for memory. A handoff usually frees some before then.</summary>
     private const int LooksMin = 2;
 
     public async Task RunAsync(long node, CancellationToken ct)
@@ -37,24 +36,24 @@ internal sealed class CrowdedNode(
                         Log.NodeCrowded(logger, report.Channel, budget.Used, budget.BytesMax);
                     }
 
-                    said = report; // Where no other node is there it is asked again and again.
+                    said = report; // Log once: the request repeats if no other node is available.
                 }
                 catch (MiniMilvusException e)
                 {
-                    Log.ReplicaNotReported(logger, report.Channel, e.Message); // after as many looks again
+                    Log.ReplicaNotReported(logger, report.Channel, e.Message); // Retried on a later check.
                 }
             }
         }
     }
 
-    /// <summary>It was ready before it had to be loaded anew. <see cref="ReplicaReporter"/> tells of those that never were.</summary>
+    /// <summary>Finds a ready replica whose reload ran out of memory. <see cref="ReplicaReporter"/> covers initial loads.</summary>
     private ReportReplica? FindWithoutFiles(long node) =>
         (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
          where shard.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Ready)
              && shards.Find(shard.Channel)?.LastingFailure?.Reason == ErrorReason.CapacityExceeded
          select new ReportReplica(shard.Channel, Term.None, node, ReplicaState.Full)).FirstOrDefault();
 
-    /// <summary>One that is not ready yet goes first: nobody reads it here.</summary>
+    /// <summary>Prefers a replica that is still loading, because it serves no reads yet.</summary>
     private ReportReplica? FindLargest(long node) =>
         (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
          from replica in shard.Replicas

@@ -5,18 +5,18 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Channels;
 
-/// <summary>One delete message, kept by reference: from its tick on, rows inserted before <paramref name="Before"/> are gone.</summary>
-/// <param name="Bytes">What was taken from the growing budget for it.</param>
+/// <summary>References one Delete message. From its tick on, it hides rows inserted before <paramref name="Before"/>.</summary>
+/// <param name="Bytes">The amount charged to the growing budget.</param>
 internal readonly record struct LoggedDelete(
     LogPosition Position, Timestamp Tick, Timestamp Before, PartitionId Partition, Column Keys, long Bytes);
 
 /// <summary>
-/// The deletes of a shard since its checkpoint: what a segment that is loaded now has missed while no delete file holds it (S7). Cut at
-/// each new checkpoint, and charged to the growing budget (Q8). It is changed under the shard's lock and read without one.
+/// Buffers a shard's deletes since its checkpoint. Newly loaded segments need them, because they may not be in a delete file yet (S7). The
+/// buffer is trimmed at each checkpoint and charged to the growing budget (Q8). Writes hold the shard's lock; reads are lock-free.
 /// </summary>
 internal sealed class DeletesSinceCheckpoint(Reservation memory)
 {
-    /// <summary>What a message takes beside its keys.</summary>
+    /// <summary>The overhead per message, excluding its keys.</summary>
     public const long EntryBytes = 128;
 
     private volatile State _state = new([], 0);

@@ -6,11 +6,11 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// The shards of a pchannel to which nothing comes. One of them reads the log and raises the tSafe of the others, which wait. When a
-/// message comes for one, it reads for itself from there on. If every shard always did, each message and each tick would wake them all, and
-/// a search in one collection would cost more for each other collection.
+/// Lets the idle shards of a pchannel share one log reader. One shard reads and advances the tSafe of the others. A shard resumes its own
+/// read when a message arrives for it. Without sharing, every message and tick would wake every shard, so the cost of a search would grow
+/// with the number of collections.
 /// </summary>
-/// <param name="shardsMin">Fewer shards each read for themselves, and have their next message a little sooner.</param>
+/// <param name="shardsMin">With fewer shards, each reads separately, which has slightly lower latency.</param>
 internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
 {
     private readonly Lock _gate = new();
@@ -18,10 +18,10 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     private int _shards;
     private volatile string? _reader;
 
-    /// <summary>All that comes after this is still to be passed on.</summary>
+    /// <summary>The timestamp that the shared reader has reached.</summary>
     private Timestamp _passed;
 
-    /// <summary>Where a read begins that misses nothing of it.</summary>
+    /// <summary>A read from this position includes everything after that timestamp.</summary>
     private LogPosition _from;
 
     public void Enter()
@@ -45,11 +45,11 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
         }
     }
 
-    /// <summary>For a shard that has applied everything up to its tSafe.</summary>
-    /// <param name="from">Where a read begins that misses nothing after it.</param>
+    /// <summary>Tries to suspend a shard that has applied everything up to its tSafe.</summary>
+    /// <param name="from">A read from this position includes everything after the shard's tSafe.</param>
     /// <returns>
-    /// Ends when the shard has to read again, and says from where. Null: it reads on, because it is the one that reads for the others, or
-    /// they are few, or have come further.
+    /// A task that completes with the resume position when the shard must read again. Null if it must keep reading: it is the shared
+    /// reader, it is behind that reader, or there are too few shards.
     /// </returns>
     public Task<LogPosition>? TryWait(VChannel shard, SafeTime safeTime, LogPosition from)
     {
@@ -77,7 +77,7 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
         }
     }
 
-    /// <summary>What a shard reads, before it is applied there.</summary>
+    /// <summary>Forwards an event from the shared reader to the waiting shards. Call it before applying the event.</summary>
     public void Pass(VChannel reader, LogEvent next)
     {
         if (_reader != reader.Name)
@@ -97,7 +97,7 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
                 _from = message.ResumePosition;
                 if (message.Channel == reader)
                 {
-                    HandOver(); // to apply it may take a while
+                    HandOver(); // Applying the message may be slow.
                     return;
                 }
 
@@ -120,7 +120,7 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
         }
     }
 
-    /// <summary>The next one reads; it begins where the last one was.</summary>
+    /// <summary>Makes a waiting shard the shared reader, starting at the current position.</summary>
     private void HandOver()
     {
         _reader = null;

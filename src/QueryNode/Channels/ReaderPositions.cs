@@ -5,8 +5,8 @@ using MiniMilvus.Core.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Tells the coordinator what of each pchannel this node still needs (S3): for each shard the lower of its checkpoint, where a reload would
-/// begin, and what it has consumed; for the pchannel the lowest of its shards.
+/// Reports the oldest log position that this node needs on each pchannel (S3). A shard needs the lower of its consumed position and its
+/// checkpoint, where a reload would start.
 /// </summary>
 internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions options, TimeProvider time, ILogger logger)
 {
@@ -15,10 +15,9 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
     private readonly Dictionary<PChannel, LogPosition> _reported = [];
     private readonly TaskCompletionSource<long> _node = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The session in whose name positions are reported.</summary>
     public void Registered(long node) => _node.TrySetResult(node);
 
-    /// <summary>Where a shard begins; reported before this returns.</summary>
+    /// <summary>Sets a shard's start position and reports it before returning.</summary>
     public async ValueTask SetAsync(VChannel channel, LogPosition from, CancellationToken ct)
     {
         var node = await _node.Task.WaitAsync(ct);
@@ -66,7 +65,6 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
         }
     }
 
-    /// <summary>Reports what has changed, at most once an interval.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var node = await _node.Task.WaitAsync(ct);
@@ -85,7 +83,7 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
                 }
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
-                    // The old, lower position stands, which is safe.
+                    // The previous, lower position stays in effect, which is safe.
                     Log.ReportFailed(logger, e, channel, position);
                 }
             }
@@ -100,7 +98,6 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
         }
     }
 
-    // Nothing needed = no bound.
     private LogPosition Lowest(PChannel channel)
     {
         var lowest = LogPosition.Max;

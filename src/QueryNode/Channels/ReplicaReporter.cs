@@ -7,8 +7,8 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Tells the coordinator which of the shards that are assigned to this node have caught up, so that proxies read them here and others let
-/// go, and which it has no room for.
+/// Tells the coordinator when an assigned shard has caught up, so that proxies route reads here and the previous node can release it. Also
+/// reports shards that do not fit in memory.
 /// </summary>
 internal sealed class ReplicaReporter(
     CatalogView catalog, ICoordinator coordinator, ShardRunners shards, QueryNodeOptions options, TimeProvider time, ILogger logger)
@@ -54,7 +54,7 @@ internal sealed class ReplicaReporter(
         }
         catch (MiniMilvusException e)
         {
-            Log.ReplicaNotReported(logger, report.Channel, e.Message); // reported again in a moment
+            Log.ReplicaNotReported(logger, report.Channel, e.Message); // Retried on the next check.
         }
     }
 }

@@ -39,11 +39,11 @@ internal sealed class SafeTime
         }
     }
 
-    /// <summary>Returns when tSafe ≥ <paramref name="guarantee"/>; costs nothing when it already is.</summary>
+    /// <summary>Waits until tSafe ≥ <paramref name="guarantee"/>. Completes synchronously if it already is.</summary>
     public ValueTask WaitAsync(Timestamp guarantee, CancellationToken ct) =>
         Value >= guarantee ? ValueTask.CompletedTask : new ValueTask(WaitSlowAsync(guarantee, ct));
 
-    /// <summary>Ends every wait with the failure, now and later: the shard has gone.</summary>
+    /// <summary>Fails all current and future waits when the shard is closed.</summary>
     public void Fail(Exception failure)
     {
         lock (_gate)

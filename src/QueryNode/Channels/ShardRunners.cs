@@ -4,17 +4,14 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.QueryNode.Channels;
 
-/// <param name="Indexes">Those of its vectors.</param>
+/// <param name="Indexes">The ids of the collection's vector indexes.</param>
 internal readonly record struct WantedShard(CollectionId Collection, ImmutableHashSet<long> Indexes)
 {
-    /// <summary>Growing segments are built for their indexes, and cannot change to others: a shard begins anew when one is gone.</summary>
+    /// <summary>Growing segments cannot switch indexes, so dropping an index reloads the shard.</summary>
     public bool Serves(WantedShard now) => Collection == now.Collection && Indexes.IsSubsetOf(now.Indexes);
 }
 
-/// <summary>
-/// The shards that this node keeps loaded, one runner each. A shard that is released is told to stop and ends in the background: no other
-/// waits for it, except the next runner of the same channel.
-/// </summary>
+/// <summary>Keeps one runner per loaded shard. A released runner stops in the background; only its successor waits for it.</summary>
 internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> create)
 {
     private readonly ConcurrentDictionary<VChannel, ShardRunner> _runners = [];
@@ -25,9 +22,7 @@ internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> cre
 
     public ShardRunner? Find(VChannel channel) => _runners.GetValueOrDefault(channel);
 
-    /// <summary>
-    /// Starts and stops runners until those of the wanted channels run. One call at a time; <paramref name="ct"/> ends the runners too.
-    /// </summary>
+    /// <summary>Starts and stops runners to match the wanted shards. Not thread-safe. <paramref name="ct"/> also stops them.</summary>
     public void Reconcile(IReadOnlyDictionary<VChannel, WantedShard> wanted, CancellationToken ct)
     {
         var unwanted = _running.Where(r => !wanted.TryGetValue(r.Key, out var now) || !r.Value.As.Serves(now));
@@ -53,7 +48,7 @@ internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> cre
         }
     }
 
-    /// <summary>Ends when every runner has ended; they are cancelled by the token that they were started with.</summary>
+    /// <summary>Waits for all runners. The caller must first cancel the token that they were started with.</summary>
     public async Task WhenEndedAsync()
     {
         await Task.WhenAll([.. _running.Values.Select(r => r.Task), .. _ending.Values]);

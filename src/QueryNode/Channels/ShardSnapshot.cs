@@ -9,8 +9,8 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// What a search of a shard sees: each segment once, as growing, sealed or cold (Q2). Immutable; a search that holds it keeps its
-/// segments alive, whatever is handed off or released meanwhile (Q4).
+/// An immutable view of a shard in which each segment appears once: growing, sealed or cold (Q2). A search keeps the segments of its
+/// snapshot alive across handoffs and releases (Q4).
 /// </summary>
 internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, ImmutableArray<SealedSegment> Sealed)
 {
@@ -22,13 +22,13 @@ internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, Imm
     /// <summary>The flushed segments, cold or resident.</summary>
     public IEnumerable<StoredSegment> Stored => Cold.Concat(Sealed.Select(s => s.Residency!.Stored));
 
-    /// <summary>Rows deleted at or below this may be gone from the segments for good: no read below it may use them (Q7).</summary>
+    /// <summary>Rows deleted at or below this may have been purged, so no earlier read may use this snapshot (Q7).</summary>
     public Timestamp Horizon { get; init; }
 
-    /// <summary>Partitions that the log has dropped: their segments are gone here, and may be there in other shards still.</summary>
+    /// <summary>Partitions dropped in this shard's log. Other shards may still have their segments.</summary>
     public ImmutableHashSet<PartitionId> Dropped { get; init; } = [];
 
-    /// <summary>What a segment is, or was, while the log filled it, as long as its graphs answer.</summary>
+    /// <summary>A segment's growing form, including one that now serves as an interim index.</summary>
     public GrowingSegment? GrowingFormOf(SegmentId id) =>
         Growing.FirstOrDefault(g => g.Id == id) ?? Sealed.FirstOrDefault(s => s.Id == id)?.Interim?.Growing;
 

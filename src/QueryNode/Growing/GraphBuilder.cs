@@ -10,8 +10,8 @@ using MiniMilvus.Index.Hnsw;
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// Extends the graphs of growing segments in the background, step by step, on the compute pool: as many at a time as there are workers, and
-/// one graph by all of them where much waits at once, after a restart above all.
+/// Extends the graphs of growing segments incrementally on the compute pool. Each worker normally extends one graph. All workers share a
+/// graph that has a large backlog, typically after a restart.
 /// </summary>
 internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetrics metrics, ILogger logger)
 {
@@ -19,20 +19,18 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     private readonly Channel<GrowingSegment> _queue = Channel.CreateBounded<GrowingSegment>(new BoundedChannelOptions(QueueMax));
 
     /// <summary>
-    /// Where a saved graph is taken over, and by how many threads: beside searches that scan every row until it is there, threads that give
-    /// way to them would never end.
+    /// The pool and thread count for restoring a saved graph. Searches scan every row until it is restored, and would starve low-priority
+    /// threads.
     /// </summary>
     public (IComputePool Pool, int Workers)? Urgent { get; init; }
 
     /// <summary>Under pressure, the graphs of flushed segments stop growing, and the data node indexes their remaining rows.</summary>
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
 
-    /// <summary>One graph at a time is taken over, however many there are after a restart: the other threads are for searches.</summary>
+    /// <summary>Restores one graph at a time, leaving the other threads to searches.</summary>
     private readonly AsyncGate _takeovers = new();
 
-    /// <summary>
-    /// Tells the builder that a segment has grown. Never waits: a segment that finds the queue full comes back with its next rows.
-    /// </summary>
+    /// <summary>Queues a segment without blocking. If the queue is full, the segment is offered again at its next insert.</summary>
     public void Offer(GrowingSegment segment)
     {
         if (segment.HasGraphWork && Interlocked.Exchange(ref segment.IsQueued, 1) == 0 && !_queue.Writer.TryWrite(segment))
@@ -43,7 +41,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
 
     public Task RunAsync(CancellationToken ct) => Task.WhenAll(Enumerable.Range(0, workers).Select(_ => WorkAsync(ct)));
 
-    /// <summary>Gives the graph of a segment away, see <see cref="IGrowingGraphs"/>.</summary>
+    /// <summary>Hands a segment's graph to the data node (see <see cref="IGrowingGraphs"/>).</summary>
     public async ValueTask<GrowingGraph?> ExportGraphAsync(
         GrowingSegment segment, IndexRecord index, HnswOptions wanted, CancellationToken ct)
     {
@@ -71,7 +69,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
     }
 
-    /// <summary>By itself: else a worker that waits would keep the segment that it had last, though nobody needs it any more.</summary>
+    /// <summary>A separate method, so that an idle worker does not keep its last segment in memory.</summary>
     private async Task ExtendNextAsync(CancellationToken ct)
     {
         if (!_queue.Reader.TryRead(out var segment))
@@ -102,8 +100,8 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     {
         try
         {
-            Offer(segment); // another field of it is for another worker
-            // What waits meanwhile, in any field, is first made quicker to scan.
+            Offer(segment); // Another worker can index another field.
+            // First quantize the unindexed rows of all fields, to speed up scans during this step.
             await pool.RunAsync(() => segment.EncodeWaiting(ct), ct);
             var (urgent, all) = Urgent ?? (pool, workers);
             var taken = await vectors.TryTakeOverAsync(_takeovers, urgent, all, ct);
@@ -120,7 +118,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The rows stay searchable, exactly; offering it again would only fail again.
+            // A retry would fail in the same way. Exact search still finds the rows.
             Log.GraphFailed(logger, e, segment.Id);
             return false;
         }

@@ -3,9 +3,7 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.QueryNode.Growing;
 
-/// <summary>
-/// Finds a growing segment's rows by primary key: the newest row of each key and, from each row, the one before with the same key.
-/// </summary>
+/// <summary>The primary key index of a growing segment. Each key has a linked list of its rows, newest first.</summary>
 internal sealed class GrowingKeys
 {
     public const int None = -1;
@@ -23,7 +21,7 @@ internal sealed class GrowingKeys
             Volatile.Write(ref _previous, larger);
         }
 
-        _previous[row] = Newest(key); // Before the row can be found: reads beside this go on from it.
+        _previous[row] = Newest(key); // Set first, because concurrent readers follow this link.
         if (key.Text is { } text)
         {
             _texts[text] = row;
@@ -34,7 +32,7 @@ internal sealed class GrowingKeys
         }
     }
 
-    /// <summary>The newest row of a key; <see cref="None"/> when it has none.</summary>
+    /// <summary>The newest row of a key, or <see cref="None"/>.</summary>
     public int Newest(PrimaryKey key)
     {
         if (key.Text is not { } text)
@@ -43,10 +41,10 @@ internal sealed class GrowingKeys
         }
 
         var row = _texts.GetValueOrDefault(text, None);
-        Volatile.ReadBarrier(); // Else Arm may have read an array in Before that has no room for the row yet.
+        Volatile.ReadBarrier(); // Otherwise, on Arm, Before could read a stale array that is too short.
         return row;
     }
 
-    /// <summary>The row of the same key before a row.</summary>
+    /// <summary>The previous row with the same key.</summary>
     public int Before(int row) => Volatile.Read(ref _previous)[row];
 }

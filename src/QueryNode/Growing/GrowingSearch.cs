@@ -6,8 +6,8 @@ using MiniMilvus.Index.Hnsw;
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>How the vectors of a field are searched while their segment grows.</summary>
-/// <param name="Graph">How their graph is built; null for an index type that promises a scan (FLAT).</param>
-/// <param name="IsWhole">Whether it is over whole vectors, for an index that goes on from such a one (HNSW_SQ).</param>
+/// <param name="Graph">The graph parameters, or null if the index type guarantees exact search (FLAT).</param>
+/// <param name="IsWhole">Whether the graph uses full-precision vectors, so that an HNSW_SQ build can reuse it.</param>
 internal readonly record struct GrowingSearch(MetricType Metric, HnswOptions? Graph, bool IsWhole = false)
 {
     public static GrowingSearch Of(FieldSchema field, IndexRecord index, QueryNodeOptions options)

@@ -14,31 +14,32 @@ using MiniMilvus.Segments;
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// The vectors of one field of a growing segment, and the graph that follows them in the background (decision 12). One writer appends, one
-/// builder extends the graph, any number of searches read; none of them waits for another.
+/// One vector field of a growing segment, indexed by a graph in the background (decision 12). One writer appends, one builder extends the
+/// graph, and any number of searches read, all without blocking each other.
+/// <code>
+/// [ LinkedRows: graph search | WaitingRows: scan ] ← the writer appends
+///                            └→ the builder advances this boundary
+/// </code>
 /// </summary>
-/// <param name="vectorField">The field.</param>
-/// <param name="space">Metric and dimension.</param>
-/// <param name="search">How they are searched.</param>
-/// <param name="stepRows">The graph is extended when so many rows wait for it.</param>
+/// <param name="stepRows">The graph is extended when this many rows are unindexed.</param>
 internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, GrowingSearch search, int stepRows)
 {
-    /// <summary>Where so many steps wait, after a restart above all, several threads share them.</summary>
+    /// <summary>A backlog of this many steps, typical after a restart, is indexed in parallel.</summary>
     private const int SharedSteps = 8;
 
     /// <summary>
-    /// A thread that only computes may keep its processor until the kernel's next tick, some milliseconds, while a search waits, however
-    /// nice it is. So it offers the processor after each row; for each so many rows that wait it links one more before it does.
+    /// Even a low-priority thread can delay a search for milliseconds, until the next scheduler tick. The builder therefore yields the CPU
+    /// after each row. It inserts one more row between yields for each multiple of this backlog.
     /// </summary>
     private const int WaitingRowsPerExtraLink = 2048;
 
-    /// <summary>Rows that are linked at most before the processor is offered.</summary>
+    /// <summary>The most rows inserted between two yields.</summary>
     private const int YieldRowsMax = 8;
 
-    /// <summary>Floats that are checked at once.</summary>
+    /// <summary>The chunk size for checksums.</summary>
     private const int ChecksumFloatsMax = 64 * 1024;
 
-    /// <summary>What a row takes in an exported graph with the usual M, and some more.</summary>
+    /// <summary>A generous estimate for an exported graph with the default M.</summary>
     private const int LinkBytesPerRow = 160;
 
     private readonly BatchedVectors _rows = new(space);
@@ -56,25 +57,23 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     public VectorSpace Space => space;
     public bool HasGraph => search.Graph is not null;
 
-    /// <summary>How the graph is built.</summary>
     public GraphKind Kind => new(space.Metric, search.Graph!.M, search.Graph.EfConstruction);
 
     public int LinkedRows => Graph?.Count ?? 0;
 
-    /// <summary>Rows that the graph does not link yet.</summary>
+    /// <summary>The number of rows not yet in the graph.</summary>
     public int WaitingRows => _rows.Count - LinkedRows;
 
-    /// <summary>Whether a builder that comes now finds something to do.</summary>
     public bool HasWork
     {
         get
         {
-            Interlocked.MemoryBarrier(); // between the rows just written and whether somebody is at them, see UnlockGraph
+            Interlocked.MemoryBarrier(); // Orders the preceding append before the lock check. See UnlockGraph.
             return Volatile.Read(ref _isGraphLocked) == 0 && HasStep;
         }
     }
 
-    /// <summary>Bytes beside the rows: the graph, and what helps to scan the rows that it does not link yet.</summary>
+    /// <summary>The memory used by the graph and by the quantized copies of unindexed rows.</summary>
     public long IndexBytes => (Graph?.MemoryBytes ?? 0) + _rows.CodeBytes;
 
     private GrowingIndex? Graph => Volatile.Read(ref _graph);
@@ -82,8 +81,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     private bool HasStep =>
         HasGraph && Volatile.Read(ref _holds) == 0 && WaitingRows >= Math.Max(stepRows, Volatile.Read(ref _awaitedRows));
 
-    /// <param name="values">Row after row.</param>
-    /// <param name="valid">Which rows have a vector; null = all.</param>
+    /// <param name="values">The vectors in row-major order.</param>
+    /// <param name="valid">Which rows have a vector. Null means all.</param>
     public void Append(ReadOnlyMemory<float> values, bool[]? valid = null) => _rows.Append(values, valid);
 
     public void Append(NarrowVectorColumn rows) => _rows.Append(rows);
@@ -93,10 +92,10 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
 
     public void MoveTo(NarrowVectorColumn copy) => _rows.MoveTo(copy);
 
-    /// <summary>The rows were there before, and may have a graph: it is looked for when the first ones are to be linked.</summary>
+    /// <summary>For a replayed segment: registers a lookup for its saved graph, which runs before the first indexing step.</summary>
     public void LookForSaved(Func<CancellationToken, ValueTask<GrowingGraph?>> find) => _findSaved = find;
 
-    /// <summary>All rows that were there before are here.</summary>
+    /// <summary>Records that replay is complete.</summary>
     public void Replayed()
     {
         Volatile.Write(ref _isReplayed, true);
@@ -112,8 +111,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     }
 
     /// <summary>
-    /// Helps scans with the rows that wait, whoever has taken them. A step of the graph takes a quarter of a second, this a millisecond for
-    /// ten thousand rows.
+    /// Quantizes the unindexed rows to speed up scans, without taking the graph lock. This takes about 1 ms per 10,000 rows, compared with
+    /// 250 ms for a graph step.
     /// </summary>
     public void EncodeWaiting(CancellationToken ct)
     {
@@ -130,7 +129,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
     }
 
-    /// <summary>Whoever takes them extends the graph, and gives them back.</summary>
+    /// <summary>Locks the graph if a step is due. The caller extends the graph and then unlocks it.</summary>
     public bool TryLockGraph()
     {
         if (!HasStep || Interlocked.Exchange(ref _isGraphLocked, 1) != 0)
@@ -143,27 +142,25 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
             return true;
         }
 
-        UnlockGraph(); // Given away, or extended, meanwhile.
+        UnlockGraph(); // The graph was exported or extended meanwhile.
         return false;
     }
 
-    /// <summary>
-    /// With a fence: rows that came while they were taken are seen by whoever gives them back, or their writer sees that they are free.
-    /// </summary>
+    /// <summary>Uses a full fence, so either the builder sees concurrently appended rows or their writer sees the lock free.</summary>
     public void UnlockGraph()
     {
         Interlocked.Exchange(ref _isGraphLocked, 0);
         _freed.Pulse();
     }
 
-    /// <summary>Looks for a saved graph, and goes on from it when its rows are here.</summary>
-    /// <returns>Null when there is none to wait for, else how many more rows are linked than before.</returns>
+    /// <summary>Looks for a saved graph, and restores it once its rows have been replayed.</summary>
+    /// <returns>The number of newly indexed rows, or null if there is no usable saved graph.</returns>
     public async ValueTask<int?> TryTakeOverAsync(AsyncGate turns, IComputePool pool, int workers, CancellationToken ct)
     {
         if (Interlocked.Exchange(ref _findSaved, null) is { } find && await find(ct) is { } found)
         {
             _saved = found;
-            // Its rows come from the log, faster than anybody could link them.
+            // Wait for its rows, because replaying them is faster than indexing them.
             Interlocked.Exchange(ref _awaitedRows, found.Rows);
             Interlocked.And(ref _awaitedRows, Volatile.Read(ref _isReplayed) ? 0 : -1);
             return 0;
@@ -191,9 +188,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     }
 
     /// <summary>
-    /// Links the next rows, for whoever has taken them; returns how many more are linked than before. Bounded, so that one job of the pool
-    /// is short. Where codes do not serve the rows, a graph over whole vectors begins with the first row, and they are scanned until it has
-    /// them.
+    /// Inserts a bounded number of rows, to keep pool jobs short, and returns the change in indexed rows. Requires the graph lock. If
+    /// quantization does not suit the data, indexing restarts with a full-precision graph, and rows are scanned until it catches up.
     /// </summary>
     public async ValueTask<int> ExtendAsync(IComputePool pool, int workers, CancellationToken ct)
     {
@@ -214,9 +210,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         return Graph!.Count - before;
     }
 
-    /// <summary>
-    /// The graph as far as it has come, if it is as good as what is wanted, for a data node to go on with: no further row is linked here.
-    /// </summary>
+    /// <summary>Stops indexing and exports the graph for a data node to finish, if it meets the wanted parameters.</summary>
     public async ValueTask<GrowingGraph?> ExportGraphAsync(HnswOptions wanted, IComputePool pool, CancellationToken ct)
     {
         if (Graph is null || search.Graph!.M != wanted.M || search.Graph.EfConstruction < wanted.EfConstruction)
@@ -238,9 +232,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
     }
 
-    /// <summary>
-    /// The graph as far as it has come; null when nothing is linked. It grows on when the segment is offered to the builder again.
-    /// </summary>
+    /// <summary>Copies the graph, if there is one. Indexing resumes when the segment is offered to the builder again.</summary>
     public async ValueTask<GrowingGraph?> CopyGraphAsync(IComputePool pool, CancellationToken ct)
     {
         if (Graph is null)
@@ -259,7 +251,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
     }
 
-    /// <summary>A saved graph of the first rows, if it is of these very rows.</summary>
+    /// <summary>Opens a saved graph if its checksum matches the segment's first rows.</summary>
     private GrowingIndex? TryGoOnFrom(GrowingGraph saved)
     {
         try
@@ -271,11 +263,11 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
         catch (InvalidDataException)
         {
-            return null; // Of another build, say; the rows are linked again.
+            return null; // Possibly written by another version. The rows are reindexed.
         }
     }
 
-    /// <summary>For whoever holds back further steps: waits for the one that runs.</summary>
+    /// <summary>Waits for the running step and serializes the graph. The caller must have suspended further steps.</summary>
     private async ValueTask<GrowingGraph> WriteAsync(bool isLast, IComputePool pool, CancellationToken ct)
     {
         for (var freed = _freed.Next; Interlocked.Exchange(ref _isGraphLocked, 1) != 0; freed = _freed.Next)
@@ -298,7 +290,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         var graph = Graph!;
         if (isLast)
         {
-            EncodeWaiting(ct); // The rest is scanned until the index is here.
+            EncodeWaiting(ct); // The remaining rows are scanned until the index is loaded.
             graph.Finish();
         }
 

@@ -1,8 +1,8 @@
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// The newest row of each Int64 key, in plain arrays, so that the garbage collector has no object a key to follow. One writer, readers
-/// beside it: a slot's key is there before its row is, and a table that has grown is published whole.
+/// An open-addressing hash table from Int64 key to newest row. Flat arrays leave the garbage collector nothing to trace. It allows one
+/// writer and concurrent readers: a slot's key is written before its row, and a resized table is published atomically.
 /// </summary>
 internal sealed class NumberRows
 {
@@ -10,7 +10,7 @@ internal sealed class NumberRows
     private Table _table = new(256);
     private int _count;
 
-    /// <summary>Sets the row of a key; returns the one before, or −1.</summary>
+    /// <summary>Sets the row of a key. Returns its previous row, or −1.</summary>
     public int Replace(long key, int row)
     {
         if (2 * _count >= _table.Keys.Length)
@@ -33,7 +33,7 @@ internal sealed class NumberRows
         var table = Volatile.Read(ref _table);
         for (var slot = table.HomeOf(key); ; slot = table.Next(slot))
         {
-            var row = Volatile.Read(ref table.Rows[slot]); // once: another key may take a free slot meanwhile
+            var row = Volatile.Read(ref table.Rows[slot]); // Read once: another key may take a free slot concurrently.
             if (row == Free || table.Keys[slot] == key)
             {
                 return row - 1;
@@ -45,14 +45,14 @@ internal sealed class NumberRows
     {
         public long[] Keys { get; } = new long[size];
 
-        /// <summary>The row and one more; 0 = the slot is free.</summary>
+        /// <summary>The row number plus one, or 0 for a free slot.</summary>
         public int[] Rows { get; } = new int[size];
 
         public int HomeOf(long key) => (int)(((ulong)key * 0x9E3779B97F4A7C15UL) >> 32) & (size - 1);
 
         public int Next(int slot) => (slot + 1) & (size - 1);
 
-        /// <summary>Where the key is, or would be; for the writer.</summary>
+        /// <summary>The key's slot, or the free slot for it. Only the writer may call this.</summary>
         public int SlotOf(long key)
         {
             var slot = HomeOf(key);

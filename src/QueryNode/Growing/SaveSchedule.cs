@@ -1,19 +1,17 @@
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// When the graph of a growing segment is worth another save, which writes all of it. While rows come, it is when a half more are linked:
-/// so a segment's saves write some three times its last graph. While nothing moves, ever smaller shares are worth it.
+/// Decides when to save a growing graph. Each save writes the entire graph, so during ingestion one is due after 50% growth, which limits
+/// write amplification to about three. While the segment is idle, the threshold halves at each check.
 /// </summary>
-/// <param name="rowsMin">Fewer are linked again in less time than it takes to care.</param>
+/// <param name="rowsMin">Fewer new rows than this are cheaper to reindex than to save.</param>
 internal sealed class SaveSchedule(int rowsMin)
 {
     private int _saved;
     private long _seen;
     private int _quietLooks;
 
-    /// <summary>Asked once a second.</summary>
-    /// <param name="linked">Rows in the graph.</param>
-    /// <param name="rows">Rows in the segment.</param>
+    /// <summary>Called once a second with the row counts of the graph and the segment.</summary>
     public bool IsDue(int linked, int rows)
     {
         _quietLooks = (long)linked + rows == _seen ? Math.Min(_quietLooks + 1, 30) : 0;
@@ -21,6 +19,6 @@ internal sealed class SaveSchedule(int rowsMin)
         return linked - _saved >= Math.Max(rowsMin, (_saved / 2) >> _quietLooks);
     }
 
-    /// <summary>Rows that a save has, or that one was tried for: the next one is for others.</summary>
+    /// <summary>Records a save, whether or not it succeeded.</summary>
     public void Saved(int rows) => _saved = rows;
 }

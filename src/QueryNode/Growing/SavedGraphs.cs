@@ -11,9 +11,9 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// Saves the graphs of growing segments in the object store. After a restart the rows come from the log again, and their graph goes on from
-/// there, on this node or another one; so does the index of a segment whose query node has lost the graph. A save saves work and nothing
-/// else: whatever is wrong with it, the rows are linked again. The data node collects it when the segment has its indexes.
+/// Saves the graphs of growing segments in the object store. Any node that replays the segment resumes from the saved graph, as does an
+/// index build if the query node has lost its copy. This is only an optimization: if the file is unusable, the rows are reindexed. The data
+/// node deletes the file once the segment has its indexes.
 /// </summary>
 internal sealed class SavedGraphs(
     IObjectStore objects, IComputePool pool, GraphBuilder builder, MemoryBudget memory, TimeProvider time, QueryNodeOptions options,
@@ -21,10 +21,8 @@ internal sealed class SavedGraphs(
 {
     private readonly ConcurrentDictionary<string, Followed> _followed = [];
 
-    /// <summary>Saves the segment's graphs from time to time, until it is released.</summary>
-    /// <param name="collection">Of the segment.</param>
-    /// <param name="segment">Has no rows yet.</param>
-    /// <param name="isReplayed">Whether its rows were there before, so that there may be a graph to go on from.</param>
+    /// <summary>Saves the segment's graphs periodically until it is released. Call this before adding rows.</summary>
+    /// <param name="isReplayed">Whether the segment is being replayed, and so may have a saved graph.</param>
     public void Follow(CollectionId collection, GrowingSegment segment, bool isReplayed)
     {
         foreach (var vectors in segment.Vectors.Where(v => v.HasGraph))
@@ -58,7 +56,7 @@ internal sealed class SavedGraphs(
         while (true)
         {
             await Task.Delay(options.GraphSaveInterval, time, ct);
-            // A copy first: to sort a dictionary that grows meanwhile fails.
+            // Copy first, because sorting a dictionary fails if it grows concurrently.
             foreach (var (path, followed) in _followed.ToArray().OrderBy(f => f.Key, StringComparer.Ordinal))
             {
                 if (!followed.Segment.IsReleased && followed.Schedule.IsDue(followed.Vectors.LinkedRows, followed.Segment.Rows)
@@ -78,7 +76,7 @@ internal sealed class SavedGraphs(
             return;
         }
 
-        schedule.Saved(vectors.LinkedRows); // also should it fail: then the next try comes with more rows
+        schedule.Saved(vectors.LinkedRows); // A failed save is retried only after more rows are indexed.
         try
         {
             if (await vectors.CopyGraphAsync(pool, ct) is not { } graph)
@@ -86,12 +84,12 @@ internal sealed class SavedGraphs(
                 return;
             }
 
-            builder.Offer(segment); // Nobody could extend it meanwhile.
+            builder.Offer(segment); // Indexing was suspended during the copy.
             await objects.PutAsync(path, GrowingGraphFile.Encode(segment.Id, vectors.Kind, graph), PutCondition.Always, ct);
             Log.GraphSaved(logger, segment.Id, graph.Rows);
             if (segment.IsReleased)
             {
-                await objects.DeleteAsync(path, ct); // Perhaps dropped, and then whoever deletes its files has been here already.
+                await objects.DeleteAsync(path, ct); // If the segment was dropped, its cleanup may have missed this file.
             }
         }
         catch (Exception e) when (e is not OperationCanceledException)

@@ -13,8 +13,8 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Postings;
 
 /// <summary>
-/// The inverted indexes of a segment: one for each field of sparse vectors, for each whose words filters may ask for, and for each whose
-/// values they do. They only save work: without them rows are scanned. What they take is charged until the segment lets them go.
+/// A segment's inverted indexes for sparse vectors, text matching and scalar filters. They are only an optimization: unindexed rows are
+/// scanned. Their memory is charged until the segment releases them.
 /// </summary>
 internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 {
@@ -30,11 +30,11 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 
     public ImmutableArray<FieldIndex> Fields => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _fields));
 
-    /// <param name="values">What the collection has indexes by value of.</param>
+    /// <param name="values">The values that have a scalar index.</param>
     public static SegmentPostings Of(CollectionSchema schema, params ImmutableArray<IndexedValue> values) =>
         new([.. schema.Fields.Select(TryCreate).OfType<FieldIndex>(), .. values.Select(v => new FieldValues(v))]);
 
-    /// <summary>Goes on with indexes of these values alone: those that are here stay, others begin at the first row.</summary>
+    /// <summary>Replaces the set of scalar indexes. Existing indexes of these values are kept, and new ones start empty.</summary>
     public void IndexValues(ImmutableArray<IndexedValue> values)
     {
         var known = Fields.OfType<FieldValues>().ToList();
@@ -54,7 +54,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 
     public bool HasWork(Segment segment) => Fields.Any(f => f.HasWork(segment));
 
-    /// <summary>The same indexes for another form of the segment that has the same rows: it is charged for them from now on.</summary>
+    /// <summary>Shares the indexes with another form of the segment, which must have the same rows and is charged for them.</summary>
     public SegmentPostings HandOver() => new(Fields);
 
     /// <summary>Charges the quota for their current size, unless they have been released.</summary>

@@ -6,10 +6,7 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <summary>
-/// Which values of a collection are indexed: those with a scalar index, and the fields that searches are expected to filter by, its
-/// partition key and its clustering key.
-/// </summary>
+/// <summary>Selects the values to index: those with a scalar index, plus the often filtered partition and clustering keys.</summary>
 internal static class ValueIndexes
 {
     public static ImmutableArray<IndexedValue> Of(CollectionRecord collection)

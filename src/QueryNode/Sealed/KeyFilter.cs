@@ -2,13 +2,10 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.QueryNode.Sealed;
 
-/// <summary>
-/// A Bloom filter: says of nearly every key that a segment lacks that it does, and costs one look at memory, for the bits of a key lie in
-/// one word.
-/// </summary>
+/// <summary>A blocked Bloom filter of primary keys. A key's bits share one word, so a lookup takes one memory access.</summary>
 internal sealed class KeyFilter(int keys)
 {
-    /// <summary>13 bits a key, of which it sets four: of a hundred keys that are not there, one passes.</summary>
+    /// <summary>About 13 bits per key, with four set, give a false positive rate of about 1%.</summary>
     private const int KeysPerWord = 5;
 
     private readonly ulong[] _words = new ulong[(keys / KeysPerWord) + 1];
@@ -28,7 +25,7 @@ internal sealed class KeyFilter(int keys)
         return (_words[PlaceOf(hash)] & bits) == bits;
     }
 
-    // Mixed once more: the keys of a shard have a part of their stable hash in common.
+    // Remix the hash, because sharding leaves the stable hashes of a shard's keys correlated.
     private static ulong HashOf(PrimaryKey key)
     {
         var hash = (key.StableHash() + 1UL) * 0x9E37_79B9_7F4A_7C15;

@@ -4,9 +4,8 @@ using MiniMilvus.Core.Rows;
 namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
-/// Finds a sealed segment's rows by primary key: the rows in key order, those of one key from the oldest to the newest, searched by
-/// bisection. Deletes ask every segment of a shard, so most keys are not here: the first and the last key rule them out, and a filter where
-/// many keys between those are missing.
+/// The primary key index of a sealed segment: rows sorted by key, then oldest first, for binary search. A delete probes every segment of
+/// its shard, so most lookups miss. The key range rejects those early, as does a Bloom filter if the keys are sparse.
 /// </summary>
 internal sealed class SealedKeys
 {
@@ -16,7 +15,7 @@ internal sealed class SealedKeys
     private readonly KeyFilter? _filter;
     private long _searches;
 
-    /// <param name="ticks">When each row was committed; null when they rise with the rows.</param>
+    /// <param name="ticks">The commit tick of each row, or null if the rows are in tick order.</param>
     public SealedKeys(Column column, ReadOnlyMemory<long>? ticks = null)
     {
         _column = column;
@@ -64,7 +63,7 @@ internal sealed class SealedKeys
         }
     }
 
-    /// <summary>As keys are that count up, the usual ones: then a look at them spares a sort, which takes tens of milliseconds.</summary>
+    /// <summary>Keys are usually ascending already. Checking avoids a sort that takes tens of milliseconds.</summary>
     private static bool IsSorted(ReadOnlySpan<long> numbers)
     {
         for (var i = 1; i < numbers.Length; i++)
@@ -83,10 +82,10 @@ internal sealed class SealedKeys
 
     public long Bytes => (12L * _numbers.Length) + (_numbers.Length == 0 ? 4L * _order.Length : 0) + (_filter?.Bytes ?? 0);
 
-    /// <summary>How many keys could not be ruled out and were searched for; what a delete costs.</summary>
+    /// <summary>The number of lookups that needed a binary search, as a measure of the cost of deletes.</summary>
     public long Searches => Interlocked.Read(ref _searches);
 
-    /// <summary>The places in <see cref="Order"/> of a key's rows.</summary>
+    /// <summary>The range of <see cref="Order"/> that holds a key's rows.</summary>
     public (int First, int End) Find(PrimaryKey key)
     {
         if (!MayHave(key))
@@ -119,7 +118,7 @@ internal sealed class SealedKeys
             ? _numbers[place].CompareTo(key.Number)
             : Utf8Order.Compare(((StringColumn)_column).Values.Span[_order[place]], key.Text ?? "");
 
-    // The sort of two arrays is not stable.
+    // Needed because Array.Sort is not stable.
     private void SortTies(IComparer<int> byAge)
     {
         for (var first = 0; first < _numbers.Length;)

@@ -101,7 +101,7 @@ internal sealed class SealedSegment : Segment
 
     public SealedKeys Keys => _keys;
 
-    /// <summary>The vectors of a field in a space; made once.</summary>
+    /// <summary>The vectors of a field, cached per metric.</summary>
     public ContiguousVectors? VectorsOf(FieldId field, MetricType metric) =>
         _rows.Find(field) is (FloatVectorColumn or NarrowVectorColumn) and var column
             ? _vectors.GetOrAdd((field, metric), static (key, c) => ContiguousVectors.Of(key.Item2, c), column)

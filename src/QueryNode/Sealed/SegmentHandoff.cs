@@ -19,6 +19,10 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// Station 19: loads the flushed segments of a shard: first the initial target, then each new segment as it appears in the catalog.
 /// <see cref="SegmentPublisher"/> publishes each one atomically (Q2, Q3). New segments are loaded sequentially, so the delete files and the
 /// buffered deletes together never leave a gap.
+/// <code>
+/// growing form: serves reads ────────────────────────────────────────────┐ atomic swap
+/// sealed form:  load files → apply delete files → apply buffered deletes └→ serves reads
+/// </code>
 /// </summary>
 internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, LoadedShard shard, LazyLoader lazy,
     SegmentPublisher publisher, ShardParts parts, TimeProvider time, ILogger logger)

@@ -6,13 +6,13 @@ using MiniMilvus.QueryNode.Channels;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// Partitions that a read leaves out in every shard. Each shard hears from its log when a partition is dropped, one after the other, and a
-/// truncation drops all of them at once. So what one shard has dropped, or the catalog, is gone for the whole read.
+/// The partitions that a read excludes in every shard. Shards learn of a drop at different times, but a drop or truncation must appear
+/// atomic. A partition is therefore excluded as soon as the catalog or any shard has dropped it.
 /// </summary>
-/// <param name="known">As the catalog has them.</param>
+/// <param name="known">The partitions in the catalog.</param>
 internal sealed class GonePartitions(ImmutableArray<PartitionRecord> known)
 {
-    // As the shards have them: they keep what was dropped long ago, too, so nothing is copied.
+    // The shards' sets are referenced rather than copied, because they include every past drop.
     private readonly List<ImmutableHashSet<PartitionId>> _dropped = [];
     private readonly Dictionary<PartitionId, PartitionRecord> _known = known.IsDefaultOrEmpty ? [] : known.ToDictionary(p => p.Id);
     private readonly long _newest = known.IsDefaultOrEmpty ? 0 : known.Max(p => p.Id.Whole.Value);
@@ -25,14 +25,14 @@ internal sealed class GonePartitions(ImmutableArray<PartitionRecord> known)
         }
     }
 
-    // One that is newer than the catalog has not come here yet, an older one is no longer there.
+    // A partition missing from the catalog view counts as dropped, unless it is newer than the view.
     public bool Has(PartitionId partition) => IsDropped(partition)
         || (_known.TryGetValue(partition, out var record) ? record.State == DdlState.Dropping : IsOlder(partition));
 
-    /// <summary>Whether the catalog has changed since: it says that a partition goes before any log does.</summary>
+    /// <summary>Whether the catalog view is stale. A drop is recorded in the catalog before it reaches any log.</summary>
     public bool IsCatalogOlder => _dropped.Count > 0 && _known.Values.Any(p => p.State == DdlState.Created && IsDropped(p.Id));
 
-    /// <summary>The ids of partitions rise, and so do the numbers of each one's imported parts.</summary>
+    /// <summary>Partition ids are increasing, as are the numbers of a partition's imported parts.</summary>
     private bool IsOlder(PartitionId partition) => partition.IsPart && _known.TryGetValue(partition.Whole, out var whole)
         ? partition.Value <= whole.Id.Part(whole.Parts).Value
         : partition.Whole.Value < _newest;

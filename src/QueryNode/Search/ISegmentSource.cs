@@ -37,5 +37,4 @@ internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey 
     public static FoundRow Of(Segment segment, int row) => new(segment.Id, row, segment.KeyOf(row), segment.TickOf(row));
 }
 
-/// <summary>What all reads of a node share.</summary>
 internal sealed record ReadServices(QueryNodeOptions Options, IComputePool Pool, MessageRoom Messages, HnswScratchPool Scratch);

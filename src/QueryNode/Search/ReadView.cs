@@ -49,7 +49,7 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>The lowest timestamp of any shard.</summary>
     public Timestamp Earliest { get; private init; }
 
-    /// <summary>Rows committed at or below this have outlived the collection's time to live; zero = none has.</summary>
+    /// <summary>Rows committed at or below this have expired. Zero means none.</summary>
     public Timestamp Expired { get; }
 
     /// <summary>Zero, unless compaction may have purged rows of this view. A read from this timestamp on is complete (Q7).</summary>
@@ -155,7 +155,7 @@ internal sealed class ReadView : ISegmentSource
         }
     }
 
-    /// <summary>Evaluates the filter and the delete masks. It belongs in a job.</summary>
+    /// <summary>Evaluates the filter and the delete masks. Call it from a job.</summary>
     public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) => FindRows(_predicate, null, null, ct);
 
     /// <summary>The visible rows that have a vector in the field and, if keys are given, one of these keys.</summary>
@@ -193,7 +193,7 @@ internal sealed class ReadView : ISegmentSource
             .Where(v => v.Rows > 0).Select(v => searched is { IsNullable: true } ? v.With(searched.Id) : v),
     ];
 
-    // A segment that was freed before it could be acquired is in no newer snapshot: the next try takes that one.
+    // Retries if a segment is freed before it can be acquired. The next snapshot no longer contains that segment.
     private static ShardSnapshot Acquire(
         LoadedShard shard, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, ImmutableArray<Segment>.Builder acquired,
         List<ColdPart> cold, GonePartitions gone)

@@ -105,7 +105,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         }
     }
 
-    /// <summary>Whether the first keys are found sooner in the order of all rows than by sorting those that are visible.</summary>
+    /// <summary>Whether walking the key index finds the first keys faster than sorting the visible rows.</summary>
     internal static bool IsOrderShorter(long visible, int rows, long end) =>
         rows * Math.Min(end, visible) < RowsPerSorted * visible * visible;
 

@@ -4,10 +4,12 @@ using MiniMilvus.Index.Bitmaps;
 namespace MiniMilvus.QueryNode.Segments;
 
 /// <summary>
-/// Which rows of a segment were deleted, and when: (row, tick) in tick order, each row once. One writer under the shard's lock; readers
-/// take the published state and look at the prefix up to their timestamp. Delete files and the log overlap: what is known already costs
-/// nothing. A delete is first marked, which tells the next look-up of its key that the row is gone, and then published to searches together
-/// with others.
+/// A segment's deleted rows as (row, tick) pairs in tick order. A read uses the prefix up to its timestamp. Each row appears once, so
+/// delete files and the log may overlap. The single writer holds the shard's lock. It first marks deletes, which makes them visible to key
+/// lookups, and then publishes them to searches as a batch.
+/// <code>
+/// (row 7, tick 10) (row 2, tick 14) | (row 5, tick 19)    a read at 15 excludes rows 7 and 2
+/// </code>
 /// </summary>
 internal sealed class DeleteMask
 {
@@ -18,16 +20,16 @@ internal sealed class DeleteMask
     private State _state = new([], [], 0, new object());
     private Cached? _cached;
 
-    /// <summary>Rows with a delete, at whatever time.</summary>
+    /// <summary>The number of deleted rows, regardless of tick.</summary>
     public int Count => Volatile.Read(ref _state).Count;
 
-    /// <summary>Of the latest delete that is published; zero = none.</summary>
+    /// <summary>The tick of the latest published delete, or zero.</summary>
     public Timestamp Last =>
         Volatile.Read(ref _state) is { Count: > 0 } state ? new Timestamp(state.Ticks[state.Count - 1]) : Timestamp.Zero;
 
     public long Bytes => Volatile.Read(ref _state).Bytes + _first.Bytes;
 
-    /// <summary>Records a delete, in any order; the earliest of a row stands. Searches see it when it is published.</summary>
+    /// <summary>Records a delete, in any order. A row's earliest delete wins.</summary>
     public void Mark(int row, Timestamp tick)
     {
         if (_first.TryLower(row, tick))
@@ -36,7 +38,7 @@ internal sealed class DeleteMask
         }
     }
 
-    /// <summary>Shows searches what was marked, in one step.</summary>
+    /// <summary>Atomically makes the marked deletes visible to searches.</summary>
     public void Publish()
     {
         if (_marked.Count == 0)
@@ -44,7 +46,7 @@ internal sealed class DeleteMask
             return;
         }
 
-        // A row that was marked twice stands with the earlier delete.
+        // Keep only the earliest delete of each row.
         _marked.RemoveAll(m => _first.Of(m.Row).Value != m.Tick);
         _marked.Sort(static (a, b) => a.Tick.CompareTo(b.Tick));
         var state = _state;
@@ -57,9 +59,7 @@ internal sealed class DeleteMask
         }
     }
 
-    /// <summary>
-    /// Takes the rows below <paramref name="limit"/> that are deleted at <paramref name="at"/> out of the bitmap; null stands for all rows.
-    /// </summary>
+    /// <summary>Clears the rows below <paramref name="limit"/> that are deleted at <paramref name="at"/>. Null means all rows.</summary>
     public BitSet? Exclude(BitSet? allowed, int limit, Timestamp at)
     {
         var state = Volatile.Read(ref _state);
@@ -73,10 +73,7 @@ internal sealed class DeleteMask
         return allowed is null ? kept : allowed.And(kept);
     }
 
-    /// <summary>
-    /// The rows that the first deletes leave. It goes on from what the last search was given, so that a search beside many deletes pays for
-    /// the new ones only.
-    /// </summary>
+    /// <summary>The rows that survive a prefix of the deletes. Starts from the cached bitmap, so only new deletes are applied.</summary>
     private BitSet KeptAt(State state, int count, int limit)
     {
         var last = Volatile.Read(ref _cached);
@@ -105,7 +102,6 @@ internal sealed class DeleteMask
         return kept;
     }
 
-    /// <summary>Whether one row is deleted at a timestamp.</summary>
     public bool IsDeleted(int row, Timestamp at) => _first.Of(row) is var tick && tick != Timestamp.Zero && tick <= at;
 
     private static State Append(State state, List<(int Row, ulong Tick)> added)
@@ -128,7 +124,7 @@ internal sealed class DeleteMask
         return new State(rows, ticks, count, state.Order);
     }
 
-    // Into arrays of their own: readers may be in the old ones.
+    // Merges into new arrays, because readers may be using the old ones.
     private State Merge(State state, List<(int Row, ulong Tick)> added)
     {
         var (rows, ticks, count) = (new int[state.Count + added.Count], new ulong[state.Count + added.Count], 0);
@@ -141,7 +137,7 @@ internal sealed class DeleteMask
                 count++;
             }
 
-            // Not what an earlier delete of the same row has just replaced.
+            // Skip an entry that an earlier delete of the same row has superseded.
             if (i < state.Count && _first.Of(state.Rows[i]).Value == state.Ticks[i])
             {
                 (rows[count], ticks[count]) = (state.Rows[i], state.Ticks[i]);
@@ -152,7 +148,7 @@ internal sealed class DeleteMask
         return new State(rows, ticks, count, new object());
     }
 
-    /// <param name="order">The same object as long as deletes only came behind those that were there.</param>
+    /// <param name="order">An identity token that stays the same while deletes are only appended.</param>
     private sealed class State(int[] rows, ulong[] ticks, int count, object order)
     {
         public object Order => order;
@@ -180,6 +176,6 @@ internal sealed class DeleteMask
         }
     }
 
-    /// <param name="IsWhole">Whether every delete was of a row that the bitmap has.</param>
+    /// <param name="IsWhole">Whether all the deleted rows were within the bitmap's length.</param>
     private sealed record Cached(object Order, int Count, BitSet Kept, bool IsWhole);
 }

@@ -2,9 +2,7 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Segments;
 
-/// <summary>
-/// When each row was first deleted: eight bytes a row, in pages that exist where a delete has been. One writer, readers beside it.
-/// </summary>
+/// <summary>Each row's first delete tick, in lazily allocated pages of 8 bytes per row. One writer, concurrent readers.</summary>
 internal sealed class DeleteTicks
 {
     private const int PageBits = 8;
@@ -22,7 +20,7 @@ internal sealed class DeleteTicks
         return new Timestamp(page is null ? 0 : Volatile.Read(ref page[row & (PageRows - 1)]));
     }
 
-    /// <summary>Records a delete unless an earlier one, or this one, is known; whether it did.</summary>
+    /// <summary>Records a delete. Returns false if the row was already deleted at or before the tick.</summary>
     public bool TryLower(int row, Timestamp tick)
     {
         var known = Of(row);

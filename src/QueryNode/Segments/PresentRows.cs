@@ -4,15 +4,12 @@ using MiniMilvus.Index.Filters;
 
 namespace MiniMilvus.QueryNode.Segments;
 
-/// <summary>
-/// Which rows of a segment have a value in a field that may be null. Each look goes on from what the last one found, so that a search pays
-/// for new rows only. Any number of threads may ask.
-/// </summary>
+/// <summary>Caches which rows have a value in a nullable field, so that a search checks only new rows. Thread-safe.</summary>
 internal sealed class PresentRows(FieldId field)
 {
     private State _state = new(0, null);
 
-    /// <summary>Among the first rows; null = all of them.</summary>
+    /// <summary>The non-null rows among the first <paramref name="rows"/>. Null means all.</summary>
     public BitSet? Of(Segment segment, int rows)
     {
         var state = Volatile.Read(ref _state);
@@ -55,7 +52,7 @@ internal sealed class PresentRows(FieldId field)
         return new State(rows, present);
     }
 
-    /// <param name="Rows">So many are known.</param>
-    /// <param name="Present">Null = all of them.</param>
+    /// <param name="Rows">The number of rows checked.</param>
+    /// <param name="Present">Null if all have a value.</param>
     private sealed record State(int Rows, BitSet? Present);
 }

@@ -16,9 +16,9 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.QueryNode.Segments;
 
-/// <summary>Some rows of a segment that lie in one vector source.</summary>
+/// <summary>Consecutive rows of a segment that are stored in one vector source.</summary>
 /// <param name="Index">A graph over a prefix of the source, or null; rows above its count are scanned.</param>
-/// <param name="FirstRow">The segment's row that is the source's row 0.</param>
+/// <param name="FirstRow">The segment row at which the source starts.</param>
 /// <param name="Rows">How many of the source's rows a snapshot sees.</param>
 internal readonly record struct VectorPart(VectorSource Source, VectorIndex? Index, int FirstRow, int Rows);
 
@@ -53,7 +53,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     public PartitionId Partition { get; } = partition;
     public DeleteMask Deletes { get; private protected set; } = new();
 
-    /// <summary>Inverted indexes of its sparse vectors and texts; set before it is shown.</summary>
+    /// <summary>The in-memory inverted indexes. Set before the segment is published.</summary>
     public SegmentPostings Postings { get; set; } = SegmentPostings.None;
 
     public abstract bool IsGrowing { get; }
@@ -75,25 +75,22 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
 
     public abstract RowRun RunOf(int row);
 
-    /// <summary>Rows 0..n−1 that contain every row inserted at or before T.</summary>
+    /// <summary>The length of a row prefix that contains every row inserted at or before T.</summary>
     public abstract int RowsAt(Timestamp at);
 
-    /// <summary>Of the rows below RowsAt(T), those inserted at or before T; null = all of them.</summary>
+    /// <summary>The rows below RowsAt(T) that were inserted at or before T. Null means all.</summary>
     public virtual BitSet? InsertedAt(Timestamp at) => null;
 
     /// <summary>
-    /// Adds the rows of a key that were inserted before one timestamp and are not deleted at another, the newest first. A delete takes
-    /// every older row of its key along, so the look ends at the first row that is gone: it costs what it finds, however many versions the
-    /// key has had.
+    /// Adds a key's rows that were inserted before one timestamp and are not deleted at another, newest first. A delete also removes all
+    /// older rows of its key, so the lookup stops at the first deleted row and its cost does not grow with the key's history.
     /// </summary>
     public abstract void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows);
 
     /// <summary>The first rows as runs of columns, in row order.</summary>
     public abstract IEnumerable<RowRun> Runs(int rows);
 
-    /// <summary>
-    /// The first rows that have a vector in a field that may be null; null = all. Changes of it would reach other searches.
-    /// </summary>
+    /// <summary>The rows that have a vector in a nullable field, or null if all do. The bitmap is shared: do not modify it.</summary>
     public BitSet? PresentRows(FieldId field, int rows) => _present.GetOrAdd(field, static f => new PresentRows(f)).Of(this, rows);
 
     /// <summary>The postings of a sparse vector field from the segment's index file, or null if none are loaded.</summary>
@@ -107,7 +104,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
 
     public abstract void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to);
 
-    /// <summary>Applies one delete message (S6: only to rows inserted before a timestamp, mostly its own tick).</summary>
+    /// <summary>Applies one delete message to the rows inserted before a cutoff, which is usually its own tick (S6).</summary>
     public void Delete(Column keys, Timestamp tick, Timestamp before)
     {
         if (EmptyFrom <= tick)
