@@ -41,7 +41,7 @@ internal readonly record struct RowRun(ImmutableArray<Column> Columns, int First
 }
 
 /// <summary>
-/// A segment in memory as reads see it, growing or sealed: rows in tick order with a delete mask. A row is visible at T iff
+/// A segment in memory as reads see it, growing or sealed: rows with ticks and a delete mask. A row is visible at T iff
 /// insert tick ≤ T &lt; delete tick. Reads never block; changes come from the shard, under its lock.
 /// </summary>
 internal abstract class Segment(SegmentId id, PartitionId partition)

@@ -10,7 +10,7 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.StreamingNode.Tail;
 
 /// <summary>
-/// Caches a pchannel's recent confirmed messages and newest tick: publish/subscribe without an external queue (claim 17). All subscribers
+/// Caches a pchannel's recent confirmed messages and newest tick: publish/subscribe without an external queue. All subscribers
 /// share the decoded messages, up to <c>bytesMax</c>. A subscriber that falls further behind is disconnected and resumes from the stored
 /// log, so it neither pins memory nor blocks the writer (Q8). Old or fully consumed messages are evicted early.
 /// <code>

@@ -12,7 +12,7 @@ internal static class StartupHook
         using var runtime = OrtEnv.Instance();
         while (!File.ReadLines(OfflineTests.TraceFile).Any(OfflineTests.LeavesLoopback))
         {
-            Thread.Sleep(100);
+            Thread.Sleep(100); // Another process writes the trace, and a startup hook cannot await.
         }
     }
 }
