@@ -46,6 +46,22 @@ public sealed partial class CompactionTests
     }
 
     [Fact]
+    public async Task Channel_acquired_after_the_last_catalog_change_is_compacted()
+    {
+        await using var world = Compacting(Eager with { IsAutomatic = false });
+        await using (world.Start())
+        {
+            await WrittenAsync(world, seed: 8, segments: 3);
+        }
+
+        world.Options = world.Options with { Compaction = Eager };
+        world.Coordinator.AcquireReplyDelay = 20 * Eager.TriggerInterval;
+        await using var node = world.Start();
+
+        Assert.Equal(3, Flushed(await world.UntilAsync(s => Flushed(s).Count == 1))[0].CompactedFrom.Length);
+    }
+
+    [Fact]
     public async Task Segment_is_not_rewritten_while_recent_deletes_cover_most_of_the_rest()
     {
         await using var world = Compacting(Eager with { IsAutomatic = false });

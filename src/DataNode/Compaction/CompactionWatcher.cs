@@ -44,6 +44,7 @@ internal sealed class CompactionWatcher(
     private readonly HashSet<string> _refused = new(StringComparer.Ordinal); // Keyed by manifest, so repaired segments are retried.
     private long _lookedAt = time.GetTimestamp();
     private long _lookedTo = -1;
+    private Task _leaseAdded = Task.CompletedTask; // A lease can arrive after the catalog change that granted it.
     private long _lastFile;
     private bool _isWaitingForAge;
     private bool _wasShortOfMemory;
@@ -112,8 +113,8 @@ internal sealed class CompactionWatcher(
 
     private bool IsDue(CatalogSnapshot snapshot) => IsWorthALook(snapshot) && time.GetElapsedTime(_lookedAt) >= IntervalFor(snapshot);
 
-    private bool IsWorthALook(CatalogSnapshot snapshot) =>
-        options.Compaction.IsAutomatic && (snapshot.Revision != _lookedTo || _isWaitingForAge || _wasShortOfMemory);
+    private bool IsWorthALook(CatalogSnapshot snapshot) => options.Compaction.IsAutomatic
+        && (snapshot.Revision != _lookedTo || _leaseAdded.IsCompleted || _isWaitingForAge || _wasShortOfMemory);
 
     /// <summary>The trigger interval, shortened if the deletes since the last pass may have removed a large share of a shard.</summary>
     private TimeSpan IntervalFor(CatalogSnapshot snapshot)
@@ -143,7 +144,7 @@ internal sealed class CompactionWatcher(
         {
             await gate.WaitAsync(ct);
             var snapshot = catalog.Current;
-            (_lookedAt, _lookedTo, _isWaitingForAge) = (time.GetTimestamp(), snapshot.Revision, false);
+            (_lookedAt, _lookedTo, _leaseAdded, _isWaitingForAge) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
             share.Keep(snapshot);
             _dying.Keep(snapshot);
             _retention.Keep(snapshot);

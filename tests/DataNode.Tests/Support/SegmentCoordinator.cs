@@ -89,6 +89,9 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
         return session.NodeId;
     }
 
+    /// <summary>Delays the reply to an acquisition, after its term is in the catalog.</summary>
+    public TimeSpan AcquireReplyDelay { get; set; }
+
     public override async ValueTask<Term> AcquireDataChannelAsync(long nodeId, PChannel channel, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
@@ -99,6 +102,7 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
         }
 
         await PutAsync(CatalogKeys.Term("data", channel.Name), CatalogCodec.Encode(term));
+        await Task.Delay(AcquireReplyDelay, TimeProvider.System, ct);
         return new Term(term);
     }
 
