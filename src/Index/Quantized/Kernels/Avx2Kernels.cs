@@ -7,7 +7,7 @@ namespace MiniMilvus.Index.Quantized.Kernels;
 /// <summary>For x86 with AVX2.</summary>
 internal readonly unsafe struct Avx2Kernels : IGraphKernels
 {
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static int Dot(byte* code, sbyte* query, int length)
     {
         Vector256<int> first = default, second = default;
@@ -33,7 +33,7 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
         return Vector256.Sum(first + second);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length)
     {
         Vector256<int> first = default, second = default, third = default, fourth = default;

@@ -9,7 +9,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
 {
     public static bool IsSupported => Avx512BW.IsSupported;
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static int Dot(byte* code, sbyte* query, int length)
     {
         if (AvxVnni.IsSupported) return Avx2Kernels.Dot(code, query, length);
@@ -26,7 +26,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
         return Vector512.Sum(first + second);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length) =>
         Avx2Kernels.Dot4(a, b, c, d, query, length);
 
@@ -86,7 +86,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     }
 
     /// <summary>Eight keys at a time, without a branch: new[i] = max(old[i−1], min(old[i], key)).</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static int Insert(ulong* keys, int count, ulong key)
     {
         Vector512<ulong> wanted = Vector512.Create(key);
