@@ -4,6 +4,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Checkpoints;
+using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Flush;
 
 namespace MiniMilvus.DataNode.Channels;
@@ -132,9 +133,10 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         {
             buffer.Seal(end);
             context.Metrics.FlushRequested();
-            if (shard.Deletes.Count >= Math.Max(buffer.Rows / 2, context.Options.DeleteCountMax / 4))
+            if (buffer.Bytes >= DyingSegments.LargeBytes
+                || shard.Deletes.Count >= Math.Max(buffer.Rows / 2, context.Options.DeleteCountMax / 4))
             {
-                // Written first, these deletes keep a large, mostly deleted segment from being indexed (see DyingSegments).
+                // Written first, these deletes keep a segment that is losing its rows from being indexed (see DyingSegments).
                 shard.DeletesDue = true;
                 scheduler.StartDeletes(shard);
             }
