@@ -1,6 +1,6 @@
 namespace MiniMilvus.Host;
 
-/// <summary>Of the role LogStore (docs/quorum.md).</summary>
+/// <summary>Of the role LogStore (docs/replication.md).</summary>
 public sealed record LogStoreOptions
 {
     /// <summary>

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>The log on several machines (docs/quorum.md).</summary>
+/// <summary>The log on several machines (docs/replication.md).</summary>
 public sealed partial record WoodpeckerOptions
 {
     /// <summary>Milvus's key. Segments that are there stay where they are, and are read there.</summary>

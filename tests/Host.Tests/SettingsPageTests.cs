@@ -9,7 +9,7 @@ namespace MiniMilvus.Host.Tests;
 public sealed class SettingsPageTests
 {
     private static readonly string[] Pages =
-        ["docs/operating/settings.md", "docs/operating/running.md", "docs/backends.md", "docs/quorum.md"];
+        ["docs/operating/settings.md", "docs/operating/running.md", "docs/backends.md", "docs/replication.md"];
 
     /// <summary>Their defaults depend on the machine.</summary>
     private static readonly string[] OfTheMachine = ["DataNode:IndexThreads", "QueryNode:GraphWorkers", "QueryNode:SearchThreads"];

@@ -5,11 +5,11 @@ using System.Text.RegularExpressions;
 namespace MiniMilvus.Tidy;
 
 /// <summary>
-/// docs/measured.md quotes the newest runs of the benchmarks, and hides no target that they missed. The README has its figures from there.
+/// docs/benchmarks.md quotes the newest runs of the benchmarks, and hides no target that they missed. The README quotes that page.
 /// </summary>
 public sealed partial class FigureTests
 {
-    private const string Page = "docs/measured.md";
+    private const string Page = "docs/benchmarks.md";
     private const string Results = "benchmarks/results";
     private const string Up = "../";
 

@@ -51,7 +51,7 @@ s3:
     requests: { cpu: 100m, memory: 512Mi }
 
 # Each role also accepts:
-#   image          overrides the global image, to upgrade one role at a time (docs/operating/maintenance.md)
+#   image          overrides the global image, to upgrade one role at a time (docs/operating/upgrading.md)
 #   settings       server settings that override the global ones
 #   extraEnv       further environment variables, such as a password from a Secret
 #   secretMounts   names of Secrets to mount at /etc/minimilvus/NAME, such as certificates

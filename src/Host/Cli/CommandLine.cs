@@ -158,7 +158,7 @@ internal static partial class CommandLine
         run.Add(exitOnClose);
         var logStores = new Option<int>("--log-stores")
         {
-            Description = "Also start this many log stores as processes on this machine, to try a replicated log (docs/quorum.md)",
+            Description = "Also start this many log stores as processes on this machine, to try a replicated log (docs/replication.md)",
         };
         root.Add(logStores);
         run.Add(logStores);

@@ -6,7 +6,7 @@ namespace MiniMilvus.LiveView.Cluster;
 
 /// <summary>
 /// The state of a cluster at one moment. The page, <c>inspect cluster</c> and the metrics all show this model. Its JSON form is documented
-/// in docs/operating/looking.md.
+/// in docs/operating/monitoring.md.
 /// </summary>
 /// <param name="Events">Oldest first.</param>
 internal sealed record ClusterSnapshot(

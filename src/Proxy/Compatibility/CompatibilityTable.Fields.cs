@@ -109,7 +109,7 @@ internal static partial class CompatibilityTable
 
         // Reads
         Applied(Reads, "partition_names output_fields guarantee_timestamp consistency_level use_default_consistency"),
-        Applied(Reads, "travel_timestamp", "Reads the collection [as of that time](milvus.md#time-travel). Milvus 2.6 ignores it."),
+        Applied(Reads, "travel_timestamp", "Reads the collection [as of that time](api.md#time-travel). Milvus 2.6 ignores it."),
         NoEffect(Reads, "not_return_all_meta", "Milvus omits some metadata from the response; this server always includes it."),
         Applied("SearchRequest", "dsl placeholder_group ids search_params nq expr_template_values function_score highlighter"),
         NoEffect("SearchRequest", "dsl_type", "`dsl` is always a filter expression."),

@@ -3,7 +3,7 @@ using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>The command that docs/quorum.md begins with.</summary>
+/// <summary>The command that docs/replication.md begins with.</summary>
 public sealed class TrialStoresTests
 {
     [Theory]

@@ -2,7 +2,7 @@ namespace MiniMilvus.Core.Catalog;
 
 /// <summary>
 /// Numbers the stored and wire formats that a process understands. The <i>cluster version</i> is the protocol version that every process
-/// of a cluster must have; formats of a later version are not written (docs/operating/maintenance.md).
+/// of a cluster must have; formats of a later version are not written (docs/operating/upgrading.md).
 /// </summary>
 public static class ProtocolVersion
 {
