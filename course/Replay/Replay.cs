@@ -14,11 +14,14 @@ internal sealed record Replay(string Title, IReadOnlyList<string> Nodes, IReadOn
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
     };
 
+    /// <summary>A replay, a step or a list of steps, as renderer.js reads it.</summary>
+    public static string ToJson<T>(T value) => JsonSerializer.Serialize(value, s_json);
+
     /// <summary>One self-contained page. The serializer escapes angle brackets, so no text can end the script element.</summary>
     public string ToHtml()
     {
         using var page = new StreamReader(typeof(Replay).Assembly.GetManifestResourceStream("replay.html")!);
-        return page.ReadToEnd().Replace("{{replay}}", JsonSerializer.Serialize(this, s_json), StringComparison.Ordinal);
+        return page.ReadToEnd().Replace("{{replay}}", ToJson(this), StringComparison.Ordinal);
     }
 }
 
@@ -38,6 +41,8 @@ internal sealed record ReplayStep(
 
     /// <summary>What the step printed. The list of steps shows its first line.</summary>
     public string? Output { get; init; }
+
+    public IReadOnlyList<Panel>? Panels { get; init; }
 }
 
 /// <param name="Id">Short and unique, such as "t5".</param>
@@ -45,6 +50,9 @@ internal sealed record LogCell(string Id, string Text, CellKind Kind, CellState 
 {
     /// <summary>The name of the cell's log, if the run has several.</summary>
     public string? Log { get; init; }
+
+    /// <summary>The client was told that this write succeeded.</summary>
+    public bool IsAcknowledged { get; init; }
 }
 
 /// <param name="Status">A few words, such as "epoch 2" or "paused".</param>
@@ -53,9 +61,21 @@ internal sealed record NodeState(string Node, string Status, string? At, bool Is
 {
     /// <summary>The ids of the cells that the node has, if these are not simply all cells up to <see cref="At"/>.</summary>
     public IReadOnlyList<string>? Has { get; init; }
+
+    /// <summary>The node keeps its memory and may continue. This overrides <see cref="IsDown"/>.</summary>
+    public bool IsPaused { get; init; }
 }
 
-internal sealed record InFlight(string From, string To, string Text);
+internal sealed record InFlight(string From, string To, string Text, Delivery Delivery = Delivery.Moving);
+
+internal enum Delivery
+{
+    Moving,
+
+    /// <summary>Held back by a stalled link or a paused node.</summary>
+    Stalled,
+    Lost,
+}
 
 internal enum CellKind
 {
