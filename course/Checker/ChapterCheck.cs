@@ -29,7 +29,7 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
         }
 
         ChapterResult? result = null;
-        var thread = new Thread(() => result = RunSeeds(seed is { } one ? [one] : [.. Enumerable.Range(0, Chapter.Seeds + 1)]))
+        var thread = new Thread(() => result = RunSeeds(seed is { } one ? [one] : [.. Enumerable.Range(0, chapter.Seeds + 1)]))
         {
             IsBackground = true,
         };
@@ -74,8 +74,8 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
             : new(chapter, seed, new(Rules.Determinism, "The same schedule gave two results. Look for static state."), null);
     }
 
-    private World Play(List<Step> schedule, int seed, bool isTraced) =>
-        new World(chapter, parts, _progress, seed == 0, isTraced).Run(schedule);
+    private Simulation Play(List<Step> schedule, int seed, bool isTraced) =>
+        chapter.CreateWorld(new(parts, _progress, seed == 0, isTraced)).Run(schedule);
 
     /// <summary>Elapsed time is not enough: on a busy machine, the thread may not have been given a processor.</summary>
     private Failure? Watch(Thread thread)

@@ -23,7 +23,7 @@ internal static class CheckCommand
         var folder = CreateFolder(arguments["--out"] ?? Path.Combine(AppContext.BaseDirectory, "..", "..", "..", "out"));
         var console = arguments["--json"] is null ? output : TextWriter.Null;
         var results = new List<(ChapterResult Result, string? Replay)>();
-        var checks = Chapter.All[((seed is null || isAll ? start : last) - 1)..last].Select(StartCheck);
+        var checks = Chapter.All.Where(c => c.Number >= (seed is null || isAll ? start : last) && c.Number <= last).Select(StartCheck);
 
         // With "all", each chapter depends on the results before it. Otherwise they can run at the same time.
         foreach (var check in isAll ? checks : checks.ToList())
@@ -32,7 +32,7 @@ internal static class CheckCommand
             var chapter = result.Chapter;
             var replay = result.Failure is not null || chapter.Number == last || seed is not null ? Save(result, folder) : null;
             results.Add((result, replay));
-            Print(result, seed is null ? $"{Chapter.Seeds + 1} runs" : $"seed {seed}", replay, console);
+            Print(result, seed is null ? $"{chapter.Seeds + 1} runs" : $"seed {seed}", replay, console);
             if (result.Failure is not null && !isAll)
             {
                 console.Write(chapter.Number < last ? $"To use the solution for the earlier chapters: check {last} --start {last}\n" : "");

@@ -39,6 +39,9 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
 
     public void Cancel(SimulatedServer server) => _events.RemoveAll(e => e.Server == server);
 
+    /// <summary>Moves the clock to the last pending event, so that all of them are due.</summary>
+    public void ExpireTimers() => Now = Runnable.Select(e => e.Time).Append(Now).Max();
+
     public override void Post(SendOrPostCallback d, object? state)
     {
         if (progress.IsOwnThread())
@@ -64,6 +67,8 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
     /// <summary>Runs an action and then every continuation that it makes ready.</summary>
     public void Run(Action action)
     {
+        var outer = Current;
+        SetSynchronizationContext(this);
         _continuations.Enqueue(action);
         while (_steps++ <= StepsMax && _continuations.TryDequeue(out var next))
         {
@@ -77,5 +82,7 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
                 failed(e);
             }
         }
+
+        SetSynchronizationContext(outer);
     }
 }

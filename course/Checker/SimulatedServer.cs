@@ -3,14 +3,14 @@ using MiniMilvus.Course.Replays;
 namespace MiniMilvus.Course.Checking;
 
 /// <summary>One server process and its connections. A call is two events, request and reply, so a fault can strike between them.</summary>
-internal sealed class SimulatedServer(World world, long epoch, SimulatedFiles files) : IMachine
+internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFiles files) : IMachine
 {
     private const int TimeoutMs = 200;
     private readonly HashSet<Link> _failedLinks = [];
 
     public long Epoch => epoch;
 
-    public string Name { get; } = $"server {(char)('A' + ((epoch - 1) % 26))}";
+    public string Name { get; init; } = $"server {(char)('A' + ((epoch - 1) % 26))}";
 
     public bool IsPaused { get; set; }
 
@@ -62,7 +62,7 @@ internal sealed class SimulatedServer(World world, long epoch, SimulatedFiles fi
             >= Link.Store1 and <= Link.Store3 => 2 + (link - Link.Store1),
             _ => 1,
         };
-        world.Scheduler.Add(oneWayMs, this, link, new(role, service, request), Arrive);
+        world.Scheduler.Add(world.Latency(oneWayMs), this, link, new(role, service, request), Arrive);
         return call.Task;
 
         void Arrive()
@@ -93,7 +93,7 @@ internal sealed class SimulatedServer(World world, long epoch, SimulatedFiles fi
             }
             catch (Exception e)
             {
-                Reply(oneWayMs, $"rejected, {e.Message}", () => call.SetException(e), isFault: false);
+                Reply(world.Latency(oneWayMs), $"rejected, {e.Message}", () => call.SetException(e), isFault: false);
                 return;
             }
 
@@ -103,7 +103,7 @@ internal sealed class SimulatedServer(World world, long epoch, SimulatedFiles fi
             }
             else
             {
-                Reply(oneWayMs, reply?.Invoke(result), () => call.SetResult(result), isFault: false);
+                Reply(world.Latency(oneWayMs), reply?.Invoke(result), () => call.SetResult(result), isFault: false);
             }
         }
 

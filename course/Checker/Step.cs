@@ -25,6 +25,9 @@ internal enum Act
     LoseReply,
     StopStore,
     StartStore,
+
+    /// <summary>Lets every timer expire while stalls and pauses continue. The variant is a number of events to run first.</summary>
+    Wait,
 }
 
 /// <summary>One step of a schedule: a request or a fault, and how far the system then runs before the next step.</summary>
@@ -33,4 +36,7 @@ internal enum Act
 internal sealed record Step(Act Act, Link Link = default, string Key = "", int Events = Step.UntilQuiet, int Variant = 0)
 {
     public const int UntilQuiet = int.MaxValue;
+
+    /// <summary>Seeds the latencies of the messages that are sent during this step. With 0 they are constant.</summary>
+    public int Jitter { get; init; }
 }

@@ -1,109 +1,43 @@
+using MiniMilvus.Course.Replays;
+
 namespace MiniMilvus.Course.Checking;
 
-/// <summary>One run: plays a schedule, then heals every fault and checks that the database recovers.</summary>
-internal sealed class World : IValues
+/// <summary>Chapters 1 to 8: one log, and the servers that own it one after the other.</summary>
+internal class World(LogChapter chapter, RunOptions options) : Simulation(chapter, options)
 {
-    /// <summary>Bounds in simulated time. Every request finishes long before the last of them.</summary>
-    private const int TimerWaitMs = 100, StepMs = 3_000, HangMs = 30_000;
-    private readonly Dictionary<string, string?> _values = [];
-    private readonly List<(Link Link, Act Act)> _losses = [];
-    private readonly Parts _parts;
-    private readonly Progress _progress;
     private SimulatedFiles _files = new();
 
-    public World(Chapter chapter, Parts parts, Progress progress, bool isStory, bool isTraced)
-    {
-        (Chapter, _parts, _progress, IsStory) = (chapter, parts, progress, isStory);
-        Scheduler = new(progress, error => Fail(Rules.Exception, Errors.Describe(error)));
-        Ledger = new(this);
-        Trace = new(this, progress, isTraced);
-    }
+    public override LogChapter Chapter => (LogChapter)base.Chapter;
 
-    public Chapter Chapter { get; }
-
-    public bool IsStory { get; }
-
-    public Scheduler Scheduler { get; }
-
-    public Ledger Ledger { get; }
-
-    public Trace Trace { get; }
+    public Ledger Ledger => field ??= new(this);
 
     /// <summary>Oldest first.</summary>
     public List<ServerWatch> Servers { get; } = [];
 
-    public HashSet<Link> StoppedStores { get; } = [];
-
-    public long LastTimestamp { get; set; }
-
     public bool IsDamaged { get; private set; }
 
-    public Failure? Failure { get; private set; }
+    public override bool IsOver => base.IsOver || IsDamaged;
 
-    public IEnumerable<KeyValuePair<string, string?>> Values => _values;
+    protected ServerWatch Newest => Servers[^1];
 
-    private ServerWatch Newest => Servers[^1];
+    protected override Failure? Unfinished => Newest.Unfinished;
 
-    public string? this[string key]
+    protected override bool IsClientWaiting => Newest.Client.Unanswered.Any();
+
+    protected override IEnumerable<Step> Ending =>
+        Chapter.HasSearches ? [new(Act.Search), new(Act.PowerCut), new(Act.Search)] : [new(Act.PowerCut)];
+
+    public override ReplayStep Draw(string node, string text) => new WorldDrawing(this).Draw(node, text);
+
+    protected override void Boot() => StartServer();
+
+    protected override string RoleOf(Link link) => Newest.Process.RoleOf(link);
+
+    protected override void AfterEvent() => Newest.CheckAcknowledgmentOrder();
+
+    protected override void Perform(Step step)
     {
-        get => _values.GetValueOrDefault(key);
-        set => _values[key] = value;
-    }
-
-    /// <summary>Records the first broken rule. It does not throw, because the learner's code might catch the exception.</summary>
-    public void Fail(string rule, string explanation) => Failure ??= new(rule, explanation);
-
-    public Act? TakeLoss(Link link)
-    {
-        var index = _losses.FindIndex(loss => loss.Link == link);
-        var loss = index < 0 ? (Act?)null : _losses[index].Act;
-        _losses.RemoveRange(Math.Max(0, index), index < 0 ? 0 : 1);
-        return loss;
-    }
-
-    public World Run(IEnumerable<Step> schedule)
-    {
-        var outer = SynchronizationContext.Current;
-        SynchronizationContext.SetSynchronizationContext(Scheduler);
-        _progress.LastException = null;
-        Scheduler.Run(StartServer);
-        Finish();
-        if (Failure is null && Chapter.Number > 1)
-        {
-            Trace.Clear();
-        }
-
-        foreach (var step in schedule.TakeWhile(_ => Failure is null && !IsDamaged))
-        {
-            Play(step);
-        }
-
-        Step[] search = Chapter.HasSearches ? [new(Act.Search)] : [];
-        Step[] ending = [.. search, new(Act.PowerCut), .. search];
-        Heal();
-        Finish();
-        Trace.Add("checker", "the schedule is over; the final check begins");
-        foreach (var step in ending.TakeWhile(_ => Failure is null && !IsDamaged))
-        {
-            Play(step);
-            Finish();
-        }
-
-        SynchronizationContext.SetSynchronizationContext(outer);
-        return this;
-    }
-
-    private void Play(Step step)
-    {
-        Scheduler.Run(() => Perform(step));
-        var (start, events) = (Scheduler.Now, 0);
-        RunWhile(() => events++ < step.Events && Scheduler.Now < start + StepMs && Scheduler.Runnable.Any(e =>
-            e.Message is not null || (e.Time <= Math.Min(Scheduler.Now + 20, start + TimerWaitMs) && Newest.Client.Unanswered.Any())));
-    }
-
-    private void Perform(Step step)
-    {
-        var (server, link) = (Newest.Process, step.Link);
+        var server = Newest.Process;
         switch (step.Act)
         {
             case Act.Insert or Act.Delete or Act.Search or Act.Flush:
@@ -140,17 +74,8 @@ internal sealed class World : IValues
                 }
 
                 break;
-            case Act.Hold when Scheduler.Held.Add(link):
-            case Act.Release when Scheduler.Held.Remove(link):
-                Trace.Fault($"the link from {server.RoleOf(link)} to {SimulatedServer.ServiceOf(link)} "
-                    + (step.Act == Act.Hold ? "stalls" : "recovers"));
-                break;
-            case Act.StopStore when StoppedStores.Add(link):
-            case Act.StartStore when StoppedStores.Remove(link):
-                Trace.Fault($"{SimulatedServer.ServiceOf(link)} {(step.Act == Act.StopStore ? "goes down" : "comes back")}");
-                break;
-            case Act.LoseRequest or Act.LoseReply:
-                _losses.Add((link, step.Act));
+            default:
+                base.Perform(step);
                 break;
         }
     }
@@ -170,51 +95,9 @@ internal sealed class World : IValues
     private void StartServer()
     {
         _files = Chapter.SharesDisk ? _files : new();
-        var server = new ServerWatch(this, new SimulatedServer(this, Servers.Count + 1, _files), _parts);
+        var server = new ServerWatch(this, new SimulatedServer(this, Servers.Count + 1, _files), Parts);
         Servers.Add(server);
         Trace.Add(server.Process.Name, Chapter.Number < 6 ? "starts" : $"starts with epoch {server.Process.Epoch}");
         server.Start();
-    }
-
-    private void Heal()
-    {
-        _losses.Clear();
-        Step[] steps =
-        [
-            .. Scheduler.Held.Select(link => new Step(Act.Release, link)), .. StoppedStores.Select(link => new Step(Act.StartStore, link)),
-            new(Act.Resume),
-        ];
-        foreach (var step in steps.TakeWhile(_ => Failure is null))
-        {
-            Play(step with { Events = 0 });
-        }
-    }
-
-    /// <summary>With no fault left, every request must get an answer and every reader must catch up.</summary>
-    private void Finish()
-    {
-        var start = Scheduler.Now;
-        RunWhile(() => Scheduler.Now < start + HangMs
-            && (Newest.Unfinished is not null || (Scheduler.Now < start + StepMs && Scheduler.Runnable.Any(e => e.Message is not null))));
-        if (Newest.Unfinished is { } hang)
-        {
-            var cause = _progress.LastException is { } error && Errors.ReachedLearner(error)
-                ? $" The last exception was: {Errors.Describe(error)}"
-                : "";
-            Fail(hang.Rule, hang.Explanation + cause);
-        }
-    }
-
-    private void RunWhile(Func<bool> condition)
-    {
-        while (Failure is null && !Scheduler.IsExhausted && condition() && Scheduler.RunNext())
-        {
-            Newest.CheckAcknowledgmentOrder();
-        }
-
-        if (Scheduler.IsExhausted)
-        {
-            Fail(Rules.Loop, "Your code keeps running without getting anywhere. Look for a loop that retries or yields forever.");
-        }
     }
 }

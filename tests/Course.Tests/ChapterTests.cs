@@ -9,7 +9,7 @@ public sealed class ChapterTests : IDisposable
 {
     private readonly TemporaryFolder _out = new();
 
-    public static TheoryData<int> Chapters => [.. Enumerable.Range(1, Parts.Chapters)];
+    public static TheoryData<int> Chapters => [.. Checking.Chapter.All.Select(chapter => chapter.Number)];
 
     private static List<Type> OtherDesign =>
         [.. typeof(ChapterTests).Assembly.GetTypes().Where(t => t.Namespace == typeof(OtherDesign.FramedFile).Namespace && !t.IsNested)];

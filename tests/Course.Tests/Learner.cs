@@ -48,7 +48,7 @@ internal static class Learner
 
     
     public static ChapterResult Check(int chapter, IReadOnlyList<Type> types, int? seed = null, double stepSecondsMax = 30) =>
-        new ChapterCheck(Chapter.All[chapter - 1], new Parts(types, n => n == chapter))
+        new ChapterCheck(Chapter.Get(chapter), new Parts(types, n => n == chapter))
         {
             StepTimeMax = TimeSpan.FromSeconds(stepSecondsMax),
         }.Run(seed);
