@@ -18,10 +18,15 @@ internal sealed record Replay(string Title, IReadOnlyList<string> Nodes, IReadOn
     public static string ToJson<T>(T value) => JsonSerializer.Serialize(value, s_json);
 
     /// <summary>One self-contained page. The serializer escapes angle brackets, so no text can end the script element.</summary>
-    public string ToHtml()
+    public string ToHtml() => Resource("replay.html")
+        .Replace("{{renderer.css}}", Resource("renderer.css"), StringComparison.Ordinal)
+        .Replace("{{renderer.js}}", Resource("renderer.js"), StringComparison.Ordinal)
+        .Replace("{{replay}}", ToJson(this), StringComparison.Ordinal);
+
+    private static string Resource(string name)
     {
-        using var page = new StreamReader(typeof(Replay).Assembly.GetManifestResourceStream("replay.html")!);
-        return page.ReadToEnd().Replace("{{replay}}", ToJson(this), StringComparison.Ordinal);
+        using var reader = new StreamReader(typeof(Replay).Assembly.GetManifestResourceStream(name)!);
+        return reader.ReadToEnd();
     }
 }
 
@@ -71,6 +76,7 @@ internal sealed record InFlight(string From, string To, string Text, Delivery De
 internal enum Delivery
 {
     Moving,
+    Arrived,
 
     /// <summary>Held back by a stalled link or a paused node.</summary>
     Stalled,

@@ -124,8 +124,8 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
             <script>
             const seen = [];
             const all = selector => document.querySelectorAll(selector);
-            const look = () => seen.push([location.hash, all('#now')[0].textContent,
-              ...['.slot .pending', '.slot .lost', '.arrow', '.lane.at'].map(selector => all(selector).length)].join(' '));
+            const look = () => seen.push([location.hash, all('.now')[0].textContent,
+              ...['.slot .pending', '.slot .lost', '.arrow', '.lane.at', '.verdict'].map(selector => all(selector).length)].join(' '));
             const press = key => look(dispatchEvent(new KeyboardEvent('keydown', { key })));
             const click = selector => look(all(selector)[0].click());
             look(); click('#forward'); press('ArrowLeft'); press('End'); press('ArrowRight'); click('#jump'); click('#steps button');
@@ -138,7 +138,10 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         var page = await Chromium.LoadAsync($"{new Uri(Page).AbsoluteUri}#2", Path.Combine(_folder.Path, "profile"));
 
         string[] shown =
-            ["#1 serveracks a 0 0 0 1", "#2 serverwrites b 1 0 1 1", "#3 serverloses bfaultW1 0 1 0 1", $"#4 client{Markup} 0 0 0 0"];
+        [
+            "#1 server acks a 0 0 0 1 0", "#2 server writes b 1 0 1 1 0", "#3 server loses bfault 0 1 0 1 1",
+            $"#4 client {Markup} 0 0 0 0 1",
+        ];
         Assert.Equal(
             [shown[1], shown[2], shown[1], shown[3], shown[3], shown[2], shown[0]],
             WebUtility.HtmlDecode(Regex.Match(page, "<title>(.*?)</title>").Groups[1].Value).Split('|'));
