@@ -8,6 +8,8 @@ internal abstract record Chapter(int Number, string Title, Link[] Shown)
     public static IReadOnlyList<Chapter> All => field ??=
     [
         .. LogChapter.Chapters,
+        new HnswChapter(),
+        new FreshChapter(),
     ];
 
     /// <summary>A check runs the seeds from 0 to this one.</summary>

@@ -8,6 +8,11 @@ internal static class Rules
     public const string Cost = "cost";
     public const string Availability = "availability";
     public const string Nearest = "nearest";
+    public const string Distances = "distances";
+    public const string Recall = "recall";
+    public const string Graph = "graph";
+    public const string Background = "background";
+    public const string Rebuild = "rebuild";
     public const string Exception = "exception";
     public const string Loop = "loop";
     public const string Determinism = "determinism";
@@ -42,6 +47,11 @@ internal static class Rules
         [Cost] = "an append is as cheap as this chapter allows",
         [Availability] = "a fault that can be masked does not fail a request",
         [Nearest] = "a search returns the nearest rows first, up to its limit",
+        [Distances] = "a search or an insert looks at a small part of the rows",
+        [Recall] = "a search finds nearly all of the nearest rows",
+        [Graph] = "the graph is well formed",
+        [Background] = "the graph is built behind the log, in short slices, until it has caught up",
+        [Rebuild] = "a graph that exists is not built again",
         [Exception] = "your code throws only when it should",
         [Loop] = "your code returns or awaits",
         [Determinism] = "your code uses only the simulated clock, disk and thread",

@@ -16,7 +16,7 @@ internal static class Shrinker
         return fails(renamed) ? renamed : schedule;
     }
 
-    /// <summary>Each candidate has fewer steps, or fewer that are cut short, so shrinking ends.</summary>
+    /// <summary>Each candidate has fewer or smaller steps, or fewer that are cut short, so shrinking ends.</summary>
     private static IEnumerable<List<Step>> Simpler(List<Step> steps)
     {
         for (var length = steps.Count; length > 0; length /= 2)
@@ -35,8 +35,13 @@ internal static class Shrinker
             }
         }
 
+        foreach (var (i, step) in steps.Index().Where(s => s.Item is { Count: > 1, Act: not Act.Search }))
+        {
+            yield return [.. steps[..i], step with { Count = step.Count / 2 }, .. steps[(i + 1)..]];
+        }
+
         // Removing a step shifts the moment at which a later fault strikes. Look for that moment again.
-        for (var removed = 0; removed < steps.Count && steps.Count <= 12; removed++)
+        for (var removed = 0; removed < steps.Count && steps.Sum(step => step.Count) <= 12; removed++)
         {
             List<Step> rest = [.. steps[..removed], .. steps[(removed + 1)..]];
             foreach (var (i, step) in rest.Index().Where(s => s.Index == removed - 1 || s.Index == removed))

@@ -39,4 +39,10 @@ internal sealed record Step(Act Act, Link Link = default, string Key = "", int E
 
     /// <summary>Seeds the latencies of the messages that are sent during this step. With 0 they are constant.</summary>
     public int Jitter { get; init; }
+
+    /// <summary>In chapters 9 and 10, how many inserts, deletes or searches the step stands for.</summary>
+    public int Count { get; init; } = 1;
+
+    /// <summary>In chapters 9 and 10, the vector of the first of them. By default the variant chooses it.</summary>
+    public Vector2? Point { get; init; }
 }

@@ -1,0 +1,34 @@
+namespace MiniMilvus.Course.Checking;
+
+/// <summary>Chapter 9. Odd seeds build one large graph. Even seeds search a small one after each insert.</summary>
+internal sealed record HnswChapter() : Chapter(9, "An HNSW graph", [])
+{
+    public override int Seeds => 16;
+
+    public override Simulation CreateWorld(RunOptions options) => new HnswWorld(this, options);
+
+    public override List<Step> Schedule(int seed)
+    {
+        var (random, kinds) = (new Random(seed), HnswWorld.Searches.Length);
+        if (seed == 0)
+        {
+            return [Insert(6), Insert(34), Search(0), Insert(360), Search(0, IndexWorld.Sample)];
+        }
+
+        if (seed % 2 == 0)
+        {
+            return [.. Enumerable.Range(0, 20).SelectMany(_ => new[] { Search(random.Next(kinds)), Insert(1) })];
+        }
+
+        var shape = (Shape)(seed / 2 % HnswWorld.ShapeCount);
+        return
+        [
+            Insert(1000, shape), .. Enumerable.Range(0, kinds).Select(kind => Search(kind, kind < 4 ? IndexWorld.Sample : 1)),
+        ];
+
+        Step Insert(int count, Shape of = Shape.Uniform) =>
+            new(Act.Insert, Variant: (random.Next(1_000_000) * HnswWorld.ShapeCount) + (int)of) { Count = count };
+
+        Step Search(int kind, int count = 1) => new(Act.Search, Variant: (random.Next(1_000_000) * kinds) + kind) { Count = count };
+    }
+}

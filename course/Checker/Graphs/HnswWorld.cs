@@ -1,0 +1,173 @@
+using MiniMilvus.Course.Replays;
+
+namespace MiniMilvus.Course.Checking;
+
+/// <summary>
+/// Chapter 9: one graph, without a log. The variant of a step seeds its vectors. Its remainder chooses the <see cref="Shape"/> of several
+/// inserts, or one of the <see cref="Searches"/>.
+/// </summary>
+internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorld(chapter, options)
+{
+    public const int ShapeCount = (int)Shape.Grid + 1;
+
+    /// <summary>The filter rejects the <c>Hole</c> nearest nodes, and accepts one in <c>OneIn</c> of the others.</summary>
+    public static readonly (int Limit, int Hole, int OneIn, int Budget)[] Searches =
+    [
+        (5, 0, 1, 200), (1, 0, 1, 200), (50, 0, 1, 400), (10, 40, 1, 400), (10, 0, 50, int.MaxValue), (int.MaxValue, 0, 2, int.MaxValue),
+    ];
+
+    /// <summary>The distances that an average insert may compute from its own vector, and in all.</summary>
+    private const int InsertSearchBudget = 300, InsertBudget = 1500;
+    private IGraphIndex? _index;
+
+    protected override Failure? Unfinished => null;
+
+    protected override IEnumerable<Step> Ending => [new(Act.Kill), new(Act.Insert), new(Act.Search) { Count = Sample }];
+
+    public override ReplayStep Draw(string node, string text) => new(node, text, [], [new(QueryNode, Plural(Rows.Count, "row"), null, false)], [])
+    {
+        Panels = [new(QueryNode, []) { Graph = DrawGraph(_ => false) }],
+    };
+
+    protected override string NameOf(int row) => $"{row}";
+
+    protected override void Boot() { }
+
+    protected override void Perform(Step step)
+    {
+        var random = new Random(step.Act == Act.Insert ? step.Variant ^ (Rows.Count << 12) : step.Variant);
+        _index ??= Open(random.Next());
+        switch (step.Act)
+        {
+            case Act.Insert:
+                Insert(step, random);
+                break;
+            case Act.Search:
+                Search(step, random);
+                break;
+            case Act.Kill or Act.PowerCut:
+                Graph = Graph.Load(Graph.Save(), Rows);
+                Trace.Fault("the query node restarts, and gives the saved graph to a new index");
+                _index = Open(Rows.Count);
+                break;
+        }
+    }
+
+    private IGraphIndex Open(int seed)
+    {
+        var before = Space.Computations;
+        var index = Parts.Create<IGraphIndex>(Graph, new Distance(Space.Distance), new Random(seed), new SimulatedServer(this, 1, new()));
+        if (Space.Computations > before)
+        {
+            Fail(Rules.Rebuild, $"The constructor computed {Plural(Space.Computations - before, "distance")}. The graph is ready to use.");
+        }
+
+        return index;
+    }
+
+    private void Insert(Step step, Random random)
+    {
+        var shape = step.Count == 1 ? Shape.Uniform : (Shape)(step.Variant % ShapeCount);
+        var vectors = Shapes.Create(shape, step.Count, random);
+        vectors[0] = step.Point ?? vectors[0];
+        var (before, own) = (Space.Computations, 0L);
+        Space.Computing = (a, b) => own += a == Rows[^1] || b == Rows[^1] ? 1 : 0;
+        foreach (var vector in vectors)
+        {
+            Rows.Add(Space.Add(vector));
+            _index!.Insert(Rows[^1]);
+            if (Graph.Count != Rows.Count || Graph.VectorOf(Graph.Count - 1) != Rows[^1])
+            {
+                Trace.Add(QueryNode, $"inserts row {Rows.Count - 1}");
+                Fail(Rules.Graph, $"An insert adds one node with its vector. After {Plural(Rows.Count, "insert")}, the graph has "
+                    + $"{Plural(Graph.Count, "node")}.");
+                return;
+            }
+        }
+
+        Space.Computing = null;
+        var cost = (Space.Computations - before) / step.Count;
+        var where = shape switch { Shape.Clusters => " in clusters", Shape.Drift => " along a curve", Shape.Grid => " on a grid", _ => "" };
+        Trace.Add(QueryNode, step.Count == 1
+            ? $"inserts row {Rows.Count - 1} with level {Graph.LevelOf(Rows.Count - 1)}: {Plural(cost, "distance")}"
+            : $"inserts {step.Count} rows{where}: {Plural(cost, "distance")} each");
+
+        // Without an entry point there is no graph yet. The cost of a search shows better why one is needed.
+        if (Graph.Entry != -1)
+        {
+            CheckGraph();
+        }
+
+        if (step.Count >= Sample && (own / step.Count > InsertSearchBudget || cost > InsertBudget))
+        {
+            Fail(Rules.Distances, $"An average insert computed {cost} distances, {own / step.Count} of them from the new vector. "
+                + $"The budgets are {InsertBudget} and {InsertSearchBudget}.");
+        }
+    }
+
+    private void Search(Step step, Random random)
+    {
+        var (limit, hole, oneIn, budget) = Searches[step.Variant % Searches.Length];
+        limit = Math.Min(limit, Rows.Count + 100);
+        var text = $"with limit {limit}" + (hole > 0 ? $", rejecting the nearest {hole}" : oneIn > 1 ? $", accepting 1 in {oneIn}" : "");
+        var probes = new List<Probe>();
+        while (probes.Count < step.Count)
+        {
+            // Queries resemble the rows. On the grid, these are halfway between two of them.
+            var query = step.Count == 1 || Rows.Count == 0
+                ? step.Point ?? Shapes.Anywhere(random)
+                : Space[Rows[random.Next(Rows.Count)]] + new Vector2(1.5f, 0);
+            HashSet<int> rejected = hole == 0 ? [] : [.. Scan(query, hole, _ => true)];
+            bool Accept(int node) => node % oneIn == 0 && !rejected.Contains(node);
+            var probe = Observe(query, Scan(query, limit, Accept), handle => _index!.Search(handle, limit, Accept));
+            probes.Add(probe);
+            var failure = CheckForm(probe, limit) ?? CheckFilter(probe, limit, Accept);
+            if (failure is not null || step.Count == 1)
+            {
+                Show(probe, $"searches {text}", failure);
+                return;
+            }
+        }
+
+        var (cost, recall) = ((int)probes.Average(probe => probe.Cost), RecallOf(probes));
+        Trace.Add(QueryNode, $"runs {probes.Count} searches {text}: recall {Percent(recall)}, {Plural(cost, "distance")} each");
+        if (cost > budget)
+        {
+            Show(probes.MaxBy(probe => probe.Cost)!, "the most expensive of them", new(
+                Rules.Distances, $"An average search of these {Rows.Count} rows computed {cost} distances. The budget is {budget}."));
+        }
+        else if (probes.Count >= Sample && recall < RecallMin)
+        {
+            var worst = probes.MinBy(probe => probe.Recall)!;
+            Show(worst, "the worst of them", new(Rules.Recall, $"The searches found {Percent(recall)} of the nearest rows, and should "
+                + $"find {Percent(RecallMin)}. The worst one missed {List(worst.Missed)}."));
+        }
+        else if (Rows.Count > budget)
+        {
+            CheckGraph();
+        }
+    }
+
+    private Failure? CheckFilter(Probe probe, int limit, Func<int, bool> accept)
+    {
+        if (probe.Rows.FindAll(node => !accept(node)) is [var rejected, ..])
+        {
+            return new(Rules.Nearest, $"The result has node {rejected}, which the filter rejects.");
+        }
+
+        // Pruning can cut a few nodes off, so a result is too short only if the search could have reached more.
+        var starts = probe.Rows.Count == 0 && Graph.Entry >= 0 ? [Graph.Entry] : probe.Rows;
+        return probe.Rows.Count < limit && GraphRules.Reach(Graph, starts).Except(probe.Rows).Where(accept).ToList() is [var more, ..]
+            ? new(Rules.Recall, $"The search stopped with {Plural(probe.Rows.Count, "row")}, although its limit is {limit} and links "
+                + $"lead on to node {more}, which is accepted.")
+            : null;
+    }
+
+    private void CheckGraph()
+    {
+        if (GraphRules.FindDefect(Graph) is { } defect)
+        {
+            Fail(Rules.Graph, defect);
+        }
+    }
+}
