@@ -8,6 +8,9 @@ internal sealed class Client(World world, ServerWatch watch)
     /// <summary>A Strong search is allowed to wait forever once the log has failed: it cannot know what the log holds.</summary>
     public IEnumerable<(Act Act, string Text)> Unanswered => _unanswered.Where(request => request.Act != Act.Search || !watch.HasLogFailed);
 
+    /// <summary>The timestamps that the server has returned, rightly or not.</summary>
+    public HashSet<long> Acknowledged { get; } = [];
+
     public void Send(Step step)
     {
         var text = $"{step.Act}".ToLowerInvariant() + (step.Act is Act.Insert or Act.Delete ? $" {step.Key}" : "");
@@ -50,14 +53,15 @@ internal sealed class Client(World world, ServerWatch watch)
             ? new Message(Operation.Insert, step.Key, new(step.Variant * 37 % 101, step.Variant * 53 % 97))
             : new Message(Operation.Delete, step.Key);
         var timestamp = await server.WriteAsync(message);
-        world.Trace.Add("client", $"{text} is acknowledged at t{timestamp}");
+        Acknowledged.Add(timestamp);
+        world.Trace.Add("client", $"{text} is acknowledged at t{timestamp}", arrived: new(watch.Process.Name, "client", "acknowledged"));
         world.Ledger.Acknowledged(watch, message with { Timestamp = timestamp });
     }
 
     private async Task SearchAsync(Server server, long acknowledged)
     {
         var hits = await server.SearchAsync(SearchRules.Query, SearchRules.AllRows);
-        world.Trace.Add("client", $"search returns {SearchRules.Show(hits)}");
+        world.Trace.Add("client", $"search returns {SearchRules.Show(hits)}", arrived: new(watch.Process.Name, "client", "result"));
         SearchRules.CheckStrong(world, hits, acknowledged);
     }
 

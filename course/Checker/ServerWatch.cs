@@ -15,9 +15,12 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
     public Client Client => field ??= new(world, this);
 
     /// <summary>Null if the server failed to start.</summary>
-    public Task<Server?> Started { get; private set; } = Task.FromResult<Server?>(null);
+    public Task<Server?> Started { get; private set; } = new TaskCompletionSource<Server?>().Task;
 
     public bool HasLogFailed { get; private set; }
+
+    /// <summary>The group that the log is appending, if any.</summary>
+    public IReadOnlyList<Message> Writing { get; private set; } = [];
 
     /// <summary>The timestamp of the last message that each reader has received.</summary>
     public Dictionary<Link, long> Positions { get; } = [];
@@ -73,6 +76,7 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
 
     public override void Appending(IReadOnlyList<Message> group)
     {
+        Writing = group;
         var text = string.Join(", ", group);
         if (world.Chapter.Number == 2)
         {
@@ -90,6 +94,7 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
 
     public override void Appended(IReadOnlyList<Message> group, Exception? error)
     {
+        Writing = [];
         if (error is not null)
         {
             HasLogFailed = true;

@@ -8,6 +8,9 @@ internal sealed class SimulatedFiles : IFileSystem
 
     public byte[]? Read(string file) => _visible.GetValueOrDefault(file)?.Cached.ToArray();
 
+    public IEnumerable<FileSnapshot> Snapshot() => _visible.Select(file =>
+        new FileSnapshot(file.Key, file.Value.Cached, file.Value.Durable, _durable.GetValueOrDefault(file.Key) == file.Value));
+
     public void Append(string file, byte[] bytes)
     {
         _visible.TryAdd(file, new());

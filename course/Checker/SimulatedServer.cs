@@ -63,6 +63,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
             _ => 1,
         };
         world.Scheduler.Add(world.Latency(oneWayMs), this, link, new(role, service, request), Arrive);
+        effect = world.Watch(this, link, request, effect);
         return call.Task;
 
         void Arrive()
@@ -76,7 +77,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
             }
             else if (world.StoppedStores.Contains(link) || loss == Act.LoseRequest)
             {
-                Fail(loss is null ? "the store is down" : "the request is lost");
+                Fail(loss is null ? "the store is down" : "the request is lost", new(role, service, request, Delivery.Lost));
             }
             else
             {
@@ -99,7 +100,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
 
             if (isReplyLost)
             {
-                Fail("done, but the reply is lost");
+                Fail("done, but the reply is lost", new(service, role, "reply", Delivery.Lost));
             }
             else
             {
@@ -107,19 +108,20 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
             }
         }
 
-        void Fail(string how)
+        void Fail(string how, InFlight? lost = null)
         {
             _failedLinks.Add(link);
             var error = new IOException(link == Link.Disk ? "I/O error" : $"no reply from {service}");
-            Reply(link == Link.Disk ? oneWayMs : TimeoutMs, how, () => call.SetException(error), isFault: true);
+            Reply(link == Link.Disk ? oneWayMs : TimeoutMs, how, () => call.SetException(error), isFault: true, lost);
         }
 
-        void Reply(int delay, string? text, Action complete, bool isFault)
+        void Reply(int delay, string? text, Action complete, bool isFault, InFlight? lost = null)
         {
-            world.Scheduler.Add(delay, this, link, new InFlight(service, role, isFault ? "timeout" : text ?? "done"), complete);
+            world.Scheduler.Add(delay, this, link, lost ?? new(service, role, isFault ? "error" : text ?? "done"), complete);
             if (isFault || world.Chapter.Shown.Contains(link))
             {
-                world.Trace.Add(role, text is null ? request : $"{request}: {text}", isFault);
+                var arrived = lost?.To == service ? null : new InFlight(role, service, request);
+                world.Trace.Add(role, text is null ? request : $"{request}: {text}", isFault, arrived);
             }
         }
     }

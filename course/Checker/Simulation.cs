@@ -152,6 +152,9 @@ internal abstract class Simulation : IValues
     /// <summary>The true state of the system after a node has done something.</summary>
     public abstract ReplayStep Draw(string node, string text);
 
+    /// <summary>Lets a drawing see the effect of each request.</summary>
+    public virtual Func<T> Watch<T>(SimulatedServer server, Link link, string request, Func<T> effect) => effect;
+
     /// <summary>Starts the first servers.</summary>
     protected abstract void Boot();
 

@@ -10,19 +10,32 @@ internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
     private const string FaultNode = "fault";
     private readonly List<ReplayStep> _steps = [];
 
+    public bool IsEnabled => isEnabled;
+
     public void Clear() => _steps.Clear();
 
     public void Fault(string text) => Add(FaultNode, text, isFault: true);
 
-    public void Add(string node, string text, bool isFault = false)
+    /// <param name="arrived">The message whose arrival this step is.</param>
+    public void Add(string node, string text, bool isFault = false, InFlight? arrived = null)
     {
         progress.LastStep = text;
         var isRepeat = _steps.Count > 1 && _steps.TakeLast(2).All(step => step.Text == text);
         if (isEnabled && world.Failure is null && !isRepeat && !IsHousekeeping(text) && _steps.Count < StepsMax)
         {
-            _steps.Add(world.Draw(node, text) with { IsFault = isFault });
+            var step = world.Draw(node, text);
+            var messages = arrived is null ? step.InFlight : [arrived with { Delivery = Delivery.Arrived }, .. step.InFlight];
+            _steps.Add(step with { IsFault = isFault, InFlight = messages });
         }
     }
+
+    /// <summary>The messages on the chapter's own links, and those that a fault has hit on any link.</summary>
+    public IEnumerable<InFlight> InFlight() =>
+        from e in world.Scheduler.Pending
+        where e.Message is not null
+        let isLost = e.Message!.Delivery == Delivery.Lost
+        where isLost || e.Link is not { } link || world.Chapter.Shown.Contains(link) || world.Scheduler.Held.Contains(link)
+        select isLost || world.Scheduler.Runnable.Contains(e) ? e.Message! : e.Message! with { Delivery = Delivery.Stalled };
 
     public Replay ToReplay(string title) => new(
         title,
@@ -41,7 +54,4 @@ internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
         ["syncs", var file] => _steps.LastOrDefault()?.Text.StartsWith($"reads {file}:", StringComparison.Ordinal) == true,
         _ => false,
     };
-
-    public IEnumerable<InFlight> InFlight() => world.Scheduler.Pending
-        .Where(e => e.Link is not { } link || world.Chapter.Shown.Contains(link)).Select(e => e.Message).OfType<InFlight>();
 }

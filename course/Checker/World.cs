@@ -11,6 +11,8 @@ internal class World(LogChapter chapter, RunOptions options) : Simulation(chapte
 
     public Ledger Ledger => field ??= new(this);
 
+    public Origins Origins => field ??= new(this);
+
     /// <summary>Oldest first.</summary>
     public List<ServerWatch> Servers { get; } = [];
 
@@ -28,6 +30,9 @@ internal class World(LogChapter chapter, RunOptions options) : Simulation(chapte
         Chapter.HasSearches ? [new(Act.Search), new(Act.PowerCut), new(Act.Search)] : [new(Act.PowerCut)];
 
     public override ReplayStep Draw(string node, string text) => new WorldDrawing(this).Draw(node, text);
+
+    public override Func<T> Watch<T>(SimulatedServer server, Link link, string request, Func<T> effect) =>
+        Trace.IsEnabled ? Origins.Watch(server, link, request, effect) : effect;
 
     protected override void Boot() => StartServer();
 

@@ -40,6 +40,8 @@ internal sealed class Server : IAppender, IGroupCommit
         _dataNode = Create<IDataNode>(new SegmentFiles(machine, Link.DataFiles), _catalog, new TruncateLog(TruncateAsync));
     }
 
+    public int GrowingRows => _queryNode.GrowingRows;
+
     /// <summary>Takes over the log, loads the files, and starts both readers at the checkpoint.</summary>
     public async Task OpenAsync()
     {

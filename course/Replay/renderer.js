@@ -71,7 +71,7 @@ globalThis.Renderer = (() => {
 
   function drawNode(node, step, steps) {
     const state = stateOf(node, step);
-    const isAbsent = !state && step.node !== node && steps.some(other => stateOf(node, other));
+    const isAbsent = !state && step.node !== node && !isStorage(node) && steps.some(other => stateOf(node, other));
     return element('li', [step.node === node && 'acting', healthOf(state), isAbsent && 'absent'],
       [element('b', '', [iconOf(node, state), node]), small(state?.status)], { '--of': colorOf(node) });
   }
