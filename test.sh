@@ -21,9 +21,9 @@ quick=0 projects='' install=0 require_all=0 analyzers=false mutations=0 arm=0 pr
 [ "$(id -u)" = 0 ] && install=1
 # The longest projects start first.
 all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
-  awk '/EndToEnd|Simulation|Conformance/{print 0, $0; next} /Course|DataNode|Experiments|Fuzzing|Host|Index|QueryNode|Rag/{print 1, $0; next}
+  awk '/EndToEnd|Simulation|Conformance/{print 0, $0; next} /Book|Course|DataNode|Experiments|Fuzzing|Host|Index|QueryNode|Rag/{print 1, $0; next}
     {print 2, $0}' | sort | cut -d' ' -f2)
-quick_projects=$(grep -vE 'EndToEnd|Simulation|Conformance|Fuzzing|Course|Experiments|Rag' <<< "$all_projects")
+quick_projects=$(grep -vE 'EndToEnd|Simulation|Conformance|Fuzzing|Book|Course|Experiments|Rag' <<< "$all_projects")
 usage_error() { echo "test.sh: $*" >&2; exit 2; }
 for argument in "$@"; do
   case "$argument" in

@@ -36,6 +36,16 @@ internal sealed class Arguments
     /// <summary>The first chapter for which the learner's code is used.</summary>
     public int Start => this["--solution"] is not null ? Parts.Chapters + 1 : Number("--start", this["--start"] ?? "1", 1, Parts.Chapters);
 
+    /// <summary>The range of <c>--seeds</c>, including both ends.</summary>
+    public IEnumerable<int> ExtraSeeds => this["--seeds"]?.Split('-') switch
+    {
+        null => [],
+        _ when this["--seed"] is not null => throw new UsageException("expected --seed or --seeds, found both"),
+        [var from, var to] when Number("--seeds", from, 1, int.MaxValue) is var first =>
+            Enumerable.Range(first, Number("--seeds", to, first, int.MaxValue) - first + 1),
+        _ => throw new UsageException($"--seeds: expected a range such as 5000-5299, found '{this["--seeds"]}'"),
+    };
+
     public string? this[string option] => _options.GetValueOrDefault(option);
 
     public static int Number(string name, string text, int min, int max) =>

@@ -1,20 +1,24 @@
 using MiniMilvus.Course;
 using MiniMilvus.Course.Checking;
-using MiniMilvus.Course.Hunts;
 using MiniMilvus.Course.Real;
 
 const string Usage = """
     Usage: dotnet run -c Release --project course -- COMMAND
 
-      check N|all    check your code for chapters 1 to N, or for all eight
+      check N|all    check your code for chapters 1 to N, or for all twelve
         --solution   check the reference solution instead
         --start K    use the solution for the chapters before K; your files are not changed
         --seed S     run only this seed of chapter N, and save its replay (0 is the chapter's opening story)
+        --seeds A-B  also run the seeds from A to B in each chapter, such as a private range for grading
         --json       print the results as JSON
         --out DIR    where replays are saved (default course/out)
       run DIR        run your database on a real disk; also takes --solution and --start K
         --log KIND   file (needs chapters 1 to 4), disk (1 to 6, the default), bucket or quorum
       hunt [N]       list the bug hunts in the real engine, or start one
+      book           build the course and the manual as a website, and serve it on this machine
+        --port N     the port to serve it on (default: any free port)
+        --output DIR write the website to DIR instead
+      export DIR     write a standalone student copy, without the solution's source or the answers
 
     Exit codes: 0 passed, 1 failed, 2 usage error. Start with course/README.md.
     """;
@@ -24,16 +28,27 @@ try
     switch (args)
     {
         case ["check", .. var rest]:
-            return CheckCommand.Run(new Arguments(rest, "--solution", "--json", "--start", "--seed", "--out"), Parts.Starter, Console.Out);
+            var report = Console.Out;
+            Console.SetOut(rest.Contains("--json") ? TextWriter.Null : report); // The learner's debug output must not corrupt the JSON.
+            return CheckCommand.Run(new Arguments(rest, CheckCommand.Options), Parts.Starter, report);
         case ["run", .. var rest]:
             return RunCommand.Run(new Arguments(rest, "--solution", "--start", "--log"), Console.In, Console.Out);
+#if STUDENT_COPY
+        case ["hunt" or "book" or "export", ..]:
+            throw new UsageException($"{args[0]} needs the full repository; this is a student copy");
+#else
         case ["hunt", .. var rest]:
-            return HuntCommand.Run(rest, Console.Out);
+            return MiniMilvus.Course.Hunts.HuntCommand.Run(rest, Console.Out);
+        case ["book", .. var rest]:
+            return MiniMilvus.Course.Publishing.PublishCommands.Book(rest, Console.Out);
+        case ["export", .. var rest]:
+            return MiniMilvus.Course.Publishing.PublishCommands.Export(new Arguments(rest), Console.Out);
+#endif
         case ["--help" or "-h" or "help"]:
             Console.WriteLine(Usage);
             return 0;
         default:
-            throw new UsageException($"expected check, run or hunt, found {(args.Length == 0 ? "nothing" : $"'{args[0]}'")}");
+            throw new UsageException($"expected check, run, hunt, book or export, found {(args.Length == 0 ? "nothing" : $"'{args[0]}'")}");
     }
 }
 catch (UsageException e)

@@ -16,23 +16,27 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
         + "Task.WhenAny over a SemaphoreSlim, a Channel or RunContinuationsAsynchronously. Use a plain TaskCompletionSource.");
 
     private readonly Progress _progress = new();
+    private long _runs;
 
-    /// <summary>How long one step may compute or block. A step normally takes microseconds.</summary>
-    public TimeSpan StepTimeMax { get; init; } = TimeSpan.FromSeconds(3);
+    /// <summary>Reported without a replay if shrinking or tracing it takes too long.</summary>
+    private Failure? _found;
+
+    /// <summary>How long one run may compute or block. A run normally takes milliseconds.</summary>
+    public TimeSpan RunTimeMax { get; init; } = TimeSpan.FromSeconds(4);
+
+    public IEnumerable<int> ExtraSeeds { get; init; } = [];
 
     /// <param name="seed">Null for all seeds.</param>
     public ChapterResult Run(int? seed)
     {
-        if (BannedCalls.Find(parts.LearnerTypes) is { } banned)
+        if (BannedCalls.Find(parts) is { } banned)
         {
             return new(chapter, 0, banned, null);
         }
 
         ChapterResult? result = null;
-        var thread = new Thread(() => result = RunSeeds(seed is { } one ? [one] : [.. Enumerable.Range(0, chapter.Seeds + 1)]))
-        {
-            IsBackground = true,
-        };
+        var seeds = seed is { } one ? [one] : Enumerable.Range(0, chapter.Seeds + 1).Concat(ExtraSeeds);
+        var thread = new Thread(() => result = RunSeeds(seeds)) { IsBackground = true };
         _progress.ThreadId = thread.ManagedThreadId;
         AppDomain.CurrentDomain.FirstChanceException += RememberException;
         thread.Start();
@@ -45,10 +49,10 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
         }
 
         return _progress.SawOtherThread ? new(chapter, _progress.Seed, s_otherThread, null)
-            : result ?? new(chapter, _progress.Seed, stuck, null);
+            : result ?? new(chapter, _progress.Seed, _found ?? stuck, null);
     }
 
-    private ChapterResult RunSeeds(int[] seeds)
+    private ChapterResult RunSeeds(IEnumerable<int> seeds)
     {
         foreach (var seed in seeds)
         {
@@ -56,14 +60,18 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
             var schedule = chapter.Schedule(seed);
             if (Play(schedule, seed, isTraced: false).Failure is { } failure)
             {
+                _found = failure;
+                var shrinking = Stopwatch.StartNew();
+
                 // A story is short already, and a loop is too slow to run hundreds of times.
                 return Traced(seed, seed == 0 || failure.Rule == Rules.Loop
                     ? schedule
-                    : Shrinker.Shrink(schedule, steps => Play(steps, seed, isTraced: false).Failure?.Rule == failure.Rule), failure);
+                    : Shrinker.Shrink(schedule, steps =>
+                        shrinking.Elapsed < RunTimeMax && Play(steps, seed, isTraced: false).Failure?.Rule == failure.Rule), failure);
             }
         }
 
-        return Traced(seeds[0], chapter.Schedule(seeds[0]), null);
+        return Traced(seeds.First(), chapter.Schedule(seeds.First()), null);
     }
 
     private ChapterResult Traced(int seed, List<Step> schedule, Failure? expected)
@@ -74,27 +82,30 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
             : new(chapter, seed, new(Rules.Determinism, "The same schedule gave two results. Look for static state."), null);
     }
 
-    private Simulation Play(List<Step> schedule, int seed, bool isTraced) =>
-        chapter.CreateWorld(new(parts, _progress, seed == 0, isTraced)).Run(schedule);
+    private Simulation Play(List<Step> schedule, int seed, bool isTraced)
+    {
+        _runs++;
+        return chapter.CreateWorld(new(parts, _progress, seed == 0, isTraced)).Run(schedule);
+    }
 
     /// <summary>Elapsed time is not enough: on a busy machine, the thread may not have been given a processor.</summary>
     private Failure? Watch(Thread thread)
     {
-        var (steps, started, elapsed, blocked) = (-1L, TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero);
+        var (runs, started, elapsed, blocked) = (-1L, TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero);
         while (!thread.Join(s_poll))
         {
-            if (_progress.Steps != steps || Debugger.IsAttached)
+            if (_runs != runs || Debugger.IsAttached)
             {
-                (steps, started, elapsed, blocked) = (_progress.Steps, Environment.CpuUsage.TotalTime, TimeSpan.Zero, TimeSpan.Zero);
+                (runs, started, elapsed, blocked) = (_runs, Environment.CpuUsage.TotalTime, TimeSpan.Zero, TimeSpan.Zero);
             }
 
             elapsed += s_poll;
             blocked += thread.ThreadState.HasFlag(System.Threading.ThreadState.WaitSleepJoin) ? s_poll : TimeSpan.Zero;
-            if (blocked > StepTimeMax || (elapsed > StepTimeMax && Environment.CpuUsage.TotalTime - started > StepTimeMax))
+            if (blocked > RunTimeMax || (elapsed > RunTimeMax && Environment.CpuUsage.TotalTime - started > RunTimeMax))
             {
-                return new(Rules.Loop, $"After the step \"{_progress.LastStep}\", your code " + (blocked > StepTimeMax / 2
+                return new(Rules.Loop, $"After the step \"{_progress.LastStep}\", your code " + (blocked > RunTimeMax / 2
                     ? "blocked the only thread. Await a task instead of calling Result or Wait."
-                    : "never returned. Look for a loop that neither ends nor awaits anything that takes time."));
+                    : "kept computing for seconds. Look for a loop that never ends."));
             }
         }
 

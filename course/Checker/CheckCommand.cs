@@ -8,11 +8,14 @@ internal static class CheckCommand
     private const int RowsMax = 30;
     private static readonly JsonSerializerOptions s_json = new(JsonSerializerDefaults.Web) { WriteIndented = true };
 
+    public static string[] Options => ["--solution", "--json", "--start", "--seed", "--seeds", "--out"];
+
     public static int Run(Arguments arguments, IReadOnlyList<Type> learner, TextWriter output)
     {
         var isAll = arguments.Operand == "all";
         var last = isAll ? Parts.Chapters : Arguments.Number("chapter", arguments.Operand, 1, Parts.Chapters);
         var seed = arguments["--seed"] is { } text ? Arguments.Number("--seed", text, 0, int.MaxValue) : (int?)null;
+        var extraSeeds = arguments.ExtraSeeds;
         var isSolution = arguments["--solution"] is not null;
         var start = isSolution ? 1 : arguments.Start;
         if (start > last)
@@ -23,16 +26,15 @@ internal static class CheckCommand
         var folder = CreateFolder(arguments["--out"] ?? Path.Combine(AppContext.BaseDirectory, "..", "..", "..", "out"));
         var console = arguments["--json"] is null ? output : TextWriter.Null;
         var results = new List<(ChapterResult Result, string? Replay)>();
-        var checks = Chapter.All.Where(c => c.Number >= (seed is null || isAll ? start : last) && c.Number <= last).Select(StartCheck);
-
-        // With "all", each chapter depends on the results before it. Otherwise they can run at the same time.
-        foreach (var check in isAll ? checks : checks.ToList())
+        var chapters = Chapter.All.Where(c => c.Number >= (seed is null || isAll ? start : last) && c.Number <= last).ToList();
+        var grader = new Grader((chapter, isLearners) =>
+            new ChapterCheck(chapter, new(learner, n => !isSolution && n >= start && isLearners(n))) { ExtraSeeds = extraSeeds }.Run(seed));
+        foreach (var result in isAll ? grader.GradeAll(chapters) : grader.CheckInOrder(chapters))
         {
-            var result = check.GetAwaiter().GetResult();
             var chapter = result.Chapter;
             var replay = result.Failure is not null || chapter.Number == last || seed is not null ? Save(result, folder) : null;
             results.Add((result, replay));
-            Print(result, seed is null ? $"{chapter.Seeds + 1} runs" : $"seed {seed}", replay, console);
+            Print(result, seed is null ? $"{chapter.Seeds + 1L + extraSeeds.Count()} runs" : $"seed {seed}", replay, console);
             if (result.Failure is not null && !isAll)
             {
                 console.Write(chapter.Number < last ? $"To use the solution for the earlier chapters: check {last} --start {last}\n" : "");
@@ -59,15 +61,6 @@ internal static class CheckCommand
         }
 
         return passed == results.Count ? 0 : 1;
-
-        // The solution stands in for later chapters, and for failed ones so that one mistake does not fail all that follow.
-        Task<ChapterResult> StartCheck(Chapter chapter)
-        {
-            var failed = results.Where(r => r.Result.Failure is not null).Select(r => r.Result.Chapter.Number).ToList();
-            var parts = new Parts(learner, n => !isSolution && n >= start && n <= chapter.Number && !failed.Contains(n));
-            return Task.Factory.StartNew(
-                () => new ChapterCheck(chapter, parts).Run(seed), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        }
     }
 
     private static void Print(ChapterResult result, string runs, string? replay, TextWriter output)

@@ -7,8 +7,6 @@ internal sealed class Progress
 
     public int Seed { get; set; }
 
-    public long Steps { get; set; }
-
     public string LastStep { get; set; } = "";
 
     /// <summary>The last exception that the learner's code caused in this run. It explains a hang if nobody awaited its task.</summary>

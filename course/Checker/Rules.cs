@@ -14,6 +14,7 @@ internal static class Rules
     public const string Background = "background";
     public const string Rebuild = "rebuild";
     public const string Exception = "exception";
+    public const string OwnWork = "own-work";
     public const string Loop = "loop";
     public const string Determinism = "determinism";
 
@@ -53,6 +54,7 @@ internal static class Rules
         [Background] = "the graph is built behind the log, in short slices, until it has caught up",
         [Rebuild] = "a graph that exists is not built again",
         [Exception] = "your code throws only when it should",
+        [OwnWork] = "your code uses neither the solution nor the checker's internals",
         [Loop] = "your code returns or awaits",
         [Determinism] = "your code uses only the simulated clock, disk and thread",
     };

@@ -72,7 +72,6 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
         _continuations.Enqueue(action);
         while (_steps++ <= StepsMax && _continuations.TryDequeue(out var next))
         {
-            progress.Steps++;
             try
             {
                 next();

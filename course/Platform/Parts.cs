@@ -7,11 +7,17 @@ internal sealed class Parts(IReadOnlyList<Type> learner, Func<int, bool> isLearn
 {
     public const int Chapters = 12;
     public static readonly IReadOnlyList<Type> Starter = In("MiniMilvus.Course.Starter");
+#if STUDENT_COPY
+    public static readonly IReadOnlyList<Type> Solution = In("MiniMilvus.Course.Solution",
+        Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, "Solution/MiniMilvus.Course.Solution.dll")));
+#else
     public static readonly IReadOnlyList<Type> Solution = In("MiniMilvus.Course.Solution");
+#endif
 
-    /// <summary>The learner's classes for the chosen chapters, and those that belong to no chapter.</summary>
-    public IEnumerable<Type> LearnerTypes => !Enumerable.Range(1, Chapters).Any(isLearners) ? []
-        : learner.Where(type => type.GetInterfaces().Select(ChapterOf).OfType<int>().All(isLearners));
+    public IReadOnlyList<Type> Learner => learner;
+
+    /// <summary>The learner's classes that implement a contract of the chosen chapters.</summary>
+    public IEnumerable<Type> LearnerTypes => learner.Where(type => type.GetInterfaces().Select(ChapterOf).OfType<int>().Any(isLearners));
 
     /// <param name="offered">What the constructor may ask for.</param>
     public T Create<T>(params object[] offered)
@@ -31,5 +37,6 @@ internal sealed class Parts(IReadOnlyList<Type> learner, Func<int, bool> isLearn
 
     private static int? ChapterOf(Type contract) => contract.GetCustomAttribute<ChapterAttribute>()?.Number;
 
-    private static List<Type> In(string name) => [.. typeof(Parts).Assembly.GetTypes().Where(t => t.Namespace == name && !t.IsNested)];
+    private static List<Type> In(string name, Assembly? assembly = null) =>
+        [.. (assembly ?? typeof(Parts).Assembly).GetTypes().Where(t => t.Namespace == name && !t.IsNested)];
 }

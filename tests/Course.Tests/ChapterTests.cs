@@ -47,8 +47,8 @@ public sealed class ChapterTests : IDisposable
         AssertPasses(Learner.Check(4, Learner.Compile(Learner.Edit(4, "limit, guarantee)", "limit, long.MaxValue)"))));
 
     [Fact]
-    public void Solution_has_at_most_1200_lines() => Assert.InRange(
-        Directory.GetFiles(Path.Combine(Learner.CourseFolder, "Solution")).Sum(file => File.ReadAllLines(file).Length), 1, 1200);
+    public void Solution_has_at_most_1800_lines() => Assert.InRange(
+        Directory.GetFiles(Path.Combine(Learner.CourseFolder, "Solution")).Sum(file => File.ReadAllLines(file).Length), 1, 1800);
 
     [Fact]
     public void Later_chapter_stops_at_a_mistake_in_an_earlier_one()
@@ -65,9 +65,10 @@ public sealed class ChapterTests : IDisposable
     {
         var (code, output) = Check(Mixed(starters: [1, 6]), "all", "--json", "--seed", "0");
         var grades = JsonElement.Parse(output);
-        Assert.Equal((1, 6, 8), (code, grades.GetProperty("passed").GetInt32(), grades.GetProperty("total").GetInt32()));
+        var total = Checking.Chapter.All.Count;
+        Assert.Equal((1, total - 2, total), (code, grades.GetProperty("passed").GetInt32(), grades.GetProperty("total").GetInt32()));
         Assert.Equal(
-            ["W1", null, null, null, null, "W3", null, null],
+            ["W1", null, null, null, null, "W3", .. new string?[total - 6]],
             grades.GetProperty("chapters").EnumerateArray().Select(chapter => chapter.GetProperty("rule").GetString()));
     }
 
@@ -107,13 +108,13 @@ public sealed class ChapterTests : IDisposable
     private static List<Type> Mixed(int[] starters) =>
     [
         .. new Parts(Parts.Starter, starters.Contains).LearnerTypes,
-        .. new Parts(Parts.Solution, n => !starters.Contains(n)).LearnerTypes,
+        .. Parts.Solution.Except(new Parts(Parts.Solution, starters.Contains).LearnerTypes),
     ];
 
     private (int Code, string Output) Check(IReadOnlyList<Type> learner, params string[] arguments)
     {
         using var output = new StringWriter { NewLine = "\n" };
-        var parsed = new Arguments([.. arguments, "--out", _out.Path], "--start", "--json", "--seed", "--out");
+        var parsed = new Arguments([.. arguments, "--out", _out.Path], CheckCommand.Options);
         return (CheckCommand.Run(parsed, learner, output), output.ToString());
     }
 }

@@ -33,24 +33,27 @@ internal static class Learner
         return source;
     }
 
-    public static List<Type> Compile(params string[] sources)
+    public static List<Type> Compile(params string[] sources) =>
+        [.. CompileAssembly("Learner", sources).GetTypes().Where(t => !t.IsNested && t.Namespace == "MiniMilvus.Course.Solution")];
+
+    public static Assembly CompileAssembly(string name, params string[] sources)
     {
         var compilation = CSharpCompilation.Create(
-            $"Learner{Guid.NewGuid():N}",
-            sources.Append(Usings).Select(source => CSharpSyntaxTree.ParseText(source)),
+            name,
+            sources.Append(Usings).Select((source, i) => CSharpSyntaxTree.ParseText(source, path: $"{i}.cs")),
             s_references,
             new(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
         using var image = new MemoryStream();
         var result = compilation.Emit(image);
         Assert.True(result.Success, string.Join('\n', result.Diagnostics.Where(d => d.Severity == DiagnosticSeverity.Error)));
-        return [.. Assembly.Load(image.ToArray()).GetTypes().Where(t => !t.IsNested && t.Namespace == "MiniMilvus.Course.Solution")];
+        return Assembly.Load(image.ToArray());
     }
 
     
-    public static ChapterResult Check(int chapter, IReadOnlyList<Type> types, int? seed = null, double stepSecondsMax = 30) =>
+    public static ChapterResult Check(int chapter, IReadOnlyList<Type> types, int? seed = null, double runSecondsMax = 30) =>
         new ChapterCheck(Chapter.Get(chapter), new Parts(types, n => n == chapter))
         {
-            StepTimeMax = TimeSpan.FromSeconds(stepSecondsMax),
+            RunTimeMax = TimeSpan.FromSeconds(runSecondsMax),
         }.Run(seed);
 
     public static string Describe(ChapterResult result) => $"seed {result.Seed}: {result.Failure}\n"

@@ -25,10 +25,14 @@ public sealed class ProgramTests : IDisposable
     [Theory]
     [InlineData("check 2 --solution", 0)]
     [InlineData("check 1", 1)]
-    [InlineData("check 9", 2)]
+    [InlineData("check 13", 2)]
     [InlineData("check 1 --seed x", 2)]
     [InlineData("check 1 --start 2", 2)]
     [InlineData("check 1 --sloution", 2)]
+    [InlineData("check 1 --seeds 9", 2)]
+    [InlineData("check 1 --seeds 9-8", 2)]
+    [InlineData("check 1 --seeds 8-9 --seed 8", 2)]
+    [InlineData("book", 2)]
     [InlineData("verify 1", 2)]
     public async Task Exit_code_tells_passed_failed_and_usage_apart(string arguments, int expected)
     {
