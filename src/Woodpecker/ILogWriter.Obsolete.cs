@@ -2,24 +2,24 @@ using System.ComponentModel;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>What <see cref="AppendBatchAsync"/> replaces, for programs that were written before it.</summary>
+/// <summary>Members superseded by <see cref="AppendBatchAsync"/>, kept for compatibility.</summary>
 public partial interface ILogWriter
 {
     private const string Instead = "Call AppendBatchAsync, which takes all entries that belong together or none.";
 
-    /// <summary>Appends an entry that belongs behind one that was let in: neither slowed nor refused for want of room.</summary>
+    /// <summary>Appends an entry that continues an admitted one, bypassing backpressure.</summary>
     [Obsolete(Instead)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     ValueTask<PendingAppend> EnqueueOwedAsync(ReadOnlyMemory<byte> entry, CancellationToken ct) => EnqueueAsync(entry, ct);
 
-    /// <summary>Throws Unavailable (RateLimited, DiskFull) while an entry would be refused for want of room.</summary>
+    /// <summary>Throws Unavailable (RateLimited, DiskFull) if an entry would be rejected for lack of memory or disk space.</summary>
     [Obsolete(Instead)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     void RequireRoom()
     {
     }
 
-    /// <summary>For a writer that was written before there were batches.</summary>
+    /// <summary>The fallback for implementations that predate batches.</summary>
     private async ValueTask<IReadOnlyList<PendingAppend>> AppendOneByOneAsync(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, bool isRefusable, CancellationToken ct)
     {

@@ -13,24 +13,24 @@ public partial interface ILogWriter : IAsyncDisposable
     LogPosition Confirmed { get; }
 
     /// <summary>
-    /// Gives entries their places, in call order and contiguous in order, and returns when they are queued (waits while the queue is full,
-    /// 256 MB by default; returns later while memory or disk run short). The bytes are owned by the log until durable. An entry over 64 MB
-    /// is Invalid; one for which memory or disk have no room is Unavailable (RateLimited, DiskFull), and the writer goes on.
+    /// Assigns the next position in call order and returns once the entry is queued. Waits if the queue is full (256 MB by default), and is
+    /// delayed when memory or disk space is low. The log owns the bytes until they are durable. Throws Invalid for an entry over 64 MB, or
+    /// Unavailable (RateLimited, DiskFull) if memory or disk is full; the writer remains usable.
     /// </summary>
     ValueTask<PendingAppend> EnqueueAsync(ReadOnlyMemory<byte> entry, CancellationToken ct);
 
     /// <summary>
-    /// The same for entries that belong together: all of them get their places, with nobody's between them, or none does. Never slowed:
-    /// whoever can wait calls <see cref="AdmitAsync"/> before. Cancelling ends only the wait: all of them may enter the log all the same.
+    /// Queues all entries at consecutive positions, or none of them. Batches are not throttled: callers that can wait should call
+    /// <see cref="AdmitAsync"/> first. Cancellation ends only the wait; the batch may still be appended.
     /// </summary>
-    /// <param name="isRefusable">False for what must enter a log that is full, such as the flush that lets it be truncated.</param>
+    /// <param name="isRefusable">False for entries that even a full log must accept, such as the flush that allows truncation.</param>
     ValueTask<IReadOnlyList<PendingAppend>> AppendBatchAsync(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, bool isRefusable, CancellationToken ct) =>
         AppendOneByOneAsync(entries, isRefusable, ct);
 
     /// <summary>
-    /// Throws Unavailable (RateLimited, DiskFull) while a batch would be refused. While room runs short it takes longer, the shorter the
-    /// longer, within a bound.
+    /// Applies backpressure: waits for a bounded time that grows as memory or disk space runs low, and throws Unavailable (RateLimited,
+    /// DiskFull) if a batch would be rejected.
     /// </summary>
     ValueTask AdmitAsync(CancellationToken ct) => default;
 

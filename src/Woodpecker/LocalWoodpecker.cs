@@ -8,8 +8,8 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// The log on a folder (a local disk, or a network file system that keeps its promises about flushes). Several processes may share the
-/// folder and the metadata: one writes a log, the others read it. <c>writerId</c> is unique to this instance.
+/// Stores logs in a folder on a local disk, or on a network file system that honors flushes. Several processes may share the folder and the
+/// metadata: one writes a log and the others read it. <c>writerId</c> must be unique to this instance.
 /// </summary>
 public sealed class LocalWoodpecker(IDisk disk, IMetaStore meta, WoodpeckerOptions options, TimeProvider time, IStationSink stations,
     string writerId, ILogger? logger = null)

@@ -2,5 +2,5 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>One entry as read: its place and its bytes, which the reader may keep.</summary>
+/// <summary>An entry and its position. The reader may retain the bytes.</summary>
 public readonly record struct LogEntry(LogPosition Position, ReadOnlyMemory<byte> Bytes);

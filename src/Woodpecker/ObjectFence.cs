@@ -1,13 +1,11 @@
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>What shuts an older writer out of a log on object storage.</summary>
+/// <summary>How old writers are fenced on object storage.</summary>
 public enum ObjectFence
 {
-    /// <summary>The store lets exactly one of several puts that must find nothing win.</summary>
+    /// <summary>Put-if-absent: exactly one of several puts to a key succeeds.</summary>
     ConditionalPut,
 
-    /// <summary>
-    /// The store does not know the condition: a lock in the metadata stands in, which each group passes before it is acked.
-    /// </summary>
+    /// <summary>For stores without conditional puts: each group checks a lock in the metadata before it is acked.</summary>
     Lock,
 }

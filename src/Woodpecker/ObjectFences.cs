@@ -6,23 +6,24 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// Which fence the logs of a deployment have: decided once, by what the probe found at the first start, and kept with the metadata. Writers
-/// of two kinds do not shut each other out, so a store that changed its answer is refused.
+/// Chooses a deployment's fencing method from the probe at first start and records it in the metadata. The two methods do not fence each
+/// other, so a store whose probe result changes is rejected.
 /// </summary>
 public static class ObjectFences
 {
-    /// <summary>Where in the metadata it is kept.</summary>
+    /// <summary>The metadata key of the first probe result.</summary>
     public const string Key = "woodpecker/store";
 
-    /// <summary>Decides, or compares with what was decided.</summary>
-    /// <exception cref="MiniMilvusException">Invalid (NotSupported): the store is not safe, or answers otherwise than at the first start.
-    /// Unavailable: metadata.</exception>
+    /// <summary>Records the fencing method, or checks the probe result against the recorded one.</summary>
+    /// <exception cref="MiniMilvusException">
+    /// Invalid (NotSupported): the store is unsafe or its probe result has changed. Unavailable: the metadata store failed.
+    /// </exception>
     public static async ValueTask<ObjectFence> DecideAsync(IMetaStore meta, StoreCapabilities found, CancellationToken ct)
     {
         found.RequireSafe();
         if (await FindAsync(meta, ct) is null)
         {
-            // Whoever comes first decides; the answer does not matter, for what is there now is read next.
+            // The first writer wins. The result can be ignored, because the record is read back next.
             await meta.TransactAsync([MetaCompare.IsAbsent(Key)], [new MetaOperation.Put(Key, found.Encode())], ct);
         }
 
@@ -43,7 +44,7 @@ public static class ObjectFences
     public static async ValueTask<bool> HasLogsAsync(IMetaStore meta, CancellationToken ct) =>
         !(await meta.RangeAsync(LogKeys.Logs, ct)).Entries.IsEmpty;
 
-    /// <summary>What was decided; null before the first start of a writer.</summary>
+    /// <summary>Returns the recorded fencing method, or null if no writer has started yet.</summary>
     public static async ValueTask<ObjectFence?> FindFenceAsync(IMetaStore meta, CancellationToken ct) =>
         await FindAsync(meta, ct) is { } found ? FenceOf(found) : null;
 

@@ -8,10 +8,10 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// The log on object storage, or on objects in memory: no disk. Blocks are buffered in memory and put several at once, acked in order; the
-/// store's conditional put is the fence, so it must be one that honours it (<c>ConditionalPutProbe</c>); for one that answers 501 to it, a
-/// lock in the metadata is (<see cref="ObjectFences"/> tells which). Instances over the same stores are as processes over the same bucket.
-/// <c>writerId</c> is unique to this instance.
+/// Stores logs in an object store, which may be in memory; no disk is needed. Blocks are uploaded concurrently and acked in order. Fencing
+/// uses conditional puts, which the store must honor (<c>ConditionalPutProbe</c>), or a metadata lock if it answers them with 501 (see
+/// <see cref="ObjectFences"/>). Instances that share stores behave like separate processes. <c>writerId</c> must be unique to this
+/// instance.
 /// </summary>
 public sealed class ObjectWoodpecker(
     IObjectStore objects, IMetaStore meta, WoodpeckerOptions options, TimeProvider time, IStationSink stations, string writerId,

@@ -2,8 +2,10 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>An entry that has its place in the order and is on its way to be durable.</summary>
-/// <param name="Position">The place it will have when durable, unless the writer fails first.</param>
-/// <param name="Durable">Completes when it and everything before it is durable (W1, W2); fails when this writer fails: OutcomeUnknown when
-/// it may be in the log all the same, as it may with Fenced.</param>
+/// <summary>A queued entry that may not be durable yet.</summary>
+/// <param name="Position">The entry's position, unless the writer fails first.</param>
+/// <param name="Durable">
+/// Completes when this entry and all earlier ones are durable (W1, W2), or faults if the writer fails. After OutcomeUnknown or Fenced, the
+/// entry may still be in the log.
+/// </param>
 public readonly record struct PendingAppend(LogPosition Position, Task Durable);

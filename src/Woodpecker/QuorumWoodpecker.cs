@@ -12,14 +12,13 @@ using MiniMilvus.Woodpecker.Quorum;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// The log on several machines: the active segment lies on the disks of log stores, finished ones in the object store.
-/// <c>WoodpeckerOptions.Storage</c> decides where new segments go; old ones are read where they are. <c>writerId</c> is unique to this
-/// instance.
+/// The replicated log: the active segment is on log stores, and finished segments move to the object store.
+/// <c>WoodpeckerOptions.Storage</c> applies to new segments; old ones are read in place. <c>writerId</c> must be unique to this instance.
 /// </summary>
 /// <param name="stores">The log stores.</param>
 /// <param name="objects">Where finished segments go.</param>
-/// <param name="disk">Where the log lies, or lay, without log stores; null: in the object store.</param>
-/// <param name="fence">Of segments in the object store.</param>
+/// <param name="disk">Holds unreplicated segments; null if they are in the object store.</param>
+/// <param name="fence">The fencing method for segments written directly to the object store.</param>
 public sealed class QuorumWoodpecker(
     ILogStores stores, IObjectStore objects, IDisk? disk, IMetaStore meta, WoodpeckerOptions options, TimeProvider time,
     IStationSink stations, string writerId,

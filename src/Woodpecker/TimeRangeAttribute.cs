@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>The bounds of a time, read the same in every culture.</summary>
+/// <summary>A <see cref="TimeSpan"/> range, parsed in the invariant culture.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 internal sealed class TimeRangeAttribute : RangeAttribute
 {

@@ -15,6 +15,11 @@ using MiniMilvus.Woodpecker.Writing;
 
 namespace MiniMilvus.Woodpecker;
 
+// Opening a log takes it over from the previous writer, which may still be running. Fencing therefore comes before recovery:
+//
+//   raise the epoch --> fence --> recover the open segment --> record its end --> create a new segment
+//   (metadata)         (backend)  (backend)                    (metadata)         (metadata, then backend)
+
 /// <summary>
 /// Implements the log on top of any storage backend. This class orders the metadata updates that open, fence, truncate and delete a log.
 /// </summary>

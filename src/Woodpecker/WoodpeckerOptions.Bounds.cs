@@ -7,8 +7,8 @@ using MiniMilvus.Core.Errors;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// What the numbers may be. A configuration is checked against the bounds of each number and those that some set to others; every log only
-/// requires that what it cannot do without is above 0.
+/// Validation. A configuration is checked for ranges and conflicting settings. The engine itself only checks that required values are
+/// positive.
 /// </summary>
 public sealed partial record WoodpeckerOptions : IValidatableObject
 {
@@ -20,7 +20,7 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
            select (property, range),
     ];
 
-    /// <summary>The settings that contradict each other. A member name is a property's; the message says what was expected of it.</summary>
+    /// <summary>Reports conflicting settings, each with the property name and the expected value.</summary>
     public IEnumerable<ValidationResult> Validate(ValidationContext validationContext)
     {
         if (PreallocateBytesFirst > PreallocateBytesMax)
@@ -35,16 +35,16 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
 
         if (EntryBytesMax > UnackedBytesMax)
         {
-            // A larger entry would be refused whenever anything else is held.
+            // A larger entry would be rejected whenever any other entry is unacked.
             yield return AtMost(nameof(EntryBytesMax), nameof(UnackedBytesMax), UnackedBytesMax);
         }
     }
 
-    /// <summary>Requests to the object store. A first delay that is set longer than the longest one holds.</summary>
+    /// <summary>The retry policy for object store requests. An initial delay above the maximum takes precedence.</summary>
     internal Retry ObjectRetry(TimeProvider time) =>
         new(time, ObjectRetryDelay, ObjectRetryDelayMax > ObjectRetryDelay ? ObjectRetryDelayMax : ObjectRetryDelay, ObjectAttemptsMax);
 
-    /// <summary>Throws Invalid, with name, value and bounds, when a number is 0 without which the log would wait for ever.</summary>
+    /// <summary>Throws Invalid if a required value is not positive, which would make the log hang.</summary>
     internal void RequireSome()
     {
         foreach (var (property, range) in s_positive)

@@ -1,12 +1,12 @@
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>Where the active end of the log lies.</summary>
+/// <summary>Where the active log segment is stored.</summary>
 public enum WoodpeckerStorage
 {
-    /// <summary>Where the data segments lie too: in the data folder, or in the bucket.</summary>
+    /// <summary>With the data segments, in the data folder or the bucket.</summary>
     Default,
 
-    /// <summary>On the disks of log stores: an append is acked when two of three hold it.</summary>
+    /// <summary>On log stores. An append is acked once a majority has flushed it.</summary>
     Quorum,
 
     /// <summary>Milvus's word for <see cref="Quorum"/>.</summary>

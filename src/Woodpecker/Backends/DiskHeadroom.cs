@@ -1,5 +1,5 @@
 namespace MiniMilvus.Woodpecker.Backends;
 
-/// <param name="Pressure">0: enough room; up to 1: appends are slowed in proportion.</param>
-/// <param name="Refusal">Why appends are refused; null while there is room.</param>
+/// <param name="Pressure">From 0 (enough free space) to 1. Appends are delayed in proportion.</param>
+/// <param name="Refusal">Why appends are rejected, or null if they are accepted.</param>
 internal readonly record struct DiskHeadroom(double Pressure, string? Refusal);

@@ -2,14 +2,12 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Backends;
 
-/// <summary>Says whether a writer is still the newest, as cheaply as once for each group.</summary>
+/// <summary>Checks that a writer has not been fenced. It runs once per group, so it must be cheap.</summary>
 internal interface IEpochGuard : IAsyncDisposable
 {
-    /// <summary>
-    /// Where a lock in the metadata is the fence, what tells this taking from every other (<c>LogLockRecord.FencingToken</c>); else null.
-    /// </summary>
+    /// <summary>Identifies this acquisition of the metadata lock; null if the log is not fenced by a lock.</summary>
     long? FencingToken => null;
 
-    /// <summary>Throws Fenced when a newer epoch has shut this one out.</summary>
+    /// <summary>Throws Fenced if a newer epoch has opened the log.</summary>
     ValueTask CheckAsync(CancellationToken ct);
 }

@@ -5,75 +5,65 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Backends;
 
 /// <summary>
-/// What differs between the modes of the log: where blocks lie, what makes them durable, how an older writer is shut out. Decisions are
-/// made above it, in metadata. Errors: MiniMilvusException, and IOException for what the disk says.
+/// The storage-specific part of the log: storing blocks, making them durable and fencing old writers. Decisions are recorded in the
+/// metadata by the caller. Throws MiniMilvusException, or IOException for disk errors.
 /// </summary>
 internal interface ILogBackend : IAsyncDisposable
 {
-    /// <summary>How many groups may be on their way at once; acks keep their order whatever order they return in.</summary>
+    /// <summary>How many groups may be in flight. They are acked in log order, even if they complete out of order.</summary>
     int GroupsInFlightMax { get; }
 
-    /// <summary>A group of this size is started while an earlier one is under way; a smaller one waits for it, and grows.</summary>
+    /// <summary>The size at which a group starts while another is in flight. A smaller group waits and keeps growing.</summary>
     int EarlyGroupBytesMin { get; }
 
-    /// <summary>A group that is not full starts at most once in this time; zero where a flush costs nothing but itself.</summary>
+    /// <summary>The minimum interval between groups that are not full; zero unless requests are billed.</summary>
     TimeSpan GroupInterval { get; }
 
-    /// <summary>A block ends when the next entry would make it longer.</summary>
     int BlockBytesMax { get; }
 
-    /// <summary>How much room there is for more; asked before each append, so cheap.</summary>
+    /// <summary>Backpressure from disk space. It is read before each append, so it must be cheap.</summary>
     DiskHeadroom Headroom { get; }
 
-    /// <summary>After it returned, a check of an older epoch's guard fails (W3).</summary>
-    /// <param name="raised">The log's record in the metadata, where its epoch has been raised.</param>
+    /// <summary>Fences older writers: once this returns, their epoch checks fail (W3).</summary>
+    /// <param name="raised">The log's metadata record, with the new epoch.</param>
     ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct);
 
-    /// <summary>
-    /// What makes larger objects of small ones; null where segments are large from the start, or are to stay as they are.
-    /// </summary>
+    /// <summary>Creates the compactor; null if compaction is unnecessary or disabled.</summary>
     Func<CompactionMetrics, ISegmentSealer>? Sealer => null;
 
-    /// <summary>
-    /// Finds what of an unfinished segment can be kept, makes that durable (W16), and returns the number of its entries. Takes nothing
-    /// away.
-    /// </summary>
+    /// <summary>Makes the recoverable prefix of an unfinished segment durable (W16) and returns its entry count. Deletes nothing.</summary>
     ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct);
 
     /// <summary>
-    /// Ends a recovered segment with a footer where the metadata has decided its end, unless it has one; nothing where the footer is what
-    /// the recovery puts to find the end. Two that do it at once, or one that slept, do the same.
+    /// Writes a footer at the end decided in the metadata, unless one exists (some backends write it during recovery). Concurrent or
+    /// delayed calls have the same effect.
     /// </summary>
     ValueTask EndSegmentAsync(string log, LogSegmentRecord segment, Term epoch, CancellationToken ct) => default;
 
-    /// <summary>Chooses the stores of a segment that is about to begin, for its record; null where there is nothing to choose.</summary>
+    /// <summary>Chooses the log stores for a new segment; null if the backend does not replicate.</summary>
     ValueTask<string?> PlaceSegmentAsync(string log, long segment, CancellationToken ct) => default;
 
-    /// <summary>Its record stands in the metadata.</summary>
+    /// <summary>The segment's metadata record must already exist.</summary>
     ValueTask<ISegmentWriter> CreateSegmentAsync(string log, long segment, Term epoch, IEpochGuard guard, CancellationToken ct);
 
-    /// <summary>
-    /// Null when there is no such segment. The record is as metadata had it when the caller looked; the segment may have gone on since.
-    /// </summary>
+    /// <summary>Returns null if the segment does not exist. The given record may be stale.</summary>
     ValueTask<ISegmentReader?> OpenSegmentAsync(string log, LogSegmentRecord segment, CancellationToken ct);
 
-    /// <summary>Whether a segment has been born, without asking the metadata; false may mean "empty so far".</summary>
+    /// <summary>A cheap existence check for polling readers. It may return false for a segment that is still empty.</summary>
     ValueTask<bool> SegmentExistsAsync(string log, long segment, CancellationToken ct);
 
-    /// <summary>Absent is fine.</summary>
+    /// <summary>Succeeds if the segment does not exist.</summary>
     ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct);
 
-    /// <summary>The bytes that are kept of a segment; 0 when there are none.</summary>
+    /// <summary>Returns the segment's stored size in bytes, or 0 if it does not exist.</summary>
     ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct);
 
-    /// <summary>Segments below a number that anything is kept of, whether metadata knows them or not, in order.</summary>
+    /// <summary>Lists the stored segments below a number in ascending order, including those without metadata.</summary>
     ValueTask<IReadOnlyList<long>> ListSegmentsAsync(string log, long below, CancellationToken ct);
 
-    /// <summary>Whether what a writer had on its way when its log was deleted can still come to lie there, where nobody needs it.</summary>
+    /// <summary>Whether writes in flight can still land after the log is deleted, leaving garbage.</summary>
     bool HasLateWrites => false;
 
-    /// <summary>
-    /// Removes whatever is left of a log, after shutting its writer out, and nothing of the next log of its name. Absent is fine.
-    /// </summary>
+    /// <summary>Fences the writer and deletes any remaining data. A newer log of the same name is not affected.</summary>
     ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct);
 }

@@ -2,30 +2,28 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Backends;
 
-/// <summary>Reads a segment's blocks in order. A look at NotYet or Bad does not advance and may be repeated.</summary>
+/// <summary>Reads a segment's blocks in order. A NotYet or Bad result does not advance the reader, so it can be retried.</summary>
 internal interface ISegmentReader : IAsyncDisposable
 {
-    /// <summary>What the caller knows to be confirmed, before a look: a reader that must ask for leave to show a block asks then.</summary>
+    /// <summary>Passes on the caller's confirmed position before a read, so the reader can tell when its own is stale.</summary>
     void SetConfirmed(LogPosition confirmed)
     {
     }
 
-    /// <summary>
-    /// The next block; with <see cref="BlockReadKind.Skipped"/> when its entries all lie below <paramref name="fromEntry"/>.
-    /// </summary>
+    /// <summary>Reads the next block. It is <see cref="BlockReadKind.Skipped"/> if it ends before <paramref name="fromEntry"/>.</summary>
     ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct);
 
-    /// <summary>Gives up what it holds of blocks to come, as far as it has come already: they will not be asked for soon.</summary>
+    /// <summary>Frees the buffers of completed prefetches, which will not be needed soon.</summary>
     void ReleaseReadAhead()
     {
     }
 
-    /// <summary>The highest confirmed position that any block at or behind the present place claims; Beginning when none does.</summary>
+    /// <summary>The highest confirmed position recorded in the current or any later block; Beginning if there is none.</summary>
     ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct);
 
     /// <summary>
-    /// Where nothing lies at the present place: the highest position that blocks behind it claim, Beginning when none does; null where what
-    /// was written may not be shown yet, so that absence proves nothing.
+    /// When the current block is missing, returns the highest confirmed position recorded in later blocks, or Beginning. Returns null if
+    /// written blocks may not be visible yet, so that a gap does not prove data loss.
     /// </summary>
     ValueTask<LogPosition?> FindConfirmedBehindAsync(CancellationToken ct) => new((LogPosition?)null);
 }

@@ -2,18 +2,18 @@ using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.Backends;
 
-/// <summary>The open end of one log segment.</summary>
+/// <summary>Appends to the active log segment.</summary>
 internal interface ISegmentWriter : IAsyncDisposable
 {
-    /// <summary>Completes when it is safer to go on in another segment than in this one; null: it never is.</summary>
+    /// <summary>Completes when rolling over to a new segment would be safer; null if the backend never asks for that.</summary>
     Task? SuccessorWanted => null;
 
-    /// <summary>Hands blocks over, to lie behind all that were handed over before. Buffers are read until it returns.</summary>
+    /// <summary>Appends blocks in call order. Their buffers must stay unchanged until the call completes.</summary>
     ValueTask WriteAsync(IReadOnlyList<EncodedBlock> blocks, CancellationToken ct);
 
-    /// <summary>Returns when all that <see cref="WriteAsync"/> returned for is durable. Never called again after it failed.</summary>
+    /// <summary>Makes all completed writes durable. It must not be called again after a failure.</summary>
     ValueTask FlushAsync(CancellationToken ct);
 
-    /// <summary>Writes the footer durably. Metadata decides the end; the footer tells readers that have no metadata at hand.</summary>
+    /// <summary>Writes the footer durably, for readers without metadata access. The metadata remains authoritative.</summary>
     ValueTask FinishAsync(BlockHeader footer, CancellationToken ct);
 }

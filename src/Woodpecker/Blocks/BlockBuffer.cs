@@ -3,14 +3,12 @@ using System.Buffers;
 namespace MiniMilvus.Woodpecker.Blocks;
 
 /// <summary>
-/// Memory for the blocks of a group, one behind the other as they will lie in a file, so that they are written and sent in large pieces. It
-/// is used again when all who hold it have let go. A reader that keeps the entries never does, and leaves it to the garbage collector.
+/// A pooled, reference-counted buffer that holds a group's blocks contiguously, in file layout, to allow large writes. If a reader retains
+/// the entries, the buffer is never released and is left to the garbage collector.
 /// </summary>
 internal sealed class BlockBuffer
 {
-    /// <summary>
-    /// The pool keeps few buffers of a size: larger ones cost it memory, of smaller ones a busy log needs more than it keeps.
-    /// </summary>
+    /// <summary>The pool keeps few buffers per size: larger buffers would waste memory, and smaller ones would run out.</summary>
     public const int BytesMax = 1024 * 1024;
 
     private readonly byte[] _bytes;
@@ -19,10 +17,8 @@ internal sealed class BlockBuffer
 
     private BlockBuffer(int bytes) => _bytes = ArrayPool<byte>.Shared.Rent(bytes);
 
-    /// <summary>So many bytes behind the last ones, held once; of another buffer when this one has no room for them.</summary>
-    /// <param name="buffer">Null at first.</param>
-    /// <param name="bytes">In one piece.</param>
-    /// <param name="total">What will be taken in all.</param>
+    /// <summary>Allocates a contiguous range and adds one reference. Starts a new buffer if the given one is null or too full.</summary>
+    /// <param name="total">The total size of all expected allocations.</param>
     public static ArraySegment<byte> Take(ref BlockBuffer? buffer, int bytes, long total)
     {
         if (buffer is null || buffer._bytes.Length - buffer._used < bytes)
@@ -36,7 +32,7 @@ internal sealed class BlockBuffer
         return taken;
     }
 
-    /// <summary>For others who look at it, each of whom lets go once.</summary>
+    /// <summary>Adds references, each of which must be released once.</summary>
     public void Hold(int times) => Interlocked.Add(ref _holds, times);
 
     public void Release()

@@ -13,9 +13,9 @@ internal enum BlockType : byte
 }
 
 /// <summary>
-/// The 64 bytes before a block's entries (docs/formats/log-block.md): magic "WPBK", version, type, payload bytes, entry count, epoch,
-/// segment, first entry, confirmed position when written (W16), CRC32C of the payload, CRC32C of the header. The header's checksum also
-/// covers the log's name and the place in the file, so that a block which lies where it was not put does not verify.
+/// The 64-byte block header (docs/formats/log-block.md): magic "WPBK", version, type, payload size, entry count, epoch, segment, first
+/// entry, confirmed position at write time (W16), payload CRC32C and header CRC32C. The header checksum also covers the log name and the
+/// file offset, which detects misdirected writes.
 /// </summary>
 internal readonly record struct BlockHeader(
     BlockType Type, int PayloadBytes, int EntryCount, long Epoch, long Segment, long FirstEntry, LogPosition Confirmed, uint PayloadCrc)
@@ -51,14 +51,14 @@ internal readonly record struct BlockHeader(
         BinaryPrimitives.WriteUInt32LittleEndian(to[60..], HeaderCrc(to, log, offset));
     }
 
-    /// <summary>The version when a later release wrote this, which keeps magic, version and checksum where they are; else null.</summary>
+    /// <summary>Returns the format version if it is newer than ours. Magic, version and checksum never change offsets.</summary>
     public static int? LaterVersion(ReadOnlySpan<byte> bytes, string log, long offset) =>
         bytes.Length >= Bytes && bytes.StartsWith(Magic) && bytes[4] > Version
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) == HeaderCrc(bytes, log, offset)
             ? bytes[4]
             : null;
 
-    /// <summary>False when these bytes are not a header of this log at this place.</summary>
+    /// <summary>Returns false unless the bytes are a valid header for this log and offset.</summary>
     public static bool TryRead(ReadOnlySpan<byte> from, string log, long offset, out BlockHeader header)
     {
         header = default;

@@ -25,7 +25,7 @@ internal sealed class DecodedBlock
 
     public int Bytes => _payload.Length;
 
-    /// <summary>The entries as they lie, each behind its length.</summary>
+    /// <summary>The length-prefixed entries.</summary>
     public ReadOnlyMemory<byte> Payload => _payload;
 
     public LogEntry this[int index]
@@ -39,14 +39,14 @@ internal sealed class DecodedBlock
         }
     }
 
-    /// <summary>Null when the payload is not what the header says. The block keeps the memory.</summary>
+    /// <summary>Returns null if the payload does not match the header. The payload is not copied.</summary>
     public static DecodedBlock? TryDecode(BlockHeader header, ReadOnlyMemory<byte> payload) =>
         payload.Length == header.PayloadBytes && Crc32C.Of(payload.Span) == header.PayloadCrc ? TryDecodeTrusted(header, payload) : null;
 
-    /// <summary>For bytes that never left memory.</summary>
+    /// <summary>Skips the checksum, for bytes that never left memory.</summary>
     public static DecodedBlock? TryDecodeTrusted(BlockHeader header, ReadOnlyMemory<byte> payload)
     {
-        // The count is checked before it sizes anything.
+        // Validate the count before allocating.
         if ((long)header.EntryCount * BlockHeader.EntryPrefixBytes > payload.Length)
         {
             return null;

@@ -5,12 +5,12 @@ using MiniMilvus.Storage.Checksums;
 namespace MiniMilvus.Woodpecker.Blocks;
 
 /// <summary>
-/// A data block on its way to the backend: the header, and the payload as parts. Small entries are copied together (one part), a large
-/// entry stays where its owner put it. The header has its place before the first part.
+/// A data block ready for a gathering write. Small entries are copied into a shared buffer; large ones stay in the caller's memory as
+/// separate payload parts. Space for the header is reserved before the first part.
 /// </summary>
 internal sealed class EncodedBlock
 {
-    /// <summary>Below this a copy is cheaper than one more buffer of a gathering write.</summary>
+    /// <summary>Below this size, copying an entry is cheaper than adding a buffer to the gathering write.</summary>
     private const int CopiedBytesMax = 4096;
 
     private readonly ArraySegment<byte> _copied;
@@ -25,7 +25,7 @@ internal sealed class EncodedBlock
 
     public long Bytes => BlockHeader.Bytes + Header.PayloadBytes;
 
-    /// <summary>Header and payload are one piece of memory.</summary>
+    /// <summary>Whether header and payload are contiguous.</summary>
     public bool IsOnePiece => Payload.Count == 1;
 
     public static EncodedBlock Encode(
@@ -35,7 +35,7 @@ internal sealed class EncodedBlock
         return Encode(entries, from, count, first, epoch, confirmed, ref alone, 0);
     }
 
-    /// <param name="buffer">Where the block before it lies, and this one will lie behind it; null for the first one.</param>
+    /// <param name="buffer">The previous block's buffer, or null for the first block.</param>
     /// <param name="total"><see cref="MeasureCopies"/> of all blocks that will share buffers.</param>
     public static EncodedBlock Encode(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, LogPosition first, long epoch, LogPosition confirmed,
@@ -72,7 +72,7 @@ internal sealed class EncodedBlock
         return new EncodedBlock(header, parts, copied, buffer!);
     }
 
-    /// <summary>The memory that blocks of these entries take beside the entries that stay where they are.</summary>
+    /// <summary>The buffer space needed for headers, length prefixes and copied entries.</summary>
     public static long MeasureCopies(IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, int blocks)
     {
         var bytes = (long)blocks * BlockHeader.Bytes;
@@ -87,25 +87,24 @@ internal sealed class EncodedBlock
     public static BlockHeader Footer(long segment, long endEntry, long epoch, LogPosition confirmed) =>
         new(BlockType.Footer, 0, 0, epoch, segment, endEntry, confirmed, Crc32C.Finish(Crc32C.Start));
 
-    /// <summary>Writes the header for a place in a file.</summary>
-    /// <returns>It and the first part of the payload, which lies behind it.</returns>
+    /// <summary>Encodes the header for a file offset and returns it together with the first payload part.</summary>
     public ArraySegment<byte> WriteHeader(string log, long offset)
     {
         Header.WriteTo(_copied, log, offset);
         return _copied.Slice(0, BlockHeader.Bytes + Payload[0].Length);
     }
 
-    /// <summary>The memory in which header and copied entries lie, for others who look at it; each lets go once.</summary>
+    /// <summary>Adds references to the block's buffer, each of which must be released once.</summary>
     public BlockBuffer Hold(int times)
     {
         _buffer!.Hold(times);
         return _buffer;
     }
 
-    /// <summary>Gives the buffer back, at most once, when nobody will look at the payload again.</summary>
+    /// <summary>Releases the buffer once the payload is no longer needed. Idempotent.</summary>
     public void Recycle() => Interlocked.Exchange(ref _buffer, null)?.Release();
 
-    /// <summary>The payload in one piece, owned by the caller. What was copied together already is handed over as it is.</summary>
+    /// <summary>Transfers the payload to the caller, copying it only if it is not contiguous.</summary>
     public ReadOnlyMemory<byte> TakePayload()
     {
         if (IsOnePiece)

@@ -24,7 +24,7 @@ internal static class SegmentHeader
         return bytes;
     }
 
-    /// <summary>The version when a later release wrote this, which keeps magic, version and checksum where they are; else null.</summary>
+    /// <summary>Returns the format version if it is newer than ours. Magic, version and checksum never change offsets.</summary>
     public static int? LaterVersion(ReadOnlySpan<byte> bytes, string log) =>
         bytes.Length >= Bytes && bytes.StartsWith(Magic[..^1]) && bytes[7] > Magic[^1]
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) == Crc(bytes, log)

@@ -8,12 +8,16 @@ using MiniMilvus.Woodpecker.Writing;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
+// Log compaction merges a completed segment's many small blocks into a few large objects, its sealed copy:
+//
+//   small blocks --> upload parts --> upload index (W7) --> Completed to Sealed (compare-and-set, W8)
+//                --> grace period --> delete the small blocks ("sweep") --> mark the segment as swept
+//
+// Every step is idempotent, so the next owner can resume after a crash at any point.
+
 /// <summary>
-/// The one worker of a process: seals the finished segments of the logs that are written here, one at a time, and later clears away what
-/// they were made of. Woken by the end of a segment and by its own appointments; idle it does nothing. A log that this process has fenced
-/// and cannot open is compacted too, because its log stores may be full. Each step may be repeated, and a crash between any two leaves what
-/// the next owner goes on from:
-/// parts, index (W7), Completed → Sealed by compare-and-set (W8), grace, small blocks deleted, "swept" noted.
+/// Seals the completed segments of this process's logs, one at a time. It sleeps until a segment ends or a timer is due. Logs that were
+/// fenced here but failed to open are compacted too, because their log stores may be full.
 /// </summary>
 internal sealed class CompactionLoop : IAsyncDisposable
 {
@@ -45,7 +49,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         metadata.SegmentEnded = Schedule;
     }
 
-    /// <summary>Null where segments have no other form than the one they are written in.</summary>
+    /// <summary>Returns null if the backend does not compact.</summary>
     public static CompactionLoop? TryCreate(
         ILogBackend backend, LogMetadata metadata, LocalLogs logs, WoodpeckerOptions options, TimeProvider time) =>
         backend.Sealer is { } sealer ? new CompactionLoop(sealer, metadata, logs, options, time) : null;
@@ -63,10 +67,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// What was found damaged of a log is looked at again; to be said before the log is opened, after which it may be found again at any
-    /// time.
-    /// </summary>
+    /// <summary>Clears the log's damage reports so that its segments are retried. Call it before compaction sees the new writer.</summary>
     public void Opening(string log)
     {
         lock (_lock)
@@ -79,14 +80,14 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>A log was opened here, or a segment of it has ended: look at it.</summary>
+    /// <summary>Called when a log is opened or one of its segments ends.</summary>
     public void Schedule(string log)
     {
         _loop.Start();
         _schedule.Schedule(log);
     }
 
-    /// <summary>A log was fenced here, and then it could not be opened.</summary>
+    /// <summary>Called when this process fenced a log but failed to open it.</summary>
     public void ScheduleUnopened(string log)
     {
         lock (_lock)
@@ -97,9 +98,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         Schedule(log);
     }
 
-    /// <summary>
-    /// The log is being deleted and its writer has stopped: waits for what is under way, which ends by dropping what it wrote.
-    /// </summary>
+    /// <summary>Waits for a running compaction of a deleted log to discard its output. The writer must have stopped.</summary>
     public Task LeaveAsync(string log, CancellationToken ct)
     {
         lock (_lock)
@@ -116,7 +115,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
 
     private async Task RunAsync(CancellationToken ct)
     {
-        await Task.Yield(); // whoever opened the log does not wait for its old segments
+        await Task.Yield(); // Do not run on the thread that is opening the log.
         try
         {
             while (true)
@@ -142,7 +141,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // A fault of ours: it stays visible, and nothing more is compacted here. The log itself is whole in either form.
+            // A bug: report it and stop compacting. The log stays intact whether or not its segments are sealed.
             lock (_lock)
             {
                 _stopped = $"compaction stopped: {e.Message}";
@@ -172,12 +171,12 @@ internal sealed class CompactionLoop : IAsyncDisposable
             {
                 try
                 {
-                    // No other try has this name: the term is ours alone, the revision this life of the log's alone.
+                    // The name is unique: the term identifies this writer, and the revision this incarnation of the log.
                     await SealAsync(log, segment, term, $"{term.Value}-{revision}", isPaced: segment.Replicas is null || atStores == 1, ct);
                 }
                 catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable && failed is null)
                 {
-                    failed = e; // one segment does not hold up the others; a second one says that it is the store
+                    failed = e; // Continue past one failed segment. A second failure suggests that the store is down.
                 }
             }
         }
@@ -188,18 +187,13 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
     }
 
-    /// <param name="log">Its name.</param>
-    /// <param name="segment">To be sealed.</param>
-    /// <param name="term">Of ours.</param>
-    /// <param name="name">Of the sealed form.</param>
-    /// <param name="isPaced">False where segments pile up at log stores, which would be full some day.</param>
-    /// <param name="ct">Gives it up.</param>
+    /// <param name="isPaced">False lifts the rate limit, so that a backlog does not fill the log stores.</param>
     private async ValueTask SealAsync(string log, LogSegmentRecord segment, Term term, string name, bool isPaced, CancellationToken ct)
     {
         try
         {
             await _sealer.WriteAsync(log, segment, term, name, isPaced, ct);
-            term = await FindTermAsync(log, ct) ?? term; // a log that does not open is tried in a new term every few seconds
+            term = await FindTermAsync(log, ct) ?? term; // A log that fails to open gets a new term every few seconds.
             var sealedNow = await _metadata.SealSegmentAsync(log, term, segment.Number, name, ct);
             if (sealedNow?.SealedAs == name)
             {
@@ -208,7 +202,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
             }
             else
             {
-                await _sealer.DropAsync(log, segment.Number, name, ct); // truncated, or sealed by another: not a takeover (W8)
+                await _sealer.DropAsync(log, segment.Number, name, ct); // A truncation or another seal won; not a takeover (W8).
             }
 
             if (sealedNow is { State: LogSegmentState.Sealed, IsSwept: false })
@@ -222,15 +216,13 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// What the blocks said counts only while they are the segment: they may have been truncated, or sealed and swept, meanwhile.
-    /// </summary>
+    /// <summary>Cleans up after a failed seal. Corruption is ignored if the segment has since been truncated or sealed.</summary>
     private async ValueTask GiveUpAsync(string log, LogSegmentRecord segment, string name, MiniMilvusException why, CancellationToken ct)
     {
         var now = (await _metadata.FindSegmentAsync(log, segment.Number, ct))?.Record;
         if (now?.State != LogSegmentState.Completed && now?.SealedAs != name)
         {
-            // Our own step to Sealed cannot come any more, not even one whose reply was lost: what it compares has changed.
+            // The record has changed, so even a delayed compare-and-set of ours can no longer succeed.
             await _sealer.DropAsync(log, segment.Number, name, ct);
         }
 
@@ -253,7 +245,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
                 is not { Record: { State: LogSegmentState.Sealed, IsSwept: false, SealedAs: { } name } })
         {
             _logs.Swept(log, segment);
-            return; // the next owner's, or the collector's, or done
+            return; // Already swept, or left to the next owner or the garbage collector.
         }
 
         if (_logs.IsReadInBlocks(log, segment))
@@ -268,7 +260,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         _logs.Swept(log, segment);
     }
 
-    /// <summary>A failure that may pass is tried again, later each time.</summary>
+    /// <summary>Retries transient failures with backoff.</summary>
     private async ValueTask TrySealAsync(string log, CancellationToken ct)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -332,7 +324,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>The term in which this process compacts a log; null: it does not.</summary>
+    /// <summary>The term in which this process compacts the log, or null if it does not own the log.</summary>
     private async ValueTask<Term?> FindTermAsync(string log, CancellationToken ct)
     {
         if (WriterOf(log) is { } writer)

@@ -3,7 +3,7 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>What compaction has done and cost in this process; for <c>/metrics</c>, and for who asks here.</summary>
+/// <summary>Compaction counters of this process, for <c>/metrics</c> and the status report.</summary>
 internal sealed class CompactionMetrics : IDisposable
 {
     private readonly Meter _meter = new("MiniMilvus.Woodpecker");
@@ -16,8 +16,7 @@ internal sealed class CompactionMetrics : IDisposable
     private ObjectRequestTotals _totals;
     private long _sealedCount, _sweptCount, _failureCount;
 
-    /// <param name="state">Damaged segments, segments whose small blocks wait to be deleted, and whether the loop has stopped for
-    /// good.</param>
+    /// <param name="state">Returns the counts of damaged and unswept segments, and whether the loop has stopped.</param>
     public CompactionMetrics(Func<(int Damaged, int Waiting, bool IsStopped)> state)
     {
         _segments = _meter.CreateCounter<long>("woodpecker_compaction_segments", "segments", "Log segments sealed");

@@ -3,14 +3,12 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>A sealed segment whose small blocks are to go when the delay has passed.</summary>
-/// <param name="Grace">For readers elsewhere.</param>
-/// <param name="IsTaken">It is being done; it counts until it is.</param>
+/// <summary>A scheduled deletion of a sealed segment's original blocks.</summary>
+/// <param name="Grace">The grace period for remote readers.</param>
+/// <param name="IsTaken">The sweep is running; it still counts as pending.</param>
 internal sealed record PlannedSweep(string Log, long Segment, long Since, TimeSpan Delay, TimeSpan Grace, bool IsTaken = false);
 
-/// <summary>
-/// What the loop has to do, and when: logs that something was heard of, tries again after a failure, sweeps after their grace.
-/// </summary>
+/// <summary>The compaction loop's work queue: changed logs, retries, and sweeps that wait for their grace period.</summary>
 internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider time)
 {
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMinutes(1);
@@ -20,7 +18,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
     private readonly Dictionary<(string Log, long Segment), PlannedSweep> _sweeps = [];
     private readonly Dictionary<string, Retry> _retries = new(StringComparer.Ordinal);
 
-    /// <summary>Completes at the next thing heard; take it before looking.</summary>
+    /// <summary>Completes at the next change. Get it before checking the state, to avoid a lost wakeup.</summary>
     public Task Changed => _changed.Next;
 
     public int SweepsPlanned
@@ -53,7 +51,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    /// <summary>It could not be done: a reader stands there, or the store failed.</summary>
+    /// <summary>Postpones a sweep because a reader still uses the blocks or the store failed.</summary>
     public void Reschedule(PlannedSweep sweep)
     {
         var delay = sweep.Grace > options.CompactionRetryDelay ? sweep.Grace : options.CompactionRetryDelay;
@@ -63,7 +61,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    /// <summary>It has been tried, and is over unless it was planned again.</summary>
+    /// <summary>Removes an attempted sweep unless it was rescheduled.</summary>
     public void Tried(PlannedSweep sweep)
     {
         lock (_lock)
@@ -75,7 +73,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    /// <summary>Later each time in a row.</summary>
+    /// <summary>Schedules a retry with exponential backoff.</summary>
     public void TryAgain(string log)
     {
         lock (_lock)
@@ -120,7 +118,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    /// <summary>Until something is heard after <paramref name="changed"/> was taken, or the next appointment.</summary>
+    /// <summary>Waits until <paramref name="changed"/> completes or a retry or sweep is due.</summary>
     public async Task WaitForWorkAsync(Task changed, CancellationToken ct)
     {
         if (Next() is not { } next)
@@ -132,7 +130,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         if (next > TimeSpan.Zero)
         {
             using var enough = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            // a timer cuts the rest off, and would be asked again at once
+            // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
             var whole = TimeSpan.FromMilliseconds(Math.Ceiling(next.TotalMilliseconds));
             await Task.WhenAny(changed, Task.Delay(whole, time, enough.Token));
             enough.Cancel();
@@ -151,8 +149,6 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    /// <param name="Since">When it was planned.</param>
-    /// <param name="Delay">From then.</param>
-    /// <param name="IsTaken">It is being tried; the delay is kept in case it fails again.</param>
+    /// <param name="IsTaken">The retry is running. Its delay is kept for the next backoff.</param>
     private sealed record Retry(long Since, TimeSpan Delay, bool IsTaken);
 }

@@ -2,16 +2,15 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>What compaction has done in this process, and what keeps it.</summary>
+/// <summary>The progress and errors of log compaction in this process.</summary>
 /// <param name="Sealed">Segments sealed.</param>
 /// <param name="Swept">Sealed segments whose small blocks were deleted.</param>
-/// <param name="Waiting">Sealed segments whose small blocks are still there: the grace has not passed, or a reader stands in them.</param>
-/// <param name="Failures">Tries that ended in an error.</param>
-/// <param name="LastFailure">What the last of them said; null when a later try of the same log came through, or there was none.</param>
-/// <param name="Damaged">Segments that are not sealed because something in them is damaged; this stays until the log is opened
-/// again.</param>
-/// <param name="Stopped">Why compaction has stopped for good in this process; null when it has not.</param>
-/// <param name="Requests">Its requests to the store, failed ones too.</param>
+/// <param name="Waiting">Sealed segments whose small blocks remain because of the grace period or an active reader.</param>
+/// <param name="Failures">Failed attempts.</param>
+/// <param name="LastFailure">The error of a step that has not succeeded since; null if there is none.</param>
+/// <param name="Damaged">Segments that cannot be sealed because they are corrupt. Cleared when the log is reopened.</param>
+/// <param name="Stopped">Why compaction stopped permanently in this process; null while it runs.</param>
+/// <param name="Requests">Object store requests, including failed ones.</param>
 public sealed record CompactionStatus(
     long Sealed, long Swept, int Waiting, long Failures, string? LastFailure, IReadOnlyList<string> Damaged, string? Stopped,
     ObjectRequestTotals Requests);

@@ -4,7 +4,7 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>The store as compaction uses it: its requests are counted as its own, beside the log's count.</summary>
+/// <summary>Counts compaction's object store requests separately. They also count toward the log's totals.</summary>
 internal sealed class CompactionStore(IObjectStore inner, CompactionMetrics metrics) : IObjectStore
 {
     public async ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct)

@@ -3,27 +3,22 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>Makes the sealed form of a segment and clears away what it was made of. What is decided, and when, is the loop's.</summary>
+/// <summary>The I/O of log compaction. <see cref="CompactionLoop"/> schedules it and updates the metadata.</summary>
 internal interface ISegmentSealer
 {
-    /// <summary>Whether a finished segment takes another form at all.</summary>
+    /// <summary>Whether a completed segment should be compacted.</summary>
     bool Seals(LogSegmentRecord segment) => true;
 
     /// <summary>
-    /// Writes the whole form under a name of its own; when it returns all of 0..last is durable there, footer last (W7). May be done again.
-    /// Errors: Corrupted when a block of the segment is missing or does not verify, Unavailable.
+    /// Durably writes a sealed copy of the whole segment under a unique name, index last (W7). Idempotent. Throws Unavailable, or Corrupted
+    /// if a block is missing or invalid.
     /// </summary>
-    /// <param name="log">Its name.</param>
-    /// <param name="completed">The segment.</param>
-    /// <param name="epoch">Of who seals.</param>
-    /// <param name="name">Of the form.</param>
-    /// <param name="isPaced">Stays below the rate that is set for it.</param>
-    /// <param name="ct">Gives it up.</param>
+    /// <param name="isPaced">Whether the compaction rate limit applies.</param>
     ValueTask WriteAsync(string log, LogSegmentRecord completed, Term epoch, string name, bool isPaced, CancellationToken ct);
 
-    /// <summary>Deletes everything of the segment but that form. May be done again.</summary>
+    /// <summary>Deletes all of the segment's data except the named sealed copy. Idempotent.</summary>
     ValueTask SweepAsync(string log, long segment, string name, CancellationToken ct);
 
-    /// <summary>Deletes a form that is not to be.</summary>
+    /// <summary>Deletes an abandoned sealed copy.</summary>
     ValueTask DropAsync(string log, long segment, string name, CancellationToken ct);
 }

@@ -7,13 +7,14 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>
-/// Where a merged block lies. <paramref name="Place"/>, what its header's checksum covers, is its offset in all parts one behind the other.
+/// The location of a merged block. <paramref name="Place"/> is its offset in the concatenation of all parts, which the header checksum
+/// covers.
 /// </summary>
 internal readonly record struct SealedBlock(long FirstEntry, long EndEntry, int Part, int Offset, int Bytes, uint PayloadCrc, long Place);
 
 /// <summary>
-/// The footer of a sealed segment, an object of its own that is put last (W7): what the segment holds, and where each block lies
-/// (docs/formats/log-sealed.md). A segment without entries has one too, and no parts.
+/// The block index and footer of a sealed segment (docs/formats/log-sealed.md), stored as a separate object and written last (W7). An empty
+/// segment has an index but no parts.
 /// </summary>
 internal sealed class SealedIndex
 {
@@ -34,19 +35,19 @@ internal sealed class SealedIndex
 
     public long Segment { get; }
 
-    /// <summary>Of the writer whose process sealed it.</summary>
+    /// <summary>The epoch in which the segment was sealed.</summary>
     public long Epoch { get; }
 
     public long Entries { get; }
 
     public int Parts { get; }
 
-    /// <summary>Of all parts.</summary>
+    /// <summary>The total size of all parts.</summary>
     public long Bytes { get; }
 
     public IReadOnlyList<SealedBlock> Blocks { get; }
 
-    /// <summary>The number of the block that holds the entry; of blocks when it lies behind the last.</summary>
+    /// <summary>Returns the number of the block that holds the entry, or the block count if the entry is past the end.</summary>
     public int Find(long entry)
     {
         var (low, high) = (0, Blocks.Count);
@@ -85,7 +86,7 @@ internal sealed class SealedIndex
         return bytes;
     }
 
-    /// <summary>Corrupted, saying what was expected and found at <paramref name="where"/>.</summary>
+    /// <summary>Throws Corrupted, naming <paramref name="where"/>, if the index is invalid.</summary>
     public static SealedIndex Decode(ReadOnlySpan<byte> bytes, string log, long segment, string where)
     {
         Require(bytes.Length >= HeaderBytes + ChecksumBytes && bytes.StartsWith(Magic), where, "a sealed segment index",

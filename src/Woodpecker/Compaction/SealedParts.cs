@@ -4,12 +4,12 @@ using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>A part that is full, on its way to be an object.</summary>
+/// <summary>A finished part, ready for upload.</summary>
 internal readonly record struct SealedPart(int Number, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
-/// Merges small blocks into larger ones and those into parts. The payload of a merged block is those of its blocks one behind the other;
-/// the bytes of an entry are carried over as they are. What comes out depends on the blocks and the two sizes alone.
+/// Merges small blocks by concatenating their payloads, and packs the merged blocks into parts. The output depends only on the input blocks
+/// and the two size limits.
 /// </summary>
 internal sealed class SealedParts(string log, LogPosition end, int blockBytes, int partBytes)
 {
@@ -22,7 +22,7 @@ internal sealed class SealedParts(string log, LogPosition end, int blockBytes, i
 
     public IReadOnlyList<SealedBlock> Blocks => _blocks;
 
-    /// <summary>Takes the next block; returns the part before it when it does not fit in.</summary>
+    /// <summary>Adds a block. If it starts a new part, returns the finished one.</summary>
     public SealedPart? Add(DecodedBlock block)
     {
         SealedPart? full = null;

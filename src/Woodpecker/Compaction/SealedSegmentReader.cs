@@ -7,8 +7,8 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>
-/// Reads a sealed segment: the index says where to begin and how much follows, so ranges of the parts are got many at once, and none for
-/// nothing. The segment has ended: what is absent or does not verify is damage, never "not yet" (W10).
+/// Reads a sealed segment. The index gives the exact byte ranges, so they are fetched concurrently without wasted requests. The segment is
+/// immutable, so missing or invalid data is corruption, never "not yet" (W10).
 /// </summary>
 internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
 {
@@ -66,7 +66,7 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
 
         if (TryDecode(_index, _log, number, _bytes, _ranges[_range].First) is not { } block)
         {
-            _range = -1; // a later look is a fresh one
+            _range = -1; // Fetch the range again on the next read.
             return new(BlockReadKind.Bad, default, null, where);
         }
 
@@ -78,7 +78,9 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
 
     public ValueTask DisposeAsync() => _prefetch.DisposeAsync();
 
-    /// <summary>A block out of bytes that begin with another block of the same part; null when it is not what the index says.</summary>
+    /// <summary>
+    /// Decodes a block from a range that starts at block <paramref name="firstInBytes"/>. Returns null if it does not match the index.
+    /// </summary>
     public static DecodedBlock? TryDecode(SealedIndex index, string log, int number, ReadOnlyMemory<byte> bytes, int firstInBytes)
     {
         var expected = index.Blocks[number];
@@ -102,7 +104,7 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
     {
         if (unit >= _ranges.Count)
         {
-            return default; // a guess: there is no more, and nobody is asked
+            return default; // A probe past the end needs no request.
         }
 
         var (key, offset, bytes) = Place(unit);

@@ -10,13 +10,13 @@ using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
 namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>
-/// Small blocks in, large parts and an index out. Each block is verified as it is read, and one that is missing or damaged ends the work:
-/// it is reported and never sealed over. Holds the parts on their way, one being filled, and a few blocks.
+/// Rewrites a segment's small blocks as large parts and an index. A missing or corrupt block aborts the compaction with an error. Memory
+/// use is limited to the parts being uploaded, the part being filled and a few blocks.
 /// </summary>
 internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions options, TimeProvider time,
     Func<BlockObjects, string, LogSegmentRecord, ISegmentReader> openBlocks) : ISegmentSealer
 {
-    /// <summary>Of a merged block: what a reader must take and verify to get at one entry.</summary>
+    /// <summary>The size of a merged block, which a reader must fetch and verify to read one entry.</summary>
     private const int BlockBytes = 1024 * 1024;
     private readonly BlockObjects _objects = new(store, options, time);
 
@@ -63,11 +63,11 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
             foreach (var put in puts)
             {
                 await Task.WhenAny(put);
-                _ = put.Exception; // the first failure is the answer
+                _ = put.Exception; // Only the first failure is reported.
             }
         }
 
-        // Last: who finds it finds all that it names (W7).
+        // Write the index last, so that its presence implies that all parts exist (W7).
         var index = new SealedIndex(completed.Number, epoch.Value, parts.Blocks);
         await _objects.PutAsync(LogObjectKeys.SealedIndex(log, completed.Number, name), new ReadOnlySequence<byte>(index.Encode(log)), ct);
 
@@ -111,7 +111,7 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
         }
     }
 
-    /// <summary>The rest that keeps it below its rate, whatever the store can do.</summary>
+    /// <summary>Sleeps to enforce the compaction rate limit.</summary>
     private Task PaceAsync(long bytes, CancellationToken ct) =>
         options.CompactionBytesPerSecondMax > 0
             ? Task.Delay(TimeSpan.FromSeconds((double)bytes / options.CompactionBytesPerSecondMax), time, ct)

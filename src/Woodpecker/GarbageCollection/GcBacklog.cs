@@ -1,19 +1,17 @@
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
-/// <summary>
-/// What is truncated and not collected, as this process knows it of the logs that it owns or truncates, and when each is to be looked at.
-/// </summary>
+/// <summary>Tracks the uncollected segments of the logs that this process owns or truncates, and when each log is due.</summary>
 internal sealed class GcBacklog(TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, State> _logs = new(StringComparer.Ordinal);
 
     /// <summary>Sums over all logs.</summary>
-    /// <param name="Oldest">Age of the truncation that waits longest; zero when none does.</param>
-    /// <param name="Failed">Logs whose newest visit failed.</param>
+    /// <param name="Oldest">The age of the oldest pending truncation, or zero.</param>
+    /// <param name="Failed">Logs whose last pass failed.</param>
     public readonly record struct Totals(long Segments, long Bytes, TimeSpan Oldest, int Failed);
 
-    /// <summary>There is something to look at, at once.</summary>
+    /// <summary>Makes the log due immediately.</summary>
     public void Schedule(string log)
     {
         lock (_lock)
@@ -27,7 +25,6 @@ internal sealed class GcBacklog(TimeProvider time)
         }
     }
 
-    /// <summary>A log that the caller has no business with any more.</summary>
     public void Forget(string log)
     {
         lock (_lock)
@@ -36,14 +33,14 @@ internal sealed class GcBacklog(TimeProvider time)
         }
     }
 
-    /// <summary>A log to look at.</summary>
-    /// <param name="In">How long from now; not positive when it is due.</param>
-    /// <param name="ScheduleCount">How often it was heard of before.</param>
-    /// <param name="Known">Bytes of its segments that have been measured.</param>
-    /// <param name="Sweeps">Orphans are to be looked for: at the first visit, and after one that collected.</param>
+    /// <summary>One garbage collection pass over a log.</summary>
+    /// <param name="In">The time until the pass is due; zero or negative if it is due now.</param>
+    /// <param name="ScheduleCount">Detects whether the log is scheduled again during the pass.</param>
+    /// <param name="Known">Segment sizes cached from earlier passes.</param>
+    /// <param name="Sweeps">Whether to scan for orphans: on the first pass, and after a pass that deleted something.</param>
     public sealed record Visit(string Log, TimeSpan In, long ScheduleCount, IReadOnlyDictionary<long, long> Known, bool Sweeps);
 
-    /// <summary>The log to look at first; null when there is none.</summary>
+    /// <summary>The pass that is due first, or null if there is none.</summary>
     public Visit? Next()
     {
         lock (_lock)
@@ -64,7 +61,7 @@ internal sealed class GcBacklog(TimeProvider time)
         }
     }
 
-    /// <summary>A visit came to its end. News that came while it ran are looked at again.</summary>
+    /// <summary>Records a finished pass. A log that was scheduled again in the meantime stays due.</summary>
     public void Visited(Visit visit, GcResult result)
     {
         lock (_lock)
@@ -91,7 +88,7 @@ internal sealed class GcBacklog(TimeProvider time)
         }
     }
 
-    /// <summary>A visit failed: later again, ever more rarely up to a bound. True when it is the first failure in a row.</summary>
+    /// <summary>Schedules a retry with capped exponential backoff. Returns true for the first of consecutive failures.</summary>
     public bool Failed(string log, Exception why, TimeSpan retry)
     {
         lock (_lock)

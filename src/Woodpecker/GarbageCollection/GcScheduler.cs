@@ -8,13 +8,12 @@ using MiniMilvus.Woodpecker.Reading;
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
 /// <summary>
-/// The garbage collector of a process that owns logs: one loop, one log at a time, one segment at a time with a pause behind each. It
-/// sleeps until a truncation is past its retention time and does nothing at all while nothing is truncated. What it decides stands in
-/// <see cref="SegmentGarbageCollector"/>; here is only when. A visit that fails is tried again, ever more rarely; the log is told once.
+/// Runs <see cref="SegmentGarbageCollector"/> in the background, one segment at a time, with a pause after each. It sleeps until the
+/// retention time of a truncated segment expires. Failed passes are retried with backoff and logged once.
 /// </summary>
 internal sealed class GcScheduler : IAsyncDisposable
 {
-    /// <summary>A timer's reach; it looks again then.</summary>
+    /// <summary>Keeps delays within the range of a timer.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
     private readonly SegmentGarbageCollector _garbageCollector;
@@ -41,10 +40,9 @@ internal sealed class GcScheduler : IAsyncDisposable
 
     public GcBacklog.Totals Backlog => _backlog.Sum();
 
-    /// <summary>With the first log that this process owns.</summary>
     public void Start() => _loop.Start();
 
-    /// <summary>Something of this log is truncated, or may be.</summary>
+    /// <summary>Called when the log may have truncated segments.</summary>
     public void Schedule(string log)
     {
         _backlog.Schedule(log);
@@ -53,7 +51,7 @@ internal sealed class GcScheduler : IAsyncDisposable
 
     public void Forget(string log) => _backlog.Forget(log);
 
-    /// <summary>Visits one log until nothing of it is due.</summary>
+    /// <summary>Runs passes over one log until no work is due.</summary>
     public async ValueTask CollectAsync(string log, CancellationToken ct)
     {
         while (await VisitTurnAsync(
@@ -95,13 +93,13 @@ internal sealed class GcScheduler : IAsyncDisposable
         }
         catch (Exception) when (ct.IsCancellationRequested)
         {
-            return; // closed in the middle of a step: the next start goes on
+            return; // Shutdown. The next start resumes the work.
         }
     }
 
     private async Task WaitAsync(TimeSpan atMost, Task changed, CancellationToken ct)
     {
-        // Whole milliseconds, upwards, because a timer knows no less: a wait of none would look again at once, and again.
+        // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
         atMost = atMost < WaitMax ? TimeSpan.FromMilliseconds(Math.Ceiling(atMost.TotalMilliseconds)) : WaitMax;
         using var waited = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await Task.WhenAny(Task.Delay(atMost, _time, waited.Token), changed);
@@ -109,7 +107,7 @@ internal sealed class GcScheduler : IAsyncDisposable
         ct.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Deletions that a crash cut short: nobody but the collector will hear of them.</summary>
+    /// <summary>Resumes log deletions that a crash interrupted.</summary>
     private async Task ScheduleDeletedLogsAsync(CancellationToken ct)
     {
         while (true)
@@ -128,7 +126,7 @@ internal sealed class GcScheduler : IAsyncDisposable
                 Log.DeletedNotListed(_logger, e);
                 if (e.Kind == ErrorKind.Corrupted)
                 {
-                    return; // a record of some log does not read: that is told wherever it is needed; the next start looks again
+                    return; // Users of the corrupt record report it. The next start scans again.
                 }
             }
 
@@ -147,7 +145,7 @@ internal sealed class GcScheduler : IAsyncDisposable
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            // Whatever it was, the log's data stays, which is safe; the backlog's age and the failed logs are in the metrics.
+            // Any failure leaves the data in place, which is safe. The metrics show the backlog's age and the failed logs.
             _metrics.Failed();
             if (_backlog.Failed(log, e, _options.CollectionRetryInterval))
             {
@@ -156,11 +154,11 @@ internal sealed class GcScheduler : IAsyncDisposable
         }
     }
 
-    /// <summary>The result; null when the log is gone now.</summary>
+    /// <summary>Returns null if the log no longer exists.</summary>
     private async Task<GcResult?> VisitTurnAsync(GcBacklog.Visit visit, CancellationToken ct)
     {
         var log = visit.Log;
-        using var turn = await _logs.EnterAsync(log, ct); // not beside an open, a truncation or a deletion here
+        using var turn = await _logs.EnterAsync(log, ct); // Excludes a concurrent local open, truncation or deletion.
         if (await _metadata.FindLogAsync(log, ct) is not { } found)
         {
             _backlog.Forget(log);

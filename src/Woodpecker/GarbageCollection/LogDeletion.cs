@@ -4,9 +4,8 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
 /// <summary>
-/// The end of a log that is marked as deleted, by whoever comes to it first: its deleter, the next who creates its name, the collector
-/// after a crash. Bytes first, then the segments' records, the log's own last, so that it can be begun again at every step. No retention:
-/// who deletes a log gives its readers up.
+/// Removes a log that is marked as deleted. It is run by the delete, by a create of the same name, or by the garbage collector after a
+/// crash. Data goes first, then segment records, then the log record, so it can restart after any step. Retention and readers are ignored.
 /// </summary>
 internal sealed class LogDeletion(ILogBackend backend, LogMetadata metadata)
 {

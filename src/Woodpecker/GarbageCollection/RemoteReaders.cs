@@ -3,15 +3,15 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
 /// <summary>
-/// What processes elsewhere read, as their leases tell (W12). A lease has run out when it was seen twice, a lease's life apart, and nobody
-/// had written it in between: only this process's own steady clock counts, so no two clocks need to agree.
+/// Tracks the leases of readers in other processes (W12). A lease expires when its revision stays unchanged for a full lease period. Only
+/// the local monotonic clock is used, so clocks need not be synchronized.
 /// </summary>
 internal sealed class RemoteReaders(LogMetadata metadata, WoodpeckerOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Dictionary<string, (long ModRevision, long SeenAt)>> _seen = new(StringComparer.Ordinal);
 
-    /// <summary>The oldest segment of the log that a living one needs.</summary>
+    /// <summary>Returns the oldest segment under a live lease, and removes expired leases.</summary>
     public async ValueTask<long> OldestAsync(string log, CancellationToken ct)
     {
         var oldest = long.MaxValue;

@@ -9,19 +9,23 @@ namespace MiniMilvus.Woodpecker.GarbageCollection;
 internal readonly record struct KeptSegment(long Number, DateTimeOffset TruncatedAt, long Bytes);
 
 /// <param name="Left">Truncated segments that stay for now, oldest first.</param>
-/// <param name="DueIn">When to look again; null when nothing is left to look at.</param>
-/// <param name="Collected">The truncated segment that went.</param>
-/// <param name="Bytes">What went with it, or with an orphan.</param>
+/// <param name="DueIn">The delay until the next pass; null if no work remains.</param>
+/// <param name="Collected">The truncated segment that was deleted.</param>
+/// <param name="Bytes">The size of the deleted segment or orphan.</param>
 internal sealed record GcResult(IReadOnlyList<KeptSegment> Left, TimeSpan? DueIn, long? Collected, long Bytes, bool IsOrphan)
 {
     public bool IsProductive => Collected is not null || IsOrphan;
 }
 
+// Truncation only updates the metadata. A segment is deleted later, once it is entirely below the truncation point, below every live
+// reader, and past the retention time (W12):
+//
+//   | segment 3 | segment 4 | segment 5 | segment 6 |
+//     deletable    ^ reader     ^ truncation point
+
 /// <summary>
-/// What of one log may go, and in which order (W12): whole segments below the truncation point, below every live reader, and past the
-/// retention time; the oldest first, its bytes before its record, so that a crash in between leaves a record that says what to do again.
-/// Then what has bytes and no record: below the truncation point and below every record it is proven garbage, for numbers only rise;
-/// anything else is kept.
+/// Deletes truncated segments, oldest first. Data is deleted before its record, so a crash in between only repeats the step. Data without a
+/// record (an orphan) is deleted only if it is below both the truncation point and every recorded segment.
 /// </summary>
 internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata metadata,
     Func<string, CancellationToken, ValueTask<long>> oldestReader, WoodpeckerOptions options, TimeProvider time)
@@ -29,7 +33,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
     private readonly TruncationAges _ages = new(time);
 
     /// <summary>
-    /// Marks what lies whole below the truncation point; the newest record stays whatever happens: it carries the numbering on.
+    /// Marks the segments that are entirely below the truncation point, except the newest, which preserves the numbering.
     /// </summary>
     public async ValueTask<ImmutableArray<LogSegmentRecord>> MarkAsync(
         string log, LogPosition truncated, ImmutableArray<Versioned<LogSegmentRecord>> segments, CancellationToken ct)
@@ -54,9 +58,9 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         return marked.ToImmutable();
     }
 
-    /// <summary>One visit, in which at most one segment goes, an orphan or a truncated one. The caller has the log's turn.</summary>
-    /// <param name="known">Bytes of segments that an earlier visit has measured.</param>
-    /// <param name="sweeps">Look for orphans too.</param>
+    /// <summary>Deletes at most one orphan or truncated segment. The caller must hold the log's gate.</summary>
+    /// <param name="known">Segment sizes cached from earlier passes.</param>
+    /// <param name="sweeps">Whether to scan for orphans too.</param>
     public async ValueTask<GcResult> CollectAsync(string log, IReadOnlyDictionary<long, long> known, bool sweeps, CancellationToken ct)
     {
         var truncated = (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil;
@@ -75,7 +79,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
             return new([], null, null, 0, false);
         }
 
-        // Readers are asked after the truncation point: one that is not heard of here has itself seen a point at least as high.
+        // Check readers after reading the truncation point: a reader missed here has seen a point at least as high.
         var oldest = marked[0];
         var rest = options.RetentionTime - _ages.OfOldest(log, marked);
         if (rest > TimeSpan.Zero || await oldestReader(log, ct) <= oldest.Number)
@@ -93,8 +97,8 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
     }
 
     /// <summary>
-    /// Proven: its record was listed before its bytes were, and is not there; records go only when collected, and a number below the first
-    /// that has one is never given again. A missing record above the truncation point is lost metadata, and no proof of anything (W11).
+    /// Finds data that is provably garbage: records are listed before data, only collection removes them, and segment numbers are never
+    /// reused. A missing record above the truncation point means lost metadata, so that data is kept (W11).
     /// </summary>
     private async ValueTask<long?> FindOrphanAsync(
         string log, LogPosition truncated, ImmutableArray<Versioned<LogSegmentRecord>> segments, CancellationToken ct)

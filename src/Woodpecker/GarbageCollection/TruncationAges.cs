@@ -3,17 +3,16 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
 /// <summary>
-/// How long ago segments were truncated, for the retention time (W12). The wall clock, which their records have, is read once for each
-/// segment, when it is first looked at; from then on this process's steady clock counts. So a clock that jumps ahead shortens no retention,
-/// and one that is set back prolongs none: a mark that lies in the future is new.
+/// Measures the time since segments were truncated, for retention (W12). The wall clock is read once per segment and the monotonic clock
+/// after that, so later clock jumps do not affect retention. A timestamp in the future counts as age zero.
 /// </summary>
 internal sealed class TruncationAges(TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Dictionary<Mark, FirstLook>> _seen = new(StringComparer.Ordinal);
 
-    /// <summary>The age of the oldest, which is the first.</summary>
-    /// <param name="marked">Every truncated segment of the log; what is not among them is forgotten.</param>
+    /// <summary>The age of the lowest-numbered segment.</summary>
+    /// <param name="marked">All truncated segments of the log. Any others are dropped from the cache.</param>
     public TimeSpan OfOldest(string log, IReadOnlyCollection<LogSegmentRecord> marked)
     {
         lock (_lock)

@@ -4,21 +4,21 @@ using MiniMilvus.Storage.Disk;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// A file as far as its disk can read it. What lies in bad sectors reads as bytes that verify nowhere, and is not read again: a disk may
-/// take seconds to give up.
+/// Reads a file that may have bad sectors. Unreadable pages are returned as filler bytes that fail validation. They are not read again,
+/// because each failed read may take seconds.
 /// </summary>
 /// <param name="file">Null when the disk cannot even open it.</param>
-/// <param name="isRemote">Over a network the same error may mean a server that is away, so it is thrown.</param>
+/// <param name="isRemote">On a network file system, errors are rethrown, because they may only mean an outage.</param>
 internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
 {
-    private const int PageBytes = 4096; // what an operating system reads at least
-    private const byte Filling = 0xff; // zeros would mean that nothing was written there
+    private const int PageBytes = 4096; // The operating system's smallest read.
+    private const byte Filling = 0xff; // Zeros would look like unwritten space.
     private readonly Lock _lock = new();
     private readonly SortedSet<long> _badPages = [];
 
     public long Length => file?.Length ?? 0;
 
-    /// <summary>The first byte of a range that could not be read so far; null when there is none.</summary>
+    /// <summary>Returns the first offset in the range that is known to be unreadable, or null.</summary>
     public long? FindBad(long offset, long bytes)
     {
         if (file is null)
@@ -50,7 +50,7 @@ internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
             }
             catch (IOException e) when (DiskErrors.IsDamage(e, isRemote))
             {
-                // Which part of it, the smaller reads below find out.
+                // Bisect the range below to find the bad pages.
             }
         }
 

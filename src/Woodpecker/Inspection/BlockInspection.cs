@@ -2,25 +2,22 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>One block as found.</summary>
-/// <param name="Number">Counted from 0; behind damage that hid a block's length it may be too low.</param>
-/// <param name="Offset">Bytes from the beginning of the segment's file; of its object in a sealed segment; 0 where the block is an object
-/// of its own.</param>
+/// <summary>The result of inspecting one block.</summary>
+/// <param name="Number">Zero-based. It may be too low after a damaged header.</param>
+/// <param name="Offset">The offset in the segment file or sealed part; 0 if the block is a separate object.</param>
 /// <param name="Problem">Null when intact.</param>
 /// <param name="IsFooter">The segment's end; it has no entries.</param>
-/// <param name="First">The first entry: the one expected here when the header does not verify.</param>
-/// <param name="EntryCount">0 when the header does not verify.</param>
-/// <param name="Confirmed">What the block says was confirmed when it was written, exclusive.</param>
-/// <param name="Header">The 64 bytes of the header as they lie on the disk; fewer at the end of the file.</param>
+/// <param name="First">The first entry's position, or the expected one if the header is invalid.</param>
+/// <param name="EntryCount">0 if the header is invalid.</param>
+/// <param name="Confirmed">The confirmed position (exclusive) when the block was written.</param>
+/// <param name="Header">The 64 raw header bytes; fewer at the end of the file.</param>
 /// <param name="Entries">Empty unless payloads were asked for and the block is intact.</param>
 public sealed record BlockInspection(
     string Log, long Segment, long Number, long Offset, BlockVerdict Verdict, string? Problem, bool IsFooter, int PayloadBytes,
     LogPosition First,
     int EntryCount, long Epoch, LogPosition Confirmed, ReadOnlyMemory<byte> Header, IReadOnlyList<LogEntry> Entries)
 {
-    /// <summary>
-    /// The object that the block lies in, alone or, in a sealed segment, at <see cref="Offset"/>; null when it lies in a segment's file.
-    /// </summary>
+    /// <summary>The key of the object that contains the block; null if it is in a file.</summary>
     public string? Key { get; init; }
 
     /// <summary>Log, segment, block and offset or object.</summary>

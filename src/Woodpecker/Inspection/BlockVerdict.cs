@@ -1,12 +1,12 @@
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>What became of a place where a block should lie.</summary>
+/// <summary>The state of an inspected block.</summary>
 public enum BlockVerdict
 {
-    /// <summary>All that was read of it verifies: the header, and the payload when it was asked for.</summary>
+    /// <summary>The header is valid, and so is the payload if it was read.</summary>
     Intact,
-    /// <summary>It does not verify, and something says that it had been confirmed (W16).</summary>
+    /// <summary>The block is invalid, and there is evidence that it was confirmed (W16).</summary>
     Damaged,
-    /// <summary>It does not verify, and nothing says that it was ever acked: half written, under way, or the last block of all.</summary>
+    /// <summary>The block is invalid, with no evidence of an ack: it is partly written, in flight, or the log's last block.</summary>
     TornTail,
 }

@@ -2,29 +2,27 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>
-/// Where logs' bytes lie, as an inspection looks at them: a folder or a bucket. Nothing here writes. Errors: Unavailable.
-/// </summary>
+/// <summary>Read-only access to log storage (a folder or a bucket) for inspection. Throws Unavailable.</summary>
 internal interface ILogPlace
 {
-    /// <summary>What a segment is kept in, for messages: "a file".</summary>
+    /// <summary>The storage unit of a segment, for messages: "a file".</summary>
     string Kept { get; }
 
-    /// <summary>Names of the logs that anything is kept of.</summary>
+    /// <summary>Lists the logs that have stored data.</summary>
     ValueTask<IReadOnlyCollection<string>> ListAsync(CancellationToken ct);
 
-    /// <summary>Bytes kept of each segment, by its number; null when nothing is kept of the log.</summary>
+    /// <summary>Returns the stored size by segment number, or null if the log has no stored data.</summary>
     ValueTask<SortedDictionary<long, long>?> SegmentsAsync(string log, CancellationToken ct);
 
-    /// <summary>Bytes of a segment that lies at log stores; null when none of them tells.</summary>
+    /// <summary>Returns the size of a replicated segment, or null if no log store responds.</summary>
     ValueTask<long?> SizeAsync(string log, long segment, string replicas, CancellationToken ct) => default;
 
-    /// <summary>Null when nothing is kept of the segment.</summary>
+    /// <summary>Returns null if the segment has no stored data.</summary>
     ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct);
 
-    /// <summary>The highest position that the segment's blocks say was confirmed; Beginning when they say nothing.</summary>
+    /// <summary>The highest confirmed position recorded in the segment's blocks, or Beginning.</summary>
     ValueTask<LogPosition> ClaimAsync(string log, long segment, CancellationToken ct);
 
-    /// <summary>What is wrong with the log's fence, where it lies beside the segments; null when nothing is.</summary>
+    /// <summary>Describes any damage to the log's epoch file; null if there is none.</summary>
     ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct);
 }

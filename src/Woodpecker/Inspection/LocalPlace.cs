@@ -4,7 +4,7 @@ using MiniMilvus.Woodpecker.Local;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>Logs in a folder: a file for each segment, and the file that fences.</summary>
+/// <summary>Logs in a folder: one file per segment, plus the epoch file.</summary>
 internal sealed class LocalPlace(IDisk disk) : ILogPlace
 {
     private readonly ReadOnlyDisk _disk = new(disk);
@@ -54,7 +54,7 @@ internal sealed class LocalPlace(IDisk disk) : ILogPlace
         return claimed;
     }
 
-    /// <summary>A writer that has made a segment has fenced before, so the file is there, unless the log is going.</summary>
+    /// <summary>Writers fence before creating a segment, so the epoch file must exist unless the log is being deleted.</summary>
     public async ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct)
     {
         if (await SegmentsAsync(log, ct) is not { Count: > 0 })
@@ -62,7 +62,7 @@ internal sealed class LocalPlace(IDisk disk) : ILogPlace
             return null;
         }
 
-        // Of two the older one is what a deletion has yet to remove.
+        // Use the newest epoch file. An older one belongs to an unfinished deletion.
         var fences = await GuardAsync($"list of log '{log}'", () => _disk.ListFilesAsync(LocalPaths.Folder(log), ct));
         var path = LocalPaths.Epoch(log, fences.Max(LocalPaths.ParseEpoch) ?? 0);
 

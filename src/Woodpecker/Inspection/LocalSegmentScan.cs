@@ -9,8 +9,8 @@ using MiniMilvus.Woodpecker.Local;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// All blocks of one segment's file, past damage too. What does not verify is judged as recovery and readers judge it (W16): by what later
-/// blocks and metadata say was confirmed. A writer may be at work: a place is looked at again after something behind it vouched for it.
+/// Scans a segment file, continuing past damage. Invalid blocks are classified by the confirmed position in later blocks and the metadata
+/// (W16). A writer may be active, so an invalid block is read again after that position is known.
 /// </summary>
 internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segment, ScanRequest request) : ISegmentScan
 {
@@ -50,7 +50,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             }
 
             var next = new LogPosition(segment, _reader.NextEntry);
-            // A bad sector keeps writers from opening the log, also where nothing had been written.
+            // A bad sector prevents writers from opening the log, even in unwritten space.
             var bad = file.FindBad(offset, _known > next ? BlockHeader.Bytes + read.Header.PayloadBytes : file.Length - offset);
             var found = bad is not null ? $"bytes that the disk cannot read, starting at offset {bad}"
                 : read.Kind == BlockReadKind.NotYet ? "zeros or the end of the file" : "corrupt bytes";

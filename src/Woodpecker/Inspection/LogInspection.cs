@@ -2,21 +2,19 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>A log before its blocks are read. What only metadata knows is null without it.</summary>
-/// <param name="Confirmed">The highest position that metadata or, without it, a block of the newest segments says was confirmed, exclusive;
-/// the truth may be higher.</param>
-/// <param name="Problems">Damage outside the blocks: a record of this log that cannot be read (its files are looked at alone), the file
-/// that fences.</param>
+/// <summary>A summary of a log. Fields that come from the metadata are null if it is unavailable.</summary>
+/// <param name="Confirmed">A lower bound on the confirmed position (exclusive), from the metadata and the newest blocks.</param>
+/// <param name="Problems">Damage outside the blocks: an unreadable metadata record or epoch file.</param>
 public sealed record LogInspection(
     string Name, long? Epoch, string? WriterId, bool IsDeleted, LogPosition? TruncatedUntil, LogPosition Confirmed,
     IReadOnlyList<SegmentInspection> Segments, IReadOnlyList<string> Problems)
 {
-    /// <summary>Where the store does not fence: the term that holds the log's lock; else null.</summary>
+    /// <summary>The term that holds the log's metadata lock; null if the log has no lock.</summary>
     public long? LockTerm { get; init; }
 
     /// <summary>
-    /// Processes that read it without writing it, by their leases: the oldest segment that each needs. A dead one's is there until a
-    /// collector has seen it run out.
+    /// The leases of remote readers, with the oldest segment that each needs. A dead reader is listed until the garbage collector expires
+    /// its lease.
     /// </summary>
     public IReadOnlyList<(string Process, long Segment)> Readers { get; init; } = [];
 

@@ -10,9 +10,8 @@ using MiniMilvus.Woodpecker.Quorum;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Looks at logs in a folder or in an object store, beside their writer or without any: never writes, holds no lock. Metadata is asked for
-/// each answer; where it gives null the bytes speak for themselves, which proves less: an end that no block or footer vouches for is then
-/// open. Errors: Unavailable (the disk or the store failed). Damage is an answer, not an error.
+/// Inspects logs without writing or locking, so it can run beside a writer. Each call reads the metadata. Without metadata, a segment's end
+/// is known only if a block or footer confirms it. Damage is reported in the result; a storage failure throws Unavailable.
 /// </summary>
 public sealed class LogInspector
 {
@@ -25,10 +24,8 @@ public sealed class LogInspector
         (_place, _metadata, _consumed) = (place, metadata, consumed ?? (static (_, _) => LogPosition.Beginning));
 
     /// <param name="disk">The data folder, whose <c>logs</c> are read.</param>
-    /// <param name="metadata">Everything that metadata holds, or at least what lies under the log's own keys; null when it cannot be
-    /// had.</param>
-    /// <param name="consumed">How far a log's consumers say in the same metadata that they have read, exclusive: that had been
-    /// confirmed.</param>
+    /// <param name="metadata">Returns a metadata snapshot that includes the logs' keys, or null if it is unavailable.</param>
+    /// <param name="consumed">Returns the consumers' position (exclusive) in that snapshot. Consumed entries count as confirmed.</param>
     public LogInspector(
         IDisk disk, Func<CancellationToken, ValueTask<MetaRange?>> metadata, Func<MetaRange, string, LogPosition>? consumed = null)
         : this(new LocalPlace(disk), metadata, consumed)
@@ -36,10 +33,9 @@ public sealed class LogInspector
     }
 
     /// <param name="objects">The store, whose <c>logs/</c> are read.</param>
-    /// <param name="metadata">As of a folder.</param>
-    /// <param name="options">How often, and how far apart, a request is tried.</param>
-    /// <param name="time">The clock of the tries.</param>
-    /// <param name="consumed">As of a folder.</param>
+    /// <param name="metadata">See the constructor for a data folder.</param>
+    /// <param name="options">Timeout and retry settings.</param>
+    /// <param name="consumed">See the constructor for a data folder.</param>
     public LogInspector(
         IObjectStore objects, Func<CancellationToken, ValueTask<MetaRange?>> metadata, WoodpeckerOptions options, TimeProvider time,
         Func<MetaRange, string, LogPosition>? consumed = null)
@@ -47,14 +43,12 @@ public sealed class LogInspector
     {
     }
 
-    /// <summary>Of a deployment with log stores.</summary>
-    /// <param name="disk">The data folder; null where everything but the stores' part lies in the object store.</param>
+    /// <summary>Inspects a deployment with log stores.</summary>
+    /// <param name="disk">The data folder; null if the deployment uses only log stores and the object store.</param>
     /// <param name="objects">The store, whose <c>logs/</c> are read.</param>
-    /// <param name="stores">The log stores.</param>
-    /// <param name="metadata">As of a folder.</param>
-    /// <param name="options">How long, and how often, a store is asked.</param>
-    /// <param name="time">The clock of the tries.</param>
-    /// <param name="consumed">As of a folder.</param>
+    /// <param name="metadata">See the constructor for a data folder.</param>
+    /// <param name="options">Timeout and retry settings.</param>
+    /// <param name="consumed">See the constructor for a data folder.</param>
     public LogInspector(
         IDisk? disk, IObjectStore objects, ILogStores stores, Func<CancellationToken, ValueTask<MetaRange?>> metadata,
         WoodpeckerOptions options, TimeProvider time,
@@ -63,13 +57,10 @@ public sealed class LogInspector
     {
     }
 
-    /// <summary>Names of all logs that metadata has or of which anything is kept, in ordinal order.</summary>
+    /// <summary>Lists the logs that have metadata or stored data, in ordinal order.</summary>
     public async ValueTask<IReadOnlyList<string>> ListAsync(CancellationToken ct) => await ListAsync(await _metadata(ct), ct);
 
-    /// <summary>
-    /// Every log as <see cref="InspectAsync(string, CancellationToken)"/> describes it, by one answer of the metadata; one that goes
-    /// meanwhile is left out.
-    /// </summary>
+    /// <summary>Summarizes all logs from one metadata snapshot, skipping any that disappear in the meantime.</summary>
     public async IAsyncEnumerable<LogInspection> InspectAllAsync([EnumeratorCancellation] CancellationToken ct)
     {
         var known = await _metadata(ct);
@@ -82,15 +73,13 @@ public sealed class LogInspector
         }
     }
 
-    /// <summary>What is known of a log without reading its blocks; NotFound when neither metadata nor the place has it.</summary>
+    /// <summary>Summarizes a log without reading payloads. Throws NotFound if it has neither metadata nor stored data.</summary>
     public async ValueTask<LogInspection> InspectAsync(string log, CancellationToken ct) =>
         await TryInspectAsync(LogKeys.Check(log), await _metadata(ct), ct)
             ?? throw MiniMilvusException.NotFound(ErrorReason.ChannelNotFound, $"log '{log}' does not exist");
 
-    /// <summary>
-    /// The blocks of one segment, in their order, up to its footer, its torn tail or where nothing has been written; past damage.
-    /// </summary>
-    /// <param name="payloads">False reads headers only: fast, and what lies in payloads is neither checked nor returned.</param>
+    /// <summary>Returns a segment's blocks in order, continuing past damage, up to the footer, torn tail or end of data.</summary>
+    /// <param name="payloads">False reads only headers, which is faster but neither verifies nor returns payloads.</param>
     public async IAsyncEnumerable<BlockInspection> BlocksAsync(
         LogInspection log, SegmentInspection segment, bool payloads, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -128,12 +117,12 @@ public sealed class LogInspector
                 {
                     if (await IsGivenUpAsync(log, segment, ct))
                     {
-                        yield break; // truncated or deleted while it was read
+                        yield break; // Truncated or deleted during the scan.
                     }
 
                     if (segment.SealedAs is null && await SealedSinceAsync(log, segment, ct) is { } sealedSince)
                     {
-                        // Its blocks went while they were read: the sealed form has them all.
+                        // The blocks were swept during the scan. Read the sealed copy instead.
                         await foreach (var rest in BlocksAsync(log, sealedSince, payloads, ct))
                         {
                             yield return rest;
@@ -200,7 +189,7 @@ public sealed class LogInspector
             [.. problems.OfType<string>()]) { LockTerm = records.Lock?.Epoch, Readers = records.Readers };
     }
 
-    /// <summary>Whether what is absent is no loss: given up by a truncation or a deletion, perhaps since metadata was read.</summary>
+    /// <summary>Whether a truncation or deletion, possibly a concurrent one, explains the missing data.</summary>
     private async ValueTask<bool> IsGivenUpAsync(LogInspection log, SegmentInspection segment, CancellationToken ct)
     {
         if (segment.State == nameof(LogSegmentState.Truncated) || segment.End <= log.TruncatedUntil || log.IsDeleted)
@@ -218,16 +207,14 @@ public sealed class LogInspector
             || (now.State != LogSegmentState.Active && now.End <= records.Log.TruncatedUntil);
     }
 
-    /// <summary>The segment as it is now, when it has been sealed since it was described.</summary>
+    /// <summary>Returns the updated segment if it has been sealed in the meantime, otherwise null.</summary>
     private async ValueTask<SegmentInspection?> SealedSinceAsync(LogInspection log, SegmentInspection segment, CancellationToken ct) =>
         await _metadata(ct) is { } known && LogRecords.Of(log.Name, known).Segments.TryGetValue(segment.Number, out var now)
             && now.SealedAs is { } name
             ? segment with { State = now.State.ToString(), End = now.End, SealedAs = name }
             : null;
 
-    /// <summary>
-    /// What blocks say was confirmed: of the newest segment, or of the first one before it that says anything. Headers only.
-    /// </summary>
+    /// <summary>Reads the confirmed position from the block headers of the newest segment that records one.</summary>
     private async ValueTask<LogPosition> ClaimedAsync(
         string log, List<SegmentInspection> segments, LogPosition confirmed, CancellationToken ct)
     {

@@ -4,11 +4,11 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>What metadata says of one log. <paramref name="Problem"/> names the first record that cannot be read.</summary>
+/// <summary>The metadata records of one log. <paramref name="Problem"/> describes the first invalid one.</summary>
 internal sealed record LogRecords(
     LogRecord? Log, IReadOnlyDictionary<long, LogSegmentRecord> Segments, LogLockRecord? Lock, string? Problem)
 {
-    /// <summary>Leases of readers elsewhere.</summary>
+    /// <summary>Leases of remote readers.</summary>
     public IReadOnlyList<(string Process, long Segment)> Readers { get; private init; } = [];
 
     public static LogRecords Of(string log, MetaRange? known)
@@ -50,7 +50,7 @@ internal sealed record LogRecords(
         return new LogRecords(record, segments, held, problem ?? Contradiction(log, record, segments, held)) { Readers = readers };
     }
 
-    /// <summary>A lock that its log cannot have: the metadata was restored in part, or a record went.</summary>
+    /// <summary>Detects a lock that is inconsistent with its log, as after a partial restore or a lost record.</summary>
     private static string? Contradiction(string log, LogRecord? record, Dictionary<long, LogSegmentRecord> segments, LogLockRecord? held) =>
         record is null or { Deleted: true } ? null
         : held is null && segments.Values.FirstOrDefault(s => s.FencingToken is not null) is { } locked

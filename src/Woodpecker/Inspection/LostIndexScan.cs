@@ -2,9 +2,7 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>
-/// A sealed segment whose index is not there or does not verify: one damaged block, for nothing else says where its entries lie.
-/// </summary>
+/// <summary>Reports a missing or corrupt index as one damaged block: without it, the sealed entries cannot be located.</summary>
 internal sealed class LostIndexScan(string log, long segment, string key, string problem, ReadOnlyMemory<byte> bytes) : ISegmentScan
 {
     public async IAsyncEnumerable<BlockInspection> ReadAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken ct)

@@ -10,8 +10,8 @@ using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Logs in an object store: an object for each block, or the sealed form that they were merged into. The fence is the number of a block, or
-/// a lock in the metadata: it has no object of its own.
+/// Logs in an object store: one object per block, or a sealed copy. There is no epoch file, because fencing uses block numbers or a
+/// metadata lock.
 /// </summary>
 internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options, TimeProvider time) : ILogPlace
 {
@@ -49,7 +49,8 @@ internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options,
     }
 
     /// <summary>
-    /// The form that metadata names; without metadata a whole sealed one where there is one, for then its blocks may have gone.
+    /// Opens the copy that the metadata names. Without metadata, prefers a complete sealed copy, because the original blocks may have been
+    /// swept.
     /// </summary>
     public async ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct)
     {
@@ -94,9 +95,7 @@ internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options,
 
     public ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct) => default;
 
-    /// <summary>
-    /// A block's object, or its header alone; null when it is absent, which is never said of a store that did not answer (W11).
-    /// </summary>
+    /// <summary>Gets a block or only its header; null if it is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, bool payload, CancellationToken ct) =>
         payload ? TryGetAsync(key, ct) : GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
 

@@ -6,21 +6,21 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// The blocks of a segment that lies in objects, by their numbers. An object is there whole or not at all, so one that does not verify is
-/// damaged, never torn. A number without an object is damage when something says that its entries were confirmed; else the puts behind it
-/// were never acked. The same holds of what lies behind a footer: a put of a writer that had been shut out.
+/// Scans a segment's block objects in order. Puts are atomic, so an invalid object is corrupt, never torn. A missing block is damage if its
+/// entries are known to be confirmed; otherwise the blocks after it were never acked. Blocks after a footer come from a fenced writer and
+/// were never acked either.
 /// </summary>
 internal sealed class ObjectSegmentScan(
     ObjectPlace place, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
 {
-    /// <summary>Objects asked for at once.</summary>
+    /// <summary>The maximum number of concurrent requests.</summary>
     private const int AheadMax = 8;
     private readonly Dictionary<long, Task<ReadOnlyMemory<byte>?>> _ahead = [];
     private readonly Queue<long> _wanted = new(blocks.Numbers);
     private LogPosition _known = request.Known;
     private long _entry;
     private bool _looked;
-    // the last object did not verify or is not there: where its entries ended, or whether it was the footer, is not known
+    // The previous object was invalid or missing, so its last entry is unknown. It may have been the footer.
     private bool _isLost;
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
@@ -30,7 +30,7 @@ internal sealed class ObjectSegmentScan(
             var bytes = await GetAsync(number, ct);
             if (bytes is null)
             {
-                // What vouches for it was put later, and a store shows what was put before.
+                // Read the block again: it may have been written and confirmed since the first read.
                 await RaiseAsync(number, ct);
                 bytes = IsMissed ? await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct) : null;
             }
@@ -135,7 +135,7 @@ internal sealed class ObjectSegmentScan(
                 number, BlockVerdict.Damaged, $"expected a payload with checksum {header.PayloadCrc:x8}, found other bytes", header, bytes);
     }
 
-    /// <summary>What the blocks behind a gap say was confirmed, from the last on: it says the most.</summary>
+    /// <summary>Advances the confirmed position from the last valid block after a gap, which records the highest one.</summary>
     private async ValueTask RaiseAsync(long gap, CancellationToken ct)
     {
         foreach (var number in blocks.Numbers.Where(k => k > gap && !_looked).Reverse().ToList())
@@ -159,7 +159,7 @@ internal sealed class ObjectSegmentScan(
             _ahead[next] = place.GetAsync(blocks.KeyOf(next), request.Payloads, ct).AsTask();
         }
 
-        // One that was not listed may have come since.
+        // An unlisted block may have been written since the listing.
         return _ahead.Remove(number, out var get) ? await get : await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct);
     }
 

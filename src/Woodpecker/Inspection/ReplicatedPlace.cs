@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Quorum;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Logs of a deployment with log stores: young segments lie there, finished ones in the object store, those of other modes where they
-/// always were.
+/// Logs of a deployment with log stores. Recent segments are on the log stores and sealed ones in the object store. Segments written in
+/// another mode stay in their original storage.
 /// </summary>
 internal sealed class ReplicatedPlace(
     ILogPlace others, ILogPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) : ILogPlace
@@ -52,7 +52,7 @@ internal sealed class ReplicatedPlace(
         return size;
     }
 
-    /// <summary>The footer of a segment that was taken over is a yielder, so none is missed; its end is in the metadata.</summary>
+    /// <summary>Replicas need no footer: after a takeover it is best effort, and the metadata records the end.</summary>
     public ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct)
     {
         if (request.SealedAs is not null)

@@ -2,9 +2,9 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>A part of a log segment that holds damage: a block that verifies, or entries of which nothing is left.</summary>
+/// <summary>A range of a damaged segment: either a valid block or a run of lost entries.</summary>
 /// <param name="Count">How many entries, at least 1.</param>
-/// <param name="Block">With its entries; null when they are lost.</param>
+/// <param name="Block">The valid block with its entries, or null if they are lost.</param>
 public sealed record SalvagedStretch(LogPosition First, long Count, BlockInspection? Block)
 {
     /// <summary>Exclusive.</summary>

@@ -5,10 +5,7 @@ using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>
-/// The objects below one segment: its small blocks, and the tries to seal it. A try without an index did not come to its end and counts for
-/// nothing.
-/// </summary>
+/// <summary>A segment's original blocks and sealed copies. A copy without an index is incomplete and is ignored.</summary>
 internal sealed class SealedForms(string log, long segment)
 {
     private readonly SortedDictionary<string, Dictionary<int, long>> _parts = new(StringComparer.Ordinal);
@@ -40,9 +37,7 @@ internal sealed class SealedForms(string log, long segment)
         }
     }
 
-    /// <summary>
-    /// The first whole form: every part that its index names lies there, of the size that it names. All whole ones hold the same.
-    /// </summary>
+    /// <summary>Finds the first copy whose parts all exist with the sizes in its index. Complete copies hold the same entries.</summary>
     public async ValueTask<(string Name, SealedIndex Index, ReadOnlyMemory<byte> Bytes)?> FindWholeAsync(
         ObjectPlace place, CancellationToken ct)
     {
@@ -64,7 +59,7 @@ internal sealed class SealedForms(string log, long segment)
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
-                continue; // then it proves nothing; where metadata names it, it is damage
+                continue; // A corrupt copy counts as damage only if the metadata names it.
             }
         }
 

@@ -7,13 +7,13 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// The blocks of a sealed segment as its index names them, and the index itself as the footer. Whatever is not as it says is damage:
-/// nothing here is under way.
+/// Scans the blocks of a sealed segment, then reports the index as its footer. The segment is immutable, so any mismatch with the index is
+/// damage.
 /// </summary>
 internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedIndex index, string copy, ReadOnlyMemory<byte> indexBytes,
     ScanRequest request, IReadOnlyDictionary<int, long> parts) : ISegmentScan
 {
-    /// <summary>Blocks asked for at once.</summary>
+    /// <summary>The maximum number of concurrent requests.</summary>
     private const int AheadMax = 8;
     private readonly Queue<Task<ReadOnlyMemory<byte>?>> _ahead = new();
 
@@ -49,7 +49,7 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
         foreach (var get in _ahead)
         {
             await Task.WhenAny(get);
-            _ = get.Exception; // nobody wanted what it read
+            _ = get.Exception; // Ignore errors of unused prefetches.
         }
     }
 

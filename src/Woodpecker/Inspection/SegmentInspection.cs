@@ -2,25 +2,24 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>A segment of a log before its blocks are read.</summary>
-/// <param name="State">As metadata has it (Active, Completed, Sealed, Truncated); null when metadata does not know it.</param>
+/// <summary>A summary of a log segment.</summary>
+/// <param name="State">Active, Completed, Sealed or Truncated; null if the segment has no metadata.</param>
 /// <param name="End">The exclusive end that metadata decided (W4); null while it is open or unknown.</param>
-/// <param name="FileBytes">Of the file, zeros written ahead included, of its objects, or of the longest replica at a log store; null when
-/// there is none.</param>
+/// <param name="FileBytes">The size of the file (including preallocation), objects or longest replica; null if absent.</param>
 public sealed record SegmentInspection(long Number, string? State, LogPosition? End, long? FileBytes)
 {
-    /// <summary>Of the writer that began it; null when metadata does not know it.</summary>
+    /// <summary>The epoch of the segment's writer; null if the segment has no metadata.</summary>
     public long? Epoch { get; init; }
 
-    /// <summary>The name of its sealed form, as metadata has it; null when it has none.</summary>
+    /// <summary>The name of the sealed copy; null if the segment has not been sealed.</summary>
     public string? SealedAs { get; init; }
 
-    /// <summary>How many acks it wants of which log stores, as metadata has it (<c>2/ID,ID,ID</c>); null when it lies at none.</summary>
+    /// <summary>The ack quorum and log stores (<c>2/ID,ID,ID</c>); null if the segment is not replicated.</summary>
     public string? Replicas { get; init; }
 
-    /// <summary>Sealed, and nothing is left of the blocks that the sealed form was made of.</summary>
+    /// <summary>Whether the original blocks have been deleted after sealing.</summary>
     public bool IsSwept { get; init; }
 
-    /// <summary>Since when it is truncated and waits for its collection; null when it is not, or when metadata does not say.</summary>
+    /// <summary>When the segment was truncated; null if it was not, or the time is unknown.</summary>
     public DateTimeOffset? TruncatedAt { get; init; }
 }

@@ -3,8 +3,8 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// The objects of one segment, by the numbers of their blocks. Under a lock two may carry one number: the footer of a later term that ended
-/// the segment, which counts, and a block of the writer that it shut out.
+/// A segment's objects by block number. With lock fencing, a fenced writer's block and a later term's footer may share a number; the footer
+/// wins.
 /// </summary>
 internal sealed class SegmentObjects(string log, long segment)
 {
@@ -16,10 +16,10 @@ internal sealed class SegmentObjects(string log, long segment)
 
     public IEnumerable<long> Numbers => _blocks.Keys;
 
-    /// <summary>Of blocks that lie under the number of a later term's footer.</summary>
+    /// <summary>Blocks superseded by a later term's footer.</summary>
     public IEnumerable<(long Number, string Key)> ShutOut => _shutOut;
 
-    /// <summary>The latest term's first, and of each the highest number: it says the most.</summary>
+    /// <summary>Block numbers by descending term, then number, so the highest confirmed position comes first.</summary>
     public IEnumerable<long> NumbersThatSayMost =>
         _blocks.OrderByDescending(b => b.Value.Revision).ThenByDescending(b => b.Key).Select(b => b.Key);
 
@@ -49,7 +49,7 @@ internal sealed class SegmentObjects(string log, long segment)
         _shutOut.Add((block.Number, key));
     }
 
-    /// <summary>Also of a number that was not there yet: the segment's own writer would put it.</summary>
+    /// <summary>For an unlisted number, returns the key that the segment's writer would use.</summary>
     public string KeyOf(long number) =>
         _blocks.TryGetValue(number, out var block) ? block.Key : LogObjectKeys.Block(log, segment, number) + _writer.Suffix;
 

@@ -7,26 +7,26 @@ using MiniMilvus.Woodpecker.Local;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-// What lies in logs/by-dev_0 while segment 2 is written anew:
+// The files in logs/by-dev_0 while segment 2 is rewritten:
 //
 //   1. 00000002.wal                                   the damaged file
-//   2. 00000002.wal, 00000002.wal.new                 every entry that is left, and others in the places of the lost ones
-//   3. 00000002.wal, ….wal.new, ….wal.damaged         a copy of the damaged file, whole and flushed
-//   4. 00000002.wal, 00000002.wal.damaged             the new file has taken the name
+//   2. 00000002.wal, 00000002.wal.new                 the surviving entries, with placeholders for the lost ones
+//   3. 00000002.wal, ….wal.new, ….wal.damaged         a durable backup of the damaged file
+//   4. 00000002.wal, 00000002.wal.damaged             the new file is renamed into place
 //
-// Whoever opens the log finds the damaged segment or the new one, whenever the power goes; another run begins at 1 or finds nothing to do.
+// A crash at any point leaves either the damaged segment or the new one. A rerun starts at step 1 or has nothing to do.
 
 /// <summary>
-/// Writes the file of a damaged log segment anew. Every entry that is left keeps its position, and the caller says what stands for a lost
-/// one, because only it knows what entries mean. Nobody may have the log open. Errors: Unavailable (the disk failed; the old file is
-/// there), Corrupted (a later release wrote it).
+/// Rewrites a damaged segment file. Surviving entries keep their positions. The caller supplies placeholders for lost entries, because only
+/// it knows their format. The log must not be open. Throws Unavailable if the disk fails (the old file remains), and Corrupted if a later
+/// release wrote the file.
 /// </summary>
 public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
 {
     private const int LostPerBlock = 4096;
     private const int CopyBytes = 1024 * 1024;
 
-    /// <summary>What is left of a segment and what is not, in order; up to its decided end, or as far as entries were confirmed.</summary>
+    /// <summary>Returns the surviving and lost ranges in order, up to the segment's end or the confirmed position.</summary>
     public async IAsyncEnumerable<SalvagedStretch> ReadAsync(
         LogInspection log, SegmentInspection segment, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -59,10 +59,8 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
     }
 
-    /// <param name="replace">
-    /// What is to lie at a position: never null for a lost entry; null for one that is left and is to stay as it is.
-    /// </param>
-    /// <returns>Where the damaged file is kept, below the disk's root; null when there was none.</returns>
+    /// <param name="replace">Returns the new entry for a position, or null to keep a surviving one. Lost entries need a value.</param>
+    /// <returns>The path of the damaged file's backup, relative to the disk's root; null if the file was missing.</returns>
     public async ValueTask<string?> RewriteAsync(
         LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, CancellationToken ct)
     {
@@ -82,7 +80,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
     }
 
-    /// <summary>What is half written may hold the last room there is.</summary>
+    /// <summary>Deletes partial files, which may occupy the last free space.</summary>
     private async ValueTask DiscardAsync(string path)
     {
         var folder = path[..path.LastIndexOf('/')];
@@ -98,7 +96,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
         catch (IOException)
         {
-            // The error that is on its way says more, and the next run writes over what is left.
+            // Report the original error instead. The next run overwrites any leftovers.
         }
     }
 
@@ -120,7 +118,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         var epoch = segment.Epoch ?? throw MiniMilvusException.Unavailable(
             $"log '{log.Name}': expected the epoch of segment {segment.Number} in the metadata, found no record");
         await using var file = await disk.OpenAsync(path, DiskOpenMode.OpenOrCreate, ct);
-        await file.SetLengthAsync(0, ct); // a run that was cut short may have left it
+        await file.SetLengthAsync(0, ct); // An interrupted run may have left the file.
         await file.WriteAtAsync(0, SegmentHeader.Encode(log.Name, segment.Number, epoch), ct);
         var (offset, next, confirmed) = ((long)SegmentHeader.Bytes, new LogPosition(segment.Number, 0), LogPosition.Beginning);
         await foreach (var stretch in ReadAsync(log, segment, ct))
@@ -176,7 +174,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
     }
 
-    /// <summary>Copies the file to a name that nobody reads, unless a run that was cut short has done so.</summary>
+    /// <summary>Backs up the damaged file, unless an interrupted run already did.</summary>
     private async ValueTask<string> KeepAsync(string path, CancellationToken ct)
     {
         for (var number = 1; ; number++)

@@ -4,14 +4,14 @@ using MiniMilvus.Woodpecker.Backends;
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>
-/// Slows appends before the disk is nearly full and refuses them then, without failing the writer; looks at the disk once a second at most.
+/// Throttles and then rejects appends as the disk fills, without failing the writer. Free space is cached, by default for one second.
 /// </summary>
 internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private volatile Answer? _last;
 
-    /// <summary>Asked for each append: no lock is taken while the last answer is good.</summary>
+    /// <summary>Read on every append, so it takes no lock while the cached value is fresh.</summary>
     public DiskHeadroom Headroom
     {
         get

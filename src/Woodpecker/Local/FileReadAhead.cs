@@ -5,13 +5,12 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>
-/// Reads a file of blocks. Sequential reads are copied from large, reused pieces, and the next few pieces are prefetched unless they are in
-/// the page cache. After a seek, at the end of the file, or when the quota is full, it reads a little at each header, and reads large
-/// payloads directly. A piece may be older than the file:
-/// <see cref="ForgetAsync"/> makes the next look a fresh one.
+/// Buffers reads of a segment file. Sequential reads are served from large, reused buffers, and the next few are prefetched unless the data
+/// is in the page cache. After a seek, at the end of the file, or when the quota is full, it makes a small read at each header and reads
+/// large payloads directly. Buffered data may be stale; <see cref="ForgetAsync"/> discards it.
 /// </summary>
-/// <param name="file">Disposed with this.</param>
-/// <param name="budget">Limits the pieces of all readers (Q8).</param>
+/// <param name="file">Owned by this instance.</param>
+/// <param name="budget">Limits the buffers of all readers (Q8).</param>
 /// <param name="sizes">In bytes.</param>
 internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileReadAhead.Sizes sizes) : IAsyncDisposable
 {
@@ -27,21 +26,20 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
     private Reservation? _memory;
     private bool _isStraight;
 
-    /// <param name="Piece">Of a piece.</param>
-    /// <param name="Head">Of a look.</param>
-    /// <param name="Straight">What is at least as large is read straight at first.</param>
-    /// <param name="Large">And who reads on for as long reads less than this in pieces.</param>
+    /// <param name="Piece">The size of a read-ahead buffer.</param>
+    /// <param name="Head">The size of the small read at a header.</param>
+    /// <param name="Straight">Reads of at least this size bypass the buffers.</param>
+    /// <param name="Large">Replaces that threshold once this many bytes have been read sequentially.</param>
     internal readonly record struct Sizes(int Piece, int Head, int Straight, int Large)
     {
         public static Sizes Of(int piece) => new(piece, Math.Min(piece, 8 * 1024), 32 * 1024, Math.Max(32 * 1024, piece / 2));
     }
 
-    /// <summary>The size of its pieces.</summary>
     public long ReservedBytes => _memory?.Bytes ?? 0;
 
     private long End => _offset + _bytes;
 
-    /// <summary>Whether a range is at hand, which may be older than the file.</summary>
+    /// <summary>Whether a range is buffered. The data may be stale.</summary>
     public bool Holds(long offset, int bytes) => offset >= _offset && offset + bytes <= End;
 
     /// <summary>Reads up to the buffer's length; returns less only at the end of the file.</summary>
@@ -50,7 +48,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
         _run = offset == _next ? _run : 0;
         if (to.Length > BlockHeader.Bytes)
         {
-            // the next is likely to be as this one; headers say nothing
+            // Assume that the next payload has a similar size. Header reads predict nothing.
             _isStraight = to.Length >= (_run < sizes.Large ? sizes.Straight : sizes.Large);
         }
 
@@ -82,14 +80,14 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
         return total;
     }
 
-    /// <summary>Gives back what it holds, too.</summary>
+    /// <summary>Discards buffered data and releases its memory.</summary>
     public async ValueTask ForgetAsync()
     {
         await DropAheadAsync();
         Forget();
     }
 
-    /// <summary>The same where no read is on its way; else nothing, for a disk that does not answer must hold nobody up.</summary>
+    /// <summary>Releases the buffers only if no read is in flight, so that a hung disk cannot block the caller.</summary>
     public void ReleaseReadAhead()
     {
         if (_ahead.All(a => a.Read.IsCompleted))
@@ -127,7 +125,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
     {
         while (_ahead.TryPeek(out var next))
         {
-            await Task.WhenAny(next.Read); // until it has ended, however it ends, it writes into its piece
+            await Task.WhenAny(next.Read); // The read owns its buffer until it completes.
             DropNext();
         }
     }
@@ -135,7 +133,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
     private void DropNext()
     {
         var (piece, read) = _ahead.Dequeue();
-        _ = read.Exception; // nobody wanted what it read
+        _ = read.Exception; // Ignore errors of unused prefetches.
         _spare.Push(piece);
     }
 
@@ -163,7 +161,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
             _ahead.Enqueue((piece, read));
             if (read.IsCompleted)
             {
-                break; // it was at hand, and so will the next be when its turn comes
+                break; // A page cache hit: further prefetching would not help.
             }
         }
 
@@ -193,7 +191,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
 
     private void Use(byte[]? piece)
     {
-        _bytes = 0; // of the one before: should the read fail, nothing is here
+        _bytes = 0; // Invalidate the old contents in case the next read fails.
         if (_piece is not null)
         {
             _spare.Push(_piece);

@@ -6,7 +6,7 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Local;
 
-/// <summary>Log segments as files of a folder, one folder for each log.</summary>
+/// <summary>Stores each log as a folder with one file per segment.</summary>
 internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time) : ILogBackend
 {
     private readonly MemoryQuota _readAhead = options.NewQuota(options.ReadAheadBytesMax);
@@ -14,8 +14,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
     private readonly SpareSegments _spares = new(disk, options.SpareSegments);
 
     /// <summary>
-    /// One being flushed, one being written behind it: a disk gains nothing from two flushes at once, and what arrives meanwhile shares the
-    /// next.
+    /// One group is written while another is flushed. Concurrent flushes gain nothing on a disk, and later entries share the next flush.
     /// </summary>
     public int GroupsInFlightMax => 2;
 
@@ -127,7 +126,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
                     throw;
                 }
 
-                // It is the next log's.
+                // The folder now belongs to a newer log of the same name.
             }
 
             return true;

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace MiniMilvus.Woodpecker.Local;
 
-/// <summary>Where a local log's files lie, below the disk's root.</summary>
+/// <summary>The paths of a local log's files, relative to the disk's root.</summary>
 internal static class LocalPaths
 {
     public const string Root = "logs";
@@ -14,20 +14,19 @@ internal static class LocalPaths
     public static string Folder(string log) => $"{Root}/{log}";
 
     /// <summary>
-    /// The fence of a log whose first segment has this number. Another log of its name has another fence: who deletes the one leaves the
-    /// other's alone.
+    /// The epoch file. Its name includes the log's first segment number, so deleting a log cannot affect a newer log of the same name.
     /// </summary>
     public static string Epoch(string log, long first) =>
         $"{Root}/{log}/{(first == 0 ? EpochName : string.Create(CultureInfo.InvariantCulture, $"{EpochName}-{first:D8}"))}";
 
-    /// <summary>The number of the first segment of the log whose fence this file is; null when it is another file.</summary>
+    /// <summary>Parses the first segment number from an epoch file's name; null for other files.</summary>
     public static long? ParseEpoch(string file) => file == EpochName ? 0
         : file.StartsWith(EpochName + "-", StringComparison.Ordinal)
             && long.TryParse(file.AsSpan(EpochName.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var first)
             ? first
             : null;
 
-    /// <summary>The number of the segment whose file this is; null when it is another file.</summary>
+    /// <summary>Parses the number from a segment file's name; null for other files.</summary>
     public static long? ParseSegment(string file) =>
         file.EndsWith(SegmentSuffix, StringComparison.Ordinal)
             && long.TryParse(

@@ -8,6 +8,11 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Local;
 
+// Each block header records the confirmed position at the time of writing. Recovery uses it to classify an invalid block:
+//
+//   [entries 0-4] [invalid] [entries 8-9, confirmed below 5]    torn tail: keep entries 0-4
+//   [entries 0-4] [invalid] [entries 8-9, confirmed below 8]    corruption: entries 5-7 were acked
+
 /// <summary>
 /// Decides how much of an unfinished segment's file to keep: the longest prefix of valid blocks. The first invalid block is a torn tail and
 /// is discarded, unless there is evidence that it was confirmed, in which case it is corruption (W16). Data that no block records as

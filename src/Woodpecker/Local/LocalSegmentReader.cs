@@ -16,9 +16,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     private long? _epoch;
     private bool _isBlockNumberKnown = true;
 
-    /// <summary>
-    /// Whether an error of the disk may pass by itself, as where it is reached over a network; else what it cannot read is damaged.
-    /// </summary>
+    /// <summary>Whether I/O errors may be transient, as on a network file system. Otherwise they indicate damage.</summary>
     public bool IsRemote { get; init; } = true;
 
     /// <summary>Where the next block begins.</summary>
@@ -32,7 +30,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     /// <summary>Moves to a known block boundary before the first read.</summary>
     public void Seek(long offset, long entry) => (Offset, NextEntry, _isBlockNumberKnown) = (offset, entry, false);
 
-    /// <summary>Whether the file's own header is there. A file that a crash left half created has none, and no blocks.</summary>
+    /// <summary>Whether the segment header is valid. A crash during creation leaves a file with no header and no blocks.</summary>
     public async ValueTask<bool> HasHeaderAsync(CancellationToken ct)
     {
         var bytes = new byte[SegmentHeader.Bytes];
@@ -40,7 +38,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         return SegmentHeader.Verifies(bytes.AsSpan(0, read), log, segment);
     }
 
-    /// <summary>Whether the file is the one that a term began, and not one of a later log of that name.</summary>
+    /// <summary>Whether the file was created in the given epoch, rather than by a newer log of the same name.</summary>
     public async ValueTask<bool> IsOfAsync(Term epoch, CancellationToken ct)
     {
         var bytes = new byte[SegmentHeader.Bytes];
@@ -48,7 +46,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
             && bytes.AsSpan().SequenceEqual(SegmentHeader.Encode(log, segment, epoch.Value));
     }
 
-    /// <summary>Whether the last thing in the file is the footer of that end.</summary>
+    /// <summary>Whether the file ends with a footer for the given position.</summary>
     public async ValueTask<bool> EndsWithFooterAsync(LogPosition end, CancellationToken ct)
     {
         var bytes = new byte[BlockHeader.Bytes];
@@ -57,7 +55,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
             && BlockHeader.TryRead(bytes, log, at, out var header) && header.Type == BlockType.Footer && header.First == end;
     }
 
-    /// <summary>The version of the file, or of the block at the present place, when a later release wrote it; else null.</summary>
+    /// <summary>Returns the format version of the file or current block if it is newer than ours, otherwise null.</summary>
     public async ValueTask<int?> FindLaterVersionAsync(CancellationToken ct)
     {
         var bytes = new byte[BlockHeader.Bytes];
@@ -65,7 +63,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
             ?? BlockHeader.LaterVersion(bytes.AsSpan(0, await file.ReadAtAsync(Offset, bytes, ct)), log, Offset);
     }
 
-    /// <summary>Whether a block with entries verifies from the present place on.</summary>
+    /// <summary>Whether a valid data block header exists at or after the current offset.</summary>
     public async ValueTask<bool> HasEntriesAheadAsync(CancellationToken ct) =>
         await FindHeaderAsync(Offset, static header => header.Type == BlockType.Data, ct) is not null;
 
@@ -86,7 +84,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         var read = await LookAsync(fromEntry, ct);
         if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
         {
-            // What was read ahead may be older than the file.
+            // The read-ahead buffer may be stale.
             await _ahead.ForgetAsync();
             read = await LookAsync(fromEntry, ct);
             if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
@@ -111,9 +109,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         return highest;
     }
 
-    /// <summary>
-    /// Goes to the next block behind the present place whose header verifies and does not go back; false when there is none.
-    /// </summary>
+    /// <summary>Skips to the next valid header that does not repeat earlier entries. Returns false if there is none.</summary>
     public async ValueTask<bool> SkipDamageAsync(CancellationToken ct)
     {
         if (await FindHeaderAsync(Offset + 1, header => header.FirstEntry >= NextEntry, ct) is not { } next)
@@ -126,11 +122,11 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         return true;
     }
 
-    /// <summary>The first header of this segment from an offset on that verifies and matches.</summary>
+    /// <summary>Finds this segment's first valid, matching header at or after an offset.</summary>
     private async ValueTask<(long Offset, BlockHeader Header)?> FindHeaderAsync(
         long from, Func<BlockHeader, bool> matches, CancellationToken ct)
     {
-        // Damage may lie in many places, so a look takes no more than the file can fill.
+        // This runs once per damaged region, so limit the buffer to the rest of the file.
         var chunk = new byte[Math.Max(BlockHeader.Bytes, Math.Min(Math.Max(readBytes, 1024 * 1024), file.Length - from))];
         for (var at = from; ; at += chunk.Length - BlockHeader.Bytes + 1)
         {

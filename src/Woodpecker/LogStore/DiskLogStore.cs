@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Local;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// A log store on a folder of its own. Replicas are opened when they are first asked for; a restart remembers every fence. The folder looks
-/// like a local log's, with the fences beside the segments.
+/// A log store in a dedicated folder. Replicas are opened on first use, and fences survive restarts. The layout is that of a local log,
+/// with fence files beside the segments.
 /// </summary>
 public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProvider time) : ILogStore, IAsyncDisposable
 {
@@ -19,7 +19,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     private readonly FlushScheduler _flushes = new(FlushesAtOnceMax);
     private readonly DiskSpaceGuard _space = new(disk, options, time);
 
-    /// <summary>Why it takes no more; null while there is room.</summary>
+    /// <summary>Why writes are rejected, or null if there is enough free space.</summary>
     public string? Refusal => _space.Headroom.Refusal;
 
     /// <inheritdoc/>
@@ -81,7 +81,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.Fenced)
         {
-            await RemoveUnopenedAsync(replica, ct); // damaged, or a crash cut its deletion short
+            await RemoveUnopenedAsync(replica, ct); // The replica is corrupt, or a crash interrupted its deletion.
         }
     }
 
@@ -113,7 +113,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
             await Task.WhenAny(replica);
             if (replica.IsCompletedSuccessfully)
             {
-                await replica.Result.RemoveAsync(ct); // whoever writes it still learns that it is gone
+                await replica.Result.RemoveAsync(ct); // Fences any active writer.
             }
         }
 
@@ -129,7 +129,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         return true;
     });
 
-    /// <summary>The segments that anything is kept of, by their logs; tombstones are not.</summary>
+    /// <summary>Lists the stored segments by log, excluding tombstones.</summary>
     internal ValueTask<IReadOnlyList<(string Log, IReadOnlyList<long> Segments)>> ListAsync(CancellationToken ct) => GuardAsync(
         "list of log segments", async () =>
     {
@@ -195,7 +195,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
             }
         }
 
-        return await await BeginOpenAsync(id, ct); // the opening itself holds nobody up
+        return await await BeginOpenAsync(id, ct); // Wait outside the gate, so that other replicas can open.
     }
 
     private async ValueTask<Task<Replica>> BeginOpenAsync(ReplicaId id, CancellationToken ct)
@@ -215,7 +215,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         }
     }
 
-    /// <param name="failed">Whose disk failed: it comes to rest first.</param>
+    /// <param name="failed">The previous instance, if its disk failed. It is closed first.</param>
     private async Task<Replica> RecoverAsync(ReplicaId id, Replica? failed)
     {
         await (failed?.DisposeAsync() ?? default);

@@ -5,12 +5,10 @@ using MiniMilvus.Woodpecker.Local;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>
-/// A number that a store must never forget, in a file of its own that is replaced as a whole: the fence of a replica, the floor of a log.
-/// </summary>
+/// <summary>A durable number in an atomically replaced file: a replica's fence epoch or a log's floor.</summary>
 internal static class EpochMark
 {
-    /// <summary>0 where there is none. Corrupted when it does not verify: it may have been anything.</summary>
+    /// <summary>Returns 0 if the file does not exist. Throws Corrupted if it is invalid, because no default is safe.</summary>
     public static async ValueTask<long> ReadAsync(IDisk disk, string path, CancellationToken ct)
     {
         if (!await disk.ExistsAsync(path, ct))
@@ -25,7 +23,7 @@ internal static class EpochMark
                 $"file {path}: expected a number with a valid checksum, found corrupt bytes; this store cannot guarantee fencing");
     }
 
-    /// <summary>Durable when it returns; a crash leaves the former number or this one.</summary>
+    /// <summary>Writes the number durably. A crash leaves either the old or the new value.</summary>
     public static async ValueTask WriteAsync(IDisk disk, string folder, string path, long value, CancellationToken ct)
     {
         var next = path + ".next";

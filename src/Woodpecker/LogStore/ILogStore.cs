@@ -7,49 +7,39 @@ public readonly record struct ReplicaId(string Log, long Segment)
     public override string ToString() => $"{Log}/{Segment}";
 }
 
-/// <summary>
-/// How much of a segment a store holds on its disk: the entries, and where they end in the segment's file, before a footer.
-/// </summary>
+/// <summary>A replica's durable entry count and the file offset at which those entries end, excluding any footer.</summary>
 public readonly record struct ReplicaEnd(long Entries, long Offset);
 
-/// <param name="Bytes">Owned by the caller; empty where the replica has nothing (yet).</param>
+/// <param name="Bytes">Owned by the caller; empty if the replica has no data at the offset.</param>
 /// <param name="End">Where the replica ends.</param>
 public readonly record struct ReplicaBytes(ReadOnlyMemory<byte> Bytes, long End);
 
 /// <summary>
-/// A log store as its clients see it: it keeps the blocks of log segments on its own disk. The file of a segment has the same bytes at
-/// every store, so an offset names a place in all of them, and every call may be repeated (W14).
-/// Errors: Fenced (a newer term), NotFound (it has no such replica), Unavailable, and Corrupted: it cannot vouch for what it had, and
-/// counts as silent (W5).
+/// A server that stores replicas of log segments on its own disk. Replicas are byte-identical, so offsets are valid on every store and all
+/// calls are idempotent (W14). Errors: Fenced (a newer term), NotFound (no such replica), Unavailable, and Corrupted (the store may have
+/// lost data, so it counts as not having replied, W5).
 /// </summary>
 public interface ILogStore
 {
-    /// <summary>Makes the replica, unless it is there.</summary>
+    /// <summary>Creates the replica unless it exists.</summary>
     ValueTask CreateAsync(ReplicaId replica, long epoch, CancellationToken ct);
 
     /// <summary>
-    /// Stores whole blocks at their place and returns when they, and everything before them, are on disk, and no newer epoch has fenced
-    /// (W1). What arrives early waits for what comes before it.
+    /// Writes whole blocks to an existing replica. Succeeds once they and all preceding blocks are durable, unless a newer epoch has fenced
+    /// the replica (W1). An out-of-order append waits for its predecessors.
     /// </summary>
-    /// <param name="replica">It has been made.</param>
-    /// <param name="epoch">Of who writes.</param>
-    /// <param name="offset">Of the first block.</param>
-    /// <param name="blocks">Not changed until it has returned; never again when it failed or was given up.</param>
-    /// <param name="ct">Gives the wait up; what was taken is written all the same.</param>
+    /// <param name="blocks">Must stay unchanged until the call succeeds, and forever if it fails or is canceled.</param>
+    /// <param name="ct">Cancels only the wait; accepted blocks are still written.</param>
     ValueTask AppendAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> blocks, CancellationToken ct);
 
-    /// <summary>The same for the beginning of a group, whose rest is on its way: the store may flush all of it at once.</summary>
+    /// <summary>Appends the leading blocks of a group. The store may defer the flush until the rest arrives.</summary>
     ValueTask AppendBeginningAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> blocks, CancellationToken ct) =>
         AppendAsync(replica, epoch, offset, blocks, ct);
 
-    /// <summary>One or the other, and says when the memory of the blocks is free: perhaps long before they are on disk.</summary>
-    /// <param name="replica">It has been made.</param>
-    /// <param name="epoch">Of who writes.</param>
-    /// <param name="offset">Of the first block.</param>
-    /// <param name="blocks">Not changed until <paramref name="written"/> is called.</param>
-    /// <param name="hasMore">They are the beginning of a group.</param>
-    /// <param name="written">Called once, unless the append fails before.</param>
-    /// <param name="ct">Gives the wait up.</param>
+    /// <summary>Appends blocks and signals when their memory can be reused, which may be long before they are durable.</summary>
+    /// <param name="blocks">Must stay unchanged until <paramref name="written"/> is called.</param>
+    /// <param name="hasMore">More blocks of the group follow and can share the flush.</param>
+    /// <param name="written">Called once, unless the append fails first.</param>
     async ValueTask AppendAsync(
         ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> blocks, bool hasMore, Action written, CancellationToken ct)
     {
@@ -57,17 +47,13 @@ public interface ILogStore
         written();
     }
 
-    /// <summary>
-    /// Shuts out every lower epoch, for good, and says what the replica holds; one that it never had is empty and stays so (W3).
-    /// </summary>
+    /// <summary>Permanently rejects lower epochs and returns the replica's end. An unknown replica is fenced as empty (W3).</summary>
     ValueTask<ReplicaEnd> FenceAsync(ReplicaId replica, long epoch, CancellationToken ct);
 
-    /// <summary>
-    /// Ends the replica at a decided place with a footer. What lies behind it was never acked. NotFound when it does not reach so far.
-    /// </summary>
+    /// <summary>Writes the footer at the decided end and discards the unacked rest. Throws NotFound if the replica is shorter.</summary>
     ValueTask FinishAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> footer, CancellationToken ct);
 
-    /// <summary>Up to so many bytes that are on disk, from an offset on.</summary>
+    /// <summary>Reads durable bytes, starting at an offset.</summary>
     ValueTask<ReplicaBytes> ReadAsync(ReplicaId replica, long offset, int bytesMax, CancellationToken ct);
 
     /// <summary>
@@ -76,9 +62,9 @@ public interface ILogStore
     /// </summary>
     ValueTask<ReplicaEnd> LocateAsync(ReplicaId replica, long entry, CancellationToken ct) => default;
 
-    /// <summary>Deletes the replica; it is never made again. Absent is fine.</summary>
+    /// <summary>Deletes the replica if it exists, and prevents it from being created again.</summary>
     ValueTask RemoveAsync(ReplicaId replica, CancellationToken ct);
 
-    /// <summary>Deletes all replicas of a log below a segment's number; none of them is ever made again.</summary>
+    /// <summary>Deletes a log's replicas below a segment number, and prevents them from being created again.</summary>
     ValueTask RemoveBelowAsync(string log, long segment, CancellationToken ct);
 }

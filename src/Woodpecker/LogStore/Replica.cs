@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// One log segment at a store: its file, its fence, and what <see cref="ReplicaLedger"/> decides about both. Appends run beside each other;
-/// whatever changes the replica's life takes turns.
+/// One segment at a log store: applies the decisions of <see cref="ReplicaLedger"/> to its data and fence files. Appends run concurrently;
+/// create, fence, finish and remove are serialized.
 /// </summary>
 internal sealed class Replica : IAsyncDisposable
 {
@@ -33,7 +33,7 @@ internal sealed class Replica : IAsyncDisposable
         _index = found.Index ?? new ReplicaIndex();
     }
 
-    /// <summary>Another must be opened in its place.</summary>
+    /// <summary>Whether a disk error requires the replica to be reopened.</summary>
     public bool HasFailed => _file.HasFailed;
 
     public static async ValueTask<Replica> OpenAsync(
@@ -64,12 +64,9 @@ internal sealed class Replica : IAsyncDisposable
         }
     }
 
-    /// <param name="epoch">Of who writes.</param>
-    /// <param name="offset">Of the first block.</param>
-    /// <param name="blocks">Looked at until <paramref name="written"/> is called.</param>
-    /// <param name="hasMore">It is flushed with what comes behind it.</param>
+    /// <param name="blocks">Must stay unchanged until <paramref name="written"/> is called.</param>
+    /// <param name="hasMore">More blocks of the group follow and can share the flush.</param>
     /// <param name="written">Called when the blocks are in the file, and perhaps not yet on disk.</param>
-    /// <param name="ct">Gives the wait up.</param>
     public async ValueTask AppendAsync(
         long epoch, long offset, ReadOnlyMemory<byte> blocks, bool hasMore, Action written, CancellationToken ct)
     {
@@ -77,7 +74,7 @@ internal sealed class Replica : IAsyncDisposable
         var until = offset + blocks.Length;
         if (!_file.IsOpen && !_isFinished && _ledger.Next > 0)
         {
-            await CreateAsync(epoch, ct); // the store was started anew
+            await CreateAsync(epoch, ct); // Reopen the file after a restart.
         }
 
         Task? flushed;
@@ -89,11 +86,11 @@ internal sealed class Replica : IAsyncDisposable
         var isWritten = _file.HasWritten;
         if (isWritten)
         {
-            written(); // as a rule: the thread that received them wrote them
+            written(); // The usual case: the write completed synchronously.
         }
 
         _arrived.Pulse();
-        await (flushed?.WaitAsync(ct) ?? _file.FlushAsync()); // a client that gives up learns nothing more, and the disk goes on
+        await (flushed?.WaitAsync(ct) ?? _file.FlushAsync()); // Cancellation does not stop the flush.
         lock (_lock)
         {
             if (!_ledger.SetDurable(epoch, until))
@@ -108,12 +105,12 @@ internal sealed class Replica : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns when everything that was taken before has come to rest, so that the answer holds for good.</summary>
+    /// <summary>Flushes all accepted appends before returning, so the reported end is final.</summary>
     public async ValueTask<ReplicaEnd> FenceAsync(long epoch, CancellationToken ct)
     {
         using var turn = await _turn.EnterAsync(ct);
         Fence(epoch);
-        if (epoch > _fenceOnDisk) // also when an earlier try failed to write it (W3)
+        if (epoch > _fenceOnDisk) // Also true if an earlier attempt failed to persist the fence (W3).
         {
             await EpochMark.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), epoch, CancellationToken.None);
             _fenceOnDisk = epoch;
@@ -152,7 +149,7 @@ internal sealed class Replica : IAsyncDisposable
                     ErrorReason.Unspecified, $"log segment {_id}: expected bytes up to {offset}, found {_ledger.Next}");
             }
 
-            _isFinished = true; // and nothing is taken any more
+            _isFinished = true; // Rejects further appends.
         }
 
         await _file.FinishAsync(offset, header);
@@ -182,7 +179,7 @@ internal sealed class Replica : IAsyncDisposable
         }
     }
 
-    /// <summary>Deletes the file and keeps a fence above every term.</summary>
+    /// <summary>Deletes the file and leaves a fence above every term as a tombstone.</summary>
     public async ValueTask RemoveAsync(CancellationToken ct)
     {
         using var turn = await _turn.EnterAsync(ct);
@@ -202,7 +199,7 @@ internal sealed class Replica : IAsyncDisposable
         await _file.DisposeAsync();
     }
 
-    /// <summary>Bounded (W13): whoever was to send what lies before may be gone.</summary>
+    /// <summary>The wait is bounded (W13), because the sender of the missing blocks may have crashed.</summary>
     private async ValueTask WaitForGapAsync(Task arrived, long offset, CancellationToken ct)
     {
         try
@@ -216,7 +213,7 @@ internal sealed class Replica : IAsyncDisposable
         }
     }
 
-    /// <summary>In memory: a restart forgets it.</summary>
+    /// <summary>Raises the fence in memory only.</summary>
     private void Fence(long epoch)
     {
         lock (_lock)
@@ -229,10 +226,10 @@ internal sealed class Replica : IAsyncDisposable
         }
     }
 
-    /// <summary>False when it came early.</summary>
+    /// <summary>Returns false if preceding blocks have not arrived yet.</summary>
     /// <param name="flushed">
-    /// The flush that what comes behind it will want. It is joined here, before that can be taken. Null when it needs one of its own: what
-    /// is sent again may have had its flush, with nothing behind it that would want another.
+    /// The flush that the rest of the group will trigger, joined under the lock so that it cannot be missed. Null if the caller must flush,
+    /// as for a retransmission, which may have no later blocks to trigger one.
     /// </param>
     private bool TryTake(
         long epoch, long offset, ReadOnlyMemory<byte> blocks, long first, long end, bool hasMore, out Task? flushed)

@@ -4,12 +4,10 @@ using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>Blocks as they lie in a segment's file, verified where they arrive: what a store acks is what the writer meant.</summary>
+/// <summary>Validates blocks on arrival, so that a store never acks data that was corrupted in transit.</summary>
 internal static class ReplicaBlocks
 {
-    /// <summary>
-    /// The entry behind the last block, and the first one. Invalid unless all are whole, verify at their place, and follow each other.
-    /// </summary>
+    /// <summary>Returns the blocks' entry range. Throws Invalid unless they are complete, consecutive and valid at this offset.</summary>
     public static (long First, long End) Verify(ReplicaId replica, long offset, ReadOnlySpan<byte> bytes)
     {
         var (first, end, at) = (-1L, -1L, 0);
@@ -30,7 +28,7 @@ internal static class ReplicaBlocks
         return (first, end);
     }
 
-    /// <summary>The length of the whole blocks at the beginning, and, when there is none, the bytes that the first one needs.</summary>
+    /// <summary>Returns the length of the leading complete blocks, and the full size of a partial block that follows them.</summary>
     public static (int Whole, int Needed) Measure(ReplicaId replica, long offset, ReadOnlySpan<byte> bytes)
     {
         var at = 0;

@@ -7,8 +7,8 @@ using MiniMilvus.Woodpecker.Local;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// The file of a replica. After a failure of the disk nothing more is written, read or vouched for: what is there is found out anew, by a
-/// replica that takes this one's place (W16).
+/// A replica's file. After a disk failure, it rejects all reads and writes: the contents are unknown until a new instance recovers them
+/// (W16).
 /// </summary>
 internal sealed class ReplicaFile : IAsyncDisposable
 {
@@ -34,10 +34,10 @@ internal sealed class ReplicaFile : IAsyncDisposable
 
     public bool HasFailed => Volatile.Read(ref _failure) is not null;
 
-    /// <summary>Whether it takes writes.</summary>
+    /// <summary>Whether the file is open for writing.</summary>
     public bool IsOpen => _writer is not null;
 
-    /// <summary>Whether nothing looks any more at the memory of what was written before.</summary>
+    /// <summary>Whether all writes have completed, so that their buffers can be reused.</summary>
     public bool HasWritten => Written.IsCompletedSuccessfully;
 
     private Task Written
@@ -58,7 +58,7 @@ internal sealed class ReplicaFile : IAsyncDisposable
     public Task ContinueAsync(long offset) => RunAsync(async () =>
         _writer = await LocalSegmentWriter.ContinueAsync(_disk, _id.Log, _id.Segment, offset, _options, CancellationToken.None));
 
-    /// <summary>Behind what was written before; the caller keeps the order.</summary>
+    /// <summary>Appends blocks. The caller must serialize its calls.</summary>
     public void Write(ReadOnlyMemory<byte> blocks)
     {
         lock (_lock)
@@ -67,10 +67,10 @@ internal sealed class ReplicaFile : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns when all that was written before this call is on disk.</summary>
+    /// <summary>Makes all earlier writes durable.</summary>
     public Task FlushAsync() => _flush.RunAsync();
 
-    /// <summary>The same, but waits for a flush that somebody else wants.</summary>
+    /// <summary>Waits for the next flush without requesting one.</summary>
     public Task FlushedAsync() => _flush.JoinAsync();
 
     /// <summary>Cuts the file at an offset, puts the footer there, and closes it for writing.</summary>

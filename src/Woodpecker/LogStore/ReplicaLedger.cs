@@ -2,32 +2,32 @@ namespace MiniMilvus.Woodpecker.LogStore;
 
 internal enum Admission
 {
-    /// <summary>To be written from the former <see cref="ReplicaLedger.Next"/> on; what lies below was taken before.</summary>
+    /// <summary>Accepted. Write the bytes from the previous <see cref="ReplicaLedger.Next"/> onward; earlier ones are duplicates.</summary>
     Taken,
 
-    /// <summary>All of it was taken before: durable as soon as that is.</summary>
+    /// <summary>A duplicate, which is durable as soon as the original is.</summary>
     Known,
 
-    /// <summary>What comes before it has not arrived.</summary>
+    /// <summary>Preceding bytes have not arrived yet.</summary>
     Early,
 
     Fenced,
 }
 
 /// <summary>
-/// What one replica of a log segment takes, and from whom; without I/O. Offsets are those of the segment's file, which has the same bytes
-/// at every replica, so whatever is sent twice or late is recognised by its place alone (W14).
+/// Decides which appends a replica accepts; performs no I/O. Replicas are byte-identical, so the file offset alone identifies a duplicate
+/// or delayed append (W14).
 /// </summary>
 /// <param name="fence">The newest epoch that has written or fenced.</param>
-/// <param name="end">What is durable already.</param>
+/// <param name="end">The end offset of the durable bytes.</param>
 internal sealed class ReplicaLedger(long fence, long end)
 {
     public long Fence { get; private set; } = fence;
 
-    /// <summary>The end of what has been taken.</summary>
+    /// <summary>The end offset of the accepted bytes.</summary>
     public long Next { get; private set; } = end;
 
-    /// <summary>The end of what is on disk.</summary>
+    /// <summary>The end offset of the durable bytes.</summary>
     public long Durable { get; private set; } = end;
 
     public Admission Admit(long epoch, long from, long until)
@@ -51,10 +51,7 @@ internal sealed class ReplicaLedger(long fence, long end)
         return Admission.Taken;
     }
 
-    /// <summary>
-    /// A flush has come so far. False: a newer epoch has fenced meanwhile, and the append is not to be acked (W1: durable first, epoch
-    /// second).
-    /// </summary>
+    /// <summary>Records a flush, then checks the epoch (W1). Returns false if the append was fenced and must not be acked.</summary>
     public bool SetDurable(long epoch, long until)
     {
         Durable = Math.Max(Durable, until);

@@ -3,7 +3,7 @@ using MiniMilvus.Woodpecker.Local;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>Where a store keeps what: segments as a local log has them, so that whoever reads those reads these.</summary>
+/// <summary>A log store's file paths. Segments use the local log's layout, so the same code reads both.</summary>
 internal static class ReplicaPaths
 {
     private const string FenceSuffix = ".fence";
@@ -15,10 +15,10 @@ internal static class ReplicaPaths
     public static string Fence(ReplicaId replica) =>
         string.Create(CultureInfo.InvariantCulture, $"{Folder(replica.Log)}/{replica.Segment:D8}{FenceSuffix}");
 
-    /// <summary>All segments below this number are gone for good.</summary>
+    /// <summary>The file that holds the log's floor: all segments below that number are permanently deleted.</summary>
     public static string Floor(string log) => $"{Folder(log)}/FLOOR";
 
-    /// <summary>The segment whose file, or fence, this is; null when it is another file.</summary>
+    /// <summary>Parses the segment number from the name of a segment or fence file; null for other files.</summary>
     public static long? Parse(string file) => LocalPaths.ParseSegment(file)
         ?? (file.EndsWith(FenceSuffix, StringComparison.Ordinal)
             && long.TryParse(file.AsSpan(..^FenceSuffix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number)

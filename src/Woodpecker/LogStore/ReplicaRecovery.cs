@@ -10,12 +10,12 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>What a replica's file held when the store started.</summary>
-/// <param name="End">Null when there is no file, or one that a crash left half made.</param>
+/// <param name="End">Null if the file is missing or a crash interrupted its creation.</param>
 internal readonly record struct RecoveredReplica(ReplicaEnd? End, bool IsFinished, ReplicaIndex? Index);
 
 /// <summary>
-/// Finds the durable end of a replica after a restart, as a local log does (W16): every block that verifies is kept and made durable, a
-/// torn tail goes, and damage below what was confirmed is Corrupted, for then this store cannot say how far the segment went.
+/// Finds a replica's durable end after a restart, as for a local log (W16). Valid blocks are made durable and a torn tail is cut. Damage
+/// below the confirmed position throws Corrupted, because the replica's true end is then unknown.
 /// </summary>
 internal static class ReplicaRecovery
 {

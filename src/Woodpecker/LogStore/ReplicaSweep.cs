@@ -5,16 +5,16 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// Deletes what nobody needs of a store any more: it may have been away when its clients said so. Proven by the metadata alone: the log is
-/// gone, or the segment is (only truncated ones lose their record, the oldest first), or all of it lies in the object store.
+/// Deletes obsolete replicas whose removal the store missed, for example while it was down. The metadata must show that the log was
+/// deleted, or that the segment was collected (records are removed oldest first) or moved to the object store.
 /// </summary>
 public sealed class ReplicaSweep(DiskLogStore store, IMetaStore meta)
 {
-    /// <summary>The segments that are left.</summary>
+    /// <summary>Returns the number of remaining segments.</summary>
     public async ValueTask<int> RunAsync(CancellationToken ct)
     {
         var left = 0;
-        foreach (var (log, segments) in await store.ListAsync(ct)) // before the metadata is read: a record comes before its replicas
+        foreach (var (log, segments) in await store.ListAsync(ct)) // List first: a record is created before its replicas.
         {
             try
             {
@@ -22,7 +22,7 @@ public sealed class ReplicaSweep(DiskLogStore store, IMetaStore meta)
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
-                left += segments.Count; // of this log nothing is proven; whoever reads it is told
+                left += segments.Count; // Keep everything. The log's readers report the corruption.
             }
         }
 

@@ -1,6 +1,6 @@
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>One flush at a time: it starts at once when none is under way, and whoever comes meanwhile shares the next.</summary>
+/// <summary>Coalesces flushes. A flush starts immediately if none is running; callers that arrive during one share the next.</summary>
 internal sealed class SharedFlush(Func<Task> flush)
 {
     private readonly Lock _lock = new();
@@ -8,7 +8,7 @@ internal sealed class SharedFlush(Func<Task> flush)
     private bool _isWanted;
     private bool _isUnderWay;
 
-    /// <summary>A flush that begins after this call.</summary>
+    /// <summary>Requests and awaits a flush that starts after this call.</summary>
     public Task RunAsync()
     {
         TaskCompletionSource? joined;
@@ -26,7 +26,7 @@ internal sealed class SharedFlush(Func<Task> flush)
         return RunFirstAsync(joined);
     }
 
-    /// <summary>The next flush that begins after this call, whenever another call wants one.</summary>
+    /// <summary>Awaits the next flush that starts after this call, without requesting one.</summary>
     public Task JoinAsync()
     {
         lock (_lock)
@@ -87,7 +87,7 @@ internal sealed class SharedFlush(Func<Task> flush)
     private static void Fail(TaskCompletionSource? waiting, Exception why)
     {
         waiting?.SetException(why);
-        _ = waiting?.Task.Exception; // whoever waited may have left
+        _ = waiting?.Task.Exception; // The waiters may have been canceled.
     }
 
     private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);

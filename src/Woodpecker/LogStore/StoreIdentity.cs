@@ -7,8 +7,8 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// Who a log store is: an id that its disk was given, and an epoch that rises on the disk and then in the metadata. So an empty disk is a
-/// new store, which nobody asks for what the old one had; and a disk that was set back is found out, and vouches for nothing.
+/// A log store's identity: an id stored on its disk, and an epoch that is raised first on disk and then in the metadata. A wiped disk
+/// therefore becomes a new store, and a disk that was rolled back is detected and rejected.
 /// </summary>
 public sealed class StoreIdentity
 {
@@ -19,15 +19,14 @@ public sealed class StoreIdentity
 
     private StoreIdentity(IDisk disk, IMetaStore meta, StoreFile file) => (_disk, _meta, _file) = (disk, meta, file);
 
-    /// <summary>Of the disk.</summary>
     public string Id => _file.Id;
 
-    /// <summary>Where a store's session lies.</summary>
+    /// <summary>The metadata key of the store's session.</summary>
     public string SessionKey => StoreJson.Sessions + Id;
 
-    /// <param name="newId">Of a disk that has none yet.</param>
+    /// <param name="newId">The id to assign if the disk has none.</param>
     /// <exception cref="MiniMilvusException">
-    /// Invalid: another deployment's disk, or one that this deployment has given up. Corrupted: the disk was set back.
+    /// Invalid: the disk belongs to another deployment or a removed store. Corrupted: the disk was rolled back.
     /// </exception>
     public static async ValueTask<StoreIdentity> OpenAsync(IDisk disk, IMetaStore meta, string newId, CancellationToken ct)
     {
@@ -67,17 +66,17 @@ public sealed class StoreIdentity
             : new StoreIdentity(disk, meta, file);
     }
 
-    /// <summary>Raises the epoch and tells the metadata how the store is. Fenced when another process has done so in its name.</summary>
+    /// <summary>Raises the epoch and publishes the store's status. Throws Fenced if another process uses this identity.</summary>
     public async ValueTask PublishAsync(string address, string zone, bool isFull, bool isDraining, CancellationToken ct)
     {
         var next = _file with { Epoch = _file.Epoch + 1 };
         try
         {
-            await WriteAsync(next, ct); // first, so that only a disk that was set back is ever behind
+            await WriteAsync(next, ct); // Disk first, so that it lags the metadata only after a rollback.
         }
         catch (IOException e)
         {
-            throw DiskErrors.ToUnavailable(e, $"log store {Id}"); // full, perhaps: what it holds can be read all the same
+            throw DiskErrors.ToUnavailable(e, $"log store {Id}"); // The disk may be full but still readable.
         }
 
         var key = StoreJson.Stores + Id;
@@ -85,7 +84,7 @@ public sealed class StoreIdentity
         while (true)
         {
             var found = await _meta.GetAsync(key, ct);
-            // One of this epoch at this address is what an earlier try wrote, whose reply was lost.
+            // A record with this epoch and address is our own earlier write, whose reply was lost.
             if (found is not null && StoreJson.ReadStore(key, found.Value.Span) is var there
                 && (there.Epoch > next.Epoch || (there.Epoch == next.Epoch && there.Address != address)))
             {

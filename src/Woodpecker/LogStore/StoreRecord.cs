@@ -4,13 +4,11 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>
-/// What the metadata says about a log store, as long as anybody may need what it holds. Whether it is up, its session says.
-/// </summary>
+/// <summary>A log store's registration, kept as long as its data may be needed. A separate session key tracks liveness.</summary>
 /// <param name="Address">HOST:PORT.</param>
-/// <param name="Epoch">Raised while it runs, on its disk first: a disk that is behind this has lost something.</param>
-/// <param name="IsFull">It takes no more for now.</param>
-/// <param name="IsDraining">It is to take no new segment, for it is to go.</param>
+/// <param name="Epoch">Raised on disk first, so a disk with a lower epoch has lost data.</param>
+/// <param name="IsFull">The store currently rejects writes.</param>
+/// <param name="IsDraining">The store is being decommissioned and gets no new segments.</param>
 internal sealed record StoreRecord(string Id, string Address, string Zone, long Epoch, bool IsFull, bool IsDraining) : DurableRecord
 {
     /// <summary>The store's protocol version; absent for version 1.</summary>
@@ -18,8 +16,7 @@ internal sealed record StoreRecord(string Id, string Address, string Zone, long 
     public int? Protocol { get; init; }
 }
 
-/// <summary>The same on the store's own disk.</summary>
-/// <param name="Deployment">Whose log it keeps.</param>
+/// <summary>The identity file on the store's disk.</summary>
 internal sealed record StoreFile(string Id, string Deployment, long Epoch) : DurableRecord;
 
 [JsonSerializable(typeof(StoreRecord))]
@@ -28,10 +25,10 @@ internal sealed record StoreFile(string Id, string Deployment, long Epoch) : Dur
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 internal sealed partial class StoreJson : JsonSerializerContext
 {
-    /// <summary>Below it the records of all stores.</summary>
+    /// <summary>The key prefix of store records.</summary>
     public const string Stores = "woodpecker/stores/";
 
-    /// <summary>Below it a key for each store that is up, which goes with its lease.</summary>
+    /// <summary>The key prefix of sessions. Each running store has one key, which expires with its lease.</summary>
     public const string Sessions = "woodpecker/storesessions/";
 
     public static byte[] Write(StoreRecord record) => JsonSerializer.SerializeToUtf8Bytes(record, Default.StoreRecord);

@@ -5,14 +5,12 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// Takes a log store that is gone for good out of the metadata, as soon as no log segment needs it. Should its disk turn up again, it is
-/// refused there, and starts as a new store with an empty folder.
+/// Unregisters a decommissioned log store once no segment needs it. Its old disk is rejected afterwards; with an empty folder, it can
+/// rejoin as a new store.
 /// </summary>
 public sealed class StoreRemoval(IMetaStore meta)
 {
-    /// <summary>
-    /// The log segments that still name it; when there are none it has been removed. They move to the object store by themselves.
-    /// </summary>
+    /// <summary>Removes the store, or returns the segments that still need it. Compaction moves those to the object store.</summary>
     /// <exception cref="MiniMilvusException">NotFound: no such store. Conflict: it is up.</exception>
     public async ValueTask<IReadOnlyList<string>> RemoveAsync(string id, CancellationToken ct)
     {

@@ -2,6 +2,6 @@ namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>A log that is marked as deleted.</summary>
 /// <param name="First">The number of its first segment.</param>
-/// <param name="End">All its segments have lower numbers, and those of the next log of its name have none of them.</param>
-/// <param name="ModRevision">Of its record, which nothing changes any more. Another revision is another log.</param>
+/// <param name="End">The exclusive bound of its segment numbers. A newer log of the same name starts at or above it.</param>
+/// <param name="ModRevision">The final revision of its record. A different revision means a different log.</param>
 internal readonly record struct DeletedLog(string Name, long First, long End, long ModRevision);

@@ -6,21 +6,17 @@ using MiniMilvus.Core.Errors;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// A record in the metadata store, as JSON. A reader refuses a newer version than its own: what it does not know may change what the rest
-/// means.
+/// A versioned JSON record in the metadata store. Newer versions are rejected, because unknown fields may change the meaning of known ones.
 /// </summary>
 internal abstract record DurableRecord
 {
     public const int Newest = 1;
 
-    /// <summary>
-    /// Absent in records of before there were versions, which are as version 1. Not an init property, because an absent one of those would
-    /// be read as 0.
-    /// </summary>
+    /// <summary>Records without this field are version 1. It has a setter because an absent init property would be read as 0.</summary>
     [JsonPropertyOrder(-1)]
     public int Version { get; set; } = Newest;
 
-    /// <param name="newest">Of this kind of record.</param>
+    /// <param name="newest">The highest supported version of this record type.</param>
     public static T Read<T>(string key, ReadOnlySpan<byte> bytes, JsonTypeInfo<T> type, int newest = Newest)
         where T : DurableRecord
     {

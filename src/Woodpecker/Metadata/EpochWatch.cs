@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Writing;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// Tells this process's writers that a newer term has opened their log, by one watch on the metadata for all of them: a writer with nothing
-/// to write asks nobody, and still does not keep its readers waiting. A yielder only: what shuts it out is the guard (W1, W3).
+/// Stops this process's writers when a newer term opens their log, using one shared metadata watch. An idle writer never checks its epoch
+/// and would otherwise keep its readers waiting. This is best effort: safety comes from the epoch guard (W1, W3).
 /// </summary>
 internal sealed class EpochWatch : IAsyncDisposable
 {
@@ -20,10 +20,9 @@ internal sealed class EpochWatch : IAsyncDisposable
     public EpochWatch(LogMetadata metadata, LocalLogs logs, WoodpeckerOptions options, TimeProvider time) =>
         (_metadata, _logs, _options, _time, _loop) = (metadata, logs, options, time, new BackgroundTask(RunAsync));
 
-    /// <summary>With the first writer of the process.</summary>
     public void Start() => _loop.Start();
 
-    /// <summary>For a writer that has just begun: a newer term may have come before anybody here knew of this one.</summary>
+    /// <summary>Checks a writer's epoch now. A newer term may have opened the log before the writer was registered.</summary>
     public async ValueTask LookAsync(LogWriter writer, CancellationToken ct) =>
         Tell(writer, (await _metadata.FindLogAsync(writer.Log, ct))?.Record);
 
@@ -43,7 +42,7 @@ internal sealed class EpochWatch : IAsyncDisposable
             }
             catch (MiniMilvusException)
             {
-                // The store is away, or has compacted what the watch missed, or a record does not read: look at every log anew.
+                // The store is unavailable, the watched revision was compacted, or a record is corrupt. Recheck every log.
                 await Task.WhenAny(Task.Delay(_options.MetadataRetryDelay, _time, ct));
             }
         }
@@ -59,7 +58,7 @@ internal sealed class EpochWatch : IAsyncDisposable
 
         await foreach (var (log, record) in _metadata.WatchLogsAsync(from, ct))
         {
-            // News may be older than the writer (a log of its name that was deleted): what counts is the record as it is now.
+            // The event may concern a deleted log of the same name, so check the current record.
             if (_logs.WriterOf(log) is { } writer && IsNewer(record, writer))
             {
                 await LookAsync(writer, ct);

@@ -1,4 +1,4 @@
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>A reader's record as it was listed.</summary>
+/// <summary>A reader lease with its key and revision.</summary>
 internal readonly record struct ListedReader(string Key, long Segment, long ModRevision);

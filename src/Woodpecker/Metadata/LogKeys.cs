@@ -4,15 +4,15 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>Where a log's records lie in the metadata store. Names are checked here, once.</summary>
+/// <summary>The metadata keys of logs, and the validation of log names.</summary>
 internal static partial class LogKeys
 {
     public const string Logs = "woodpecker/logs/";
 
-    /// <summary>Nothing lies here: to read it asks for the store's revision and nothing else.</summary>
+    /// <summary>An unused key, read only to get the store's current revision.</summary>
     public const string Revision = "woodpecker/revision";
 
-    /// <summary>The number that the first segment of the next new log gets.</summary>
+    /// <summary>Holds the first segment number for the next new log.</summary>
     public const string Numbers = "woodpecker/numbers";
 
     public static string Log(string log) => Logs + log;
@@ -23,17 +23,15 @@ internal static partial class LogKeys
 
     public static bool IsSegment(string key) => key.Contains("/segments/", StringComparison.Ordinal);
 
-    /// <summary>Of a log whose store cannot fence.</summary>
+    /// <summary>Used only if the object store lacks conditional puts.</summary>
     public static string Lock(string log) => $"{Logs}{log}/lock";
 
-    /// <summary>
-    /// What processes read of a log without writing it. Apart from the logs, so that whoever watches those does not hear of every renewal.
-    /// </summary>
+    /// <summary>Reader leases have a separate prefix, so that renewals do not trigger watches on the logs.</summary>
     public static string Readers(string log) => $"woodpecker/readers/{log}/";
 
     public static string Reader(string log, string process) => Readers(log) + Uri.EscapeDataString(process);
 
-    /// <summary>The log's name when the key is a log's own, else null.</summary>
+    /// <summary>Returns the log name for the key of a log record, otherwise null.</summary>
     public static string? NameOf(string key) => key.IndexOf('/', Logs.Length) < 0 ? key[Logs.Length..] : null;
 
     public static string Check(string log) => log.Length <= 200 && Allowed().IsMatch(log) && log is not "." and not ".."

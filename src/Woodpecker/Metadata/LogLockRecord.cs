@@ -5,12 +5,13 @@ using MiniMilvus.Core;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// Who may ack entries of a log whose store cannot fence, and how far they are acked (docs/decisions/0008-etcd-lock.md): everything of
-/// <paramref name="Segment"/> below <paramref name="Entries"/>, which is its first <paramref name="Blocks"/> blocks, and all segments
-/// before.
+/// The lock holder and confirmed position of a lock-fenced log (docs/decisions/0008-etcd-lock.md). The first <paramref name="Entries"/>
+/// entries (<paramref name="Blocks"/> blocks) of <paramref name="Segment"/> are confirmed, as are all earlier segments.
 /// </summary>
-/// <param name="FencingToken">The revision of the log's record when the lock was taken: with the epoch the same of no other taking, not
-/// even by the same writer of an earlier log of that name.</param>
+/// <param name="FencingToken">
+/// The log record's revision when the lock was acquired. Together with the epoch it identifies the acquisition, even across logs of the
+/// same name.
+/// </param>
 internal sealed record LogLockRecord(long Epoch, string WriterId, [property: JsonPropertyName("taken")] long FencingToken, long Segment,
     long Entries, long Blocks) : DurableRecord
 {

@@ -4,12 +4,12 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// The end of a log. Several may be at it at once, and one may sleep until the name is another log's: so a name's segments never have a
-/// number again, and every step compares the record of the log that it means.
+/// Log deletion. Several processes may run it concurrently, and one may stall until the name is reused. Segment numbers are therefore never
+/// reused under a name, and every step compares the revision of the deleted log's record.
 /// </summary>
 internal sealed partial class LogMetadata
 {
-    /// <summary>Marks a log as being deleted, above every term, so that nobody writes it again. False when it does not exist.</summary>
+    /// <summary>Marks a log as deleted and raises its epoch above every term. Returns false if it does not exist.</summary>
     public ValueTask<bool> MarkDeletedAsync(string log, CancellationToken ct) => RetryAsync($"delete of log '{log}'", async _ =>
     {
         while (await FindLogAsync(log, ct) is { } current)
@@ -24,19 +24,19 @@ internal sealed partial class LogMetadata
         return false;
     }, ct);
 
-    /// <summary>Takes the numbers of a log's segments out of use. Null when it is gone, and perhaps another has its name.</summary>
+    /// <summary>Prevents reuse of a deleted log's segment numbers. Returns null if its deletion has already finished.</summary>
     public ValueTask<DeletedLog?> RetireAsync(string log, CancellationToken ct) =>
         RetryAsync<DeletedLog?>($"delete of log '{log}'", async _ =>
         {
             while (await FindLogAsync(log, ct) is { Record: { Deleted: true } record, ModRevision: var revision })
             {
-                // In this order: who removes a segment's record has raised the numbers above it.
+                // Order matters: a concurrent deleter raises the next segment number before it removes segment records.
                 var segments = await ListSegmentsAsync(log, ct);
                 var numbers = await FindNumbersAsync(ct);
                 var end = Math.Max(
                     numbers.First, Math.Max(record.TruncatedSegment, segments.Length > 0 ? segments[^1].Record.Number + 1 : 0));
                 var isIt = end == numbers.First
-                    ? (await FindLogAsync(log, ct))?.ModRevision == revision // what was read since is this log's
+                    ? (await FindLogAsync(log, ct))?.ModRevision == revision // The reads above saw the same log.
                     : (await store.TransactAsync([Is(log, revision), numbers.Unchanged],
                         [new MetaOperation.Put(LogKeys.Numbers, SegmentNumberJson.Write(new SegmentNumberRecord(end)))], ct)).Succeeded;
                 if (isIt)
@@ -48,11 +48,11 @@ internal sealed partial class LogMetadata
             return null;
         }, ct);
 
-    /// <summary>Stops the holder of the lock of a log that is being deleted.</summary>
+    /// <summary>Fences the lock holder of a deleted log.</summary>
     public ValueTask<bool> RemoveLockAsync(DeletedLog log, CancellationToken ct) =>
         RemoveAsync(log, [new MetaOperation.Delete(LogKeys.Lock(log.Name))], ct);
 
-    /// <summary>The segments' records, its readers', who are given up with it, and the log's own last.</summary>
+    /// <summary>Removes the segment records, the reader leases and finally the log record.</summary>
     public async ValueTask RemoveAsync(DeletedLog log, CancellationToken ct)
     {
         var entries = (await store.RangeAsync(LogKeys.Segments(log.Name), ct)).Entries

@@ -5,8 +5,8 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// The lock of a log whose store cannot fence (decision 8): every change is one compare-and-set on the record as its holder last saw it, so
-/// whoever takes it stops all older holders at once, whatever of theirs is still on its way.
+/// The lock for object stores without conditional puts (decision 8). Every update is a compare-and-set on the revision that the holder last
+/// saw, so acquiring the lock fences all earlier holders, including their requests in flight.
 /// </summary>
 internal sealed partial class LogMetadata
 {
@@ -18,8 +18,8 @@ internal sealed partial class LogMetadata
     }
 
     /// <summary>
-    /// Takes the lock for a term that has raised the log's epoch, and keeps what is recorded as confirmed. Compares the log's own record
-    /// too: of a log that was deleted meanwhile no lock is left behind.
+    /// Acquires the lock for a term that has raised the epoch, preserving the confirmed position. The transaction also compares the log
+    /// record, so a concurrent deletion leaves no lock behind.
     /// </summary>
     public ValueTask<Versioned<LogLockRecord>> AcquireLockAsync(string log, Term term, CancellationToken ct) =>
         RetryAsync($"lock of log '{log}' in term {term}", async _ =>
@@ -31,7 +31,7 @@ internal sealed partial class LogMetadata
                 if (current is { } held && held.Record.Epoch >= term.Value)
                 {
                     return held.Record.Epoch == term.Value && held.Record.WriterId == writerId
-                        ? held // our own write, whose reply was lost (W9)
+                        ? held // Our own write, whose reply was lost (W9).
                         : throw LockLost(log, term, held.Record);
                 }
 
@@ -52,7 +52,7 @@ internal sealed partial class LogMetadata
             }
         }, ct);
 
-    /// <summary>Records what is confirmed, which only rises; Fenced unless the lock is as its holder left it.</summary>
+    /// <summary>Advances the confirmed position. Throws Fenced if another process has changed the lock.</summary>
     public ValueTask<Versioned<LogLockRecord>> ConfirmAsync(string log, Versioned<LogLockRecord> held, LogLockRecord next,
         CancellationToken ct) => RetryAsync($"confirmation of log '{log}' up to {next.Confirmed}", async _ =>
         {
@@ -65,7 +65,7 @@ internal sealed partial class LogMetadata
             }
 
             return await FindLockAsync(log, ct) is var found && found is { } mine && mine.Record == next
-                ? mine // our own write, whose reply was lost: nobody else says the same of this term (W9)
+                ? mine // Our own write, whose reply was lost: no other writer has this term (W9).
                 : throw LockLost(log, new Term(next.Epoch), found?.Record);
         }, ct);
 

@@ -4,8 +4,8 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// The leases of readers (W12). Nobody else writes a process's own record, so these are plain puts; what tells a living one is that its
-/// revision changes.
+/// Reader leases (W12). Each process writes only its own records, so plain puts suffice. A changing revision shows that the process is
+/// alive.
 /// </summary>
 internal sealed partial class LogMetadata
 {
@@ -36,13 +36,13 @@ internal sealed partial class LogMetadata
             return true;
         }, ct);
 
-    /// <summary>Of all processes but this one.</summary>
+    /// <summary>Lists the leases of other processes.</summary>
     public async ValueTask<ImmutableArray<ListedReader>> ListReadersAsync(string log, CancellationToken ct) =>
         [.. (await store.RangeAsync(LogKeys.Readers(log), ct)).Entries
             .Where(e => e.Key != LogKeys.Reader(log, writerId))
             .Select(e => new ListedReader(e.Key, ReaderJson.Read(e.Key, e.Value.Span).Segment, e.ModRevision))];
 
-    /// <summary>A record that was not written again; one that was meanwhile stays.</summary>
+    /// <summary>Removes a lease unless it has been renewed since it was listed.</summary>
     public async ValueTask RemoveReaderAsync(ListedReader reader, CancellationToken ct) =>
         await store.TransactAsync(
             [new MetaCompare.ModRevision(reader.Key, reader.ModRevision)], [new MetaOperation.Delete(reader.Key)], ct);

@@ -8,12 +8,13 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// The log's decisions, each one compare-and-set: the epoch (W9), a segment's birth (W9), its end (W4), the truncation point. A write whose
-/// reply was lost is tried again and recognised as ours by the writer id; a conflict with anybody else's record means that we are deposed.
+/// Records each decision about a log with one compare-and-set: a new epoch or segment (W9), a segment's end (W4) and the truncation point.
+/// After a lost reply, the retry recognizes its own write by the writer id. A conflict with another writer's record means that this writer
+/// is fenced.
 /// </summary>
 internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions options, TimeProvider time, string writerId)
 {
-    /// <summary>What a transaction takes at most.</summary>
+    /// <summary>The limit per transaction.</summary>
     private const int OperationsMax = 128;
 
     private readonly Retry _retry = new(time, options.MetadataRetryDelay, options.MetadataRetryDelay, options.MetadataAttemptsMax);
@@ -34,8 +35,8 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     public async ValueTask<long> GetRevisionAsync(CancellationToken ct) => (await store.RangeAsync(LogKeys.Revision, ct)).Revision;
 
     /// <summary>
-    /// Changes of logs' records from a revision on, in order; null when a record went. Throws what <see cref="IMetaStore.WatchAsync"/>
-    /// throws.
+    /// Streams changes to log records in revision order; a null record means deletion. Errors are those of
+    /// <see cref="IMetaStore.WatchAsync"/>.
     /// </summary>
     public async IAsyncEnumerable<(string Log, LogRecord? Record)> WatchLogsAsync(
         long fromRevision, [EnumeratorCancellation] CancellationToken ct)
@@ -59,7 +60,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
     public ValueTask<IReadOnlyList<string>> ListLogsAsync(CancellationToken ct) => ListLogsAsync(isDeleted: false, ct);
 
-    /// <summary>Names of the logs that are there, or of those that are being deleted.</summary>
+    /// <summary>Lists either the live logs or those marked as deleted.</summary>
     public async ValueTask<IReadOnlyList<string>> ListLogsAsync(bool isDeleted, CancellationToken ct)
     {
         var range = await store.RangeAsync(LogKeys.Logs, ct);
@@ -107,13 +108,13 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
             if (await FindLogAsync(log, ct) is { } found)
             {
-                // our own write, whose reply was lost
+                // Succeed if this is our own write, whose reply was lost.
                 return tries.IsUnanswered && found.Record is { Epoch: 0, Deleted: false } && found.Record.WriterId == writerId;
             }
         }
     }, ct);
 
-    /// <summary>Raises the epoch to <paramref name="term"/> (W9); Fenced when it is not lower.</summary>
+    /// <summary>Raises the epoch to <paramref name="term"/> (W9). Throws Fenced if it is already that high.</summary>
     public ValueTask<LogRecord> RaiseEpochAsync(string log, Term term, CancellationToken ct) =>
         RetryAsync($"open of log '{log}' in term {term}", async tries =>
         {
@@ -123,7 +124,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
                 if (current.Record.Epoch >= term.Value)
                 {
                     return tries.IsUnanswered && current.Record.Epoch == term.Value && current.Record.WriterId == writerId
-                        ? current.Record // our own write, whose reply was lost
+                        ? current.Record // Our own write, whose reply was lost.
                         : throw Deposed(log, term, current.Record);
                 }
 
@@ -135,7 +136,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             }
         }, ct);
 
-    /// <summary>The newest term of a log if this process has it; null when another one does, or the log is being deleted.</summary>
+    /// <summary>Returns the log's current term, or null if another process owns the log or it is being deleted.</summary>
     public async ValueTask<Term?> FindOwnTermAsync(string log, CancellationToken ct) =>
         await FindLogAsync(log, ct) is { Record: { Deleted: false } record } && record.WriterId == writerId ? new Term(record.Epoch) : null;
 
@@ -148,15 +149,15 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             : throw Deposed(log, term, current.Record);
     }
 
-    /// <summary>The same for a group that is durable already and only waits for this: a pause of the metadata is waited for.</summary>
+    /// <summary>Checks ownership with retries, so that a brief metadata outage does not fail a durable group.</summary>
     public async ValueTask RequireStillOwnedAsync(string log, Term term, CancellationToken ct) =>
         await RetryAsync($"lookup of the owner of log '{log}'", async _ => await RequireOwnedAsync(log, term, ct), ct);
 
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, CancellationToken ct) =>
         CreateSegmentAsync(log, term, segment, null, null, ct);
 
-    /// <param name="fencingToken">Where the log is written under a lock: <see cref="LogLockRecord.FencingToken"/>.</param>
-    /// <param name="replicas">Where it is written to log stores: which they are.</param>
+    /// <param name="fencingToken">The <see cref="LogLockRecord.FencingToken"/>, if the log is fenced by a lock.</param>
+    /// <param name="replicas">The replica set, if the segment is written to log stores.</param>
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, long? fencingToken, string? replicas,
         CancellationToken ct) => RetryAsync($"create of log segment {log}/{segment}", async _ =>
         {
@@ -189,7 +190,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             }
         }, ct);
 
-    /// <summary>Decides the end of a segment (W4): exactly <paramref name="entries"/> entries, for ever.</summary>
+    /// <summary>Permanently fixes the segment's length at <paramref name="entries"/> entries (W4).</summary>
     public ValueTask<bool> CompleteSegmentAsync(string log, Term term, long segment, long entries, CancellationToken ct) =>
         RetryAsync($"completion of log segment {log}/{segment}", async tries =>
         {
@@ -220,14 +221,14 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
                     return Ended(log);
                 }
 
-                // The log's record changed (truncation), or our own write came through after all.
+                // Retry: a truncation changed the log record, or our own earlier write was applied late.
             }
         }, ct);
 
     /// <summary>
-    /// Completed → Sealed (W8), in a form that is durable and whole; returns what the segment is then, which is something else when another
-    /// was first, and null when it is gone. Whatever this process does to the log's record meanwhile is no takeover: only another epoch is
-    /// Fenced.
+    /// Moves a segment from Completed to Sealed (W8). The sealed copy must be complete and durable. Returns the resulting record, which may
+    /// be that of a competing update, or null if it was removed. Only a new epoch throws Fenced; other changes to the log record cause a
+    /// retry.
     /// </summary>
     public ValueTask<LogSegmentRecord?> SealSegmentAsync(string log, Term term, long segment, string sealedAs, CancellationToken ct) =>
         RetryAsync($"seal of log segment {log}/{segment}", async _ =>
@@ -242,7 +243,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
                 if (current.Record.State != LogSegmentState.Completed)
                 {
-                    return current.Record; // also when our own write came through after all: then it has our form's name
+                    return current.Record; // If our own earlier write was applied, the record names our copy.
                 }
 
                 var next = current.Record with { State = LogSegmentState.Sealed, SealedAs = sealedAs };
@@ -258,7 +259,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             }
         }, ct);
 
-    /// <summary>Notes that only the sealed form is left. A segment that is Sealed no more is left alone.</summary>
+    /// <summary>Records that only the sealed copy remains. Does nothing unless the segment is Sealed.</summary>
     public ValueTask<bool> MarkSweptAsync(string log, long segment, CancellationToken ct) =>
         RetryAsync($"sweep of log segment {log}/{segment}", async _ =>
         {
@@ -275,7 +276,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             return true;
         }, ct);
 
-    /// <summary>Never goes back.</summary>
+    /// <summary>The truncation point never moves back.</summary>
     public ValueTask<LogPosition> RaiseTruncationAsync(string log, LogPosition until, CancellationToken ct) =>
         RetryAsync($"truncation of log '{log}'", async _ =>
         {
@@ -294,7 +295,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             }
         }, ct);
 
-    /// <summary>Marks an ended segment as truncated, from now on; a repeat is fine, and keeps the first time.</summary>
+    /// <summary>Marks a finished segment as truncated. Repeated calls keep the first timestamp.</summary>
     public ValueTask<LogSegmentRecord?> MarkTruncatedAsync(string log, long segment, CancellationToken ct) =>
         RetryAsync($"truncation of log segment {log}/{segment}", async _ =>
         {
@@ -318,7 +319,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             }
         }, ct);
 
-    /// <summary>The last step of a collection: the record of a truncated segment goes, and of no other (W8).</summary>
+    /// <summary>The last step of garbage collection: removes a segment's record, but only if it is Truncated (W8).</summary>
     public ValueTask<bool> RemoveTruncatedAsync(string log, long segment, CancellationToken ct) =>
         RetryAsync($"removal of log segment {log}/{segment}", async _ =>
         {
@@ -354,7 +355,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             ? $"log '{log}' is being deleted"
             : $"log '{log}': expected epoch {term} to be ours, found epoch {found.Epoch} of writer '{found.WriterId}'");
 
-    /// <summary>A transaction that its step must recognise as its own when the reply is lost.</summary>
+    /// <summary>Sends a transaction and tracks a lost reply, so that the retry can recognize its own write.</summary>
     private async ValueTask<MetaTransactionResult> SendAsync(
         Tries? tries, ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
     {
@@ -373,7 +374,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         return result;
     }
 
-    /// <summary>Bounded repetition of a step that recognises its own earlier success.</summary>
+    /// <summary>Retries a step a bounded number of times. The step must recognize its own earlier success.</summary>
     private async ValueTask<T> RetryAsync<T>(string what, Func<Tries, ValueTask<T>> step, CancellationToken ct)
     {
         var tries = new Tries();
@@ -390,7 +391,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
     private sealed class Tries
     {
-        /// <summary>Whether a write of an earlier try may have happened: it was sent, and no reply came.</summary>
+        /// <summary>Whether an earlier attempt sent a write and got no reply, so it may have been applied.</summary>
         public bool IsUnanswered { get; set; }
     }
 }

@@ -1,7 +1,4 @@
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>
-/// What one process needs of a log that it reads: <paramref name="Segment"/> and all above. It counts as long as it is written again and
-/// again.
-/// </summary>
+/// <summary>A reader lease: retains <paramref name="Segment"/> and all later segments for as long as it is renewed.</summary>
 internal sealed record LogReaderRecord(long Segment) : DurableRecord;

@@ -4,10 +4,10 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>What metadata says about a log. <paramref name="Deleted"/> marks one whose files are being removed.</summary>
+/// <summary>A log's metadata record. <paramref name="Deleted"/> is set while its data is being removed.</summary>
 internal sealed record LogRecord(long Epoch, string WriterId, long TruncatedSegment, long TruncatedEntry, bool Deleted) : DurableRecord
 {
-    /// <summary>The number of its first segment: 0, or above those of all logs that were deleted before it.</summary>
+    /// <summary>The first segment number: 0, or higher than any number used by a previously deleted log.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long First { get; init; }
 

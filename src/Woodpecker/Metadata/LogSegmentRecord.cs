@@ -3,41 +3,34 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>
-/// What metadata says about a log segment. <paramref name="LastEntry"/> is decided by the step to Completed (W4), −1 when it is empty.
-/// </summary>
+/// <summary>A segment's metadata record. <paramref name="LastEntry"/> is fixed on completion (W4); −1 means empty.</summary>
 internal sealed record LogSegmentRecord(long Number, LogSegmentState State, long LastEntry, long Epoch, string WriterId) : DurableRecord
 {
     /// <summary>The exclusive end; meaningful unless Active.</summary>
     [JsonIgnore]
     public LogPosition End => new(Number, LastEntry + 1);
 
-    /// <summary>
-    /// Of a segment that is written under a lock: <see cref="LogLockRecord.FencingToken"/> of its writer, part of the keys of its blocks;
-    /// else null.
-    /// </summary>
+    /// <summary>The writer's <see cref="LogLockRecord.FencingToken"/>, which is part of the block keys; null without a lock.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonPropertyName("lockRevision")]
     public long? FencingToken { get; init; }
 
     /// <summary>
-    /// Of a segment that is written to log stores: which they are (<c>ReplicaSet</c>). Such records have version 2, so that a release that
-    /// does not know of stores refuses them instead of finding nothing.
+    /// The <c>ReplicaSet</c> of a replicated segment. Such records have version 2, so that a release without log stores rejects them
+    /// instead of treating the segment as empty.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Replicas { get; init; }
 
-    /// <summary>The name of its sealed form, from the step to Sealed on; null before, and where there is no such form.</summary>
+    /// <summary>The name of the sealed copy; null if the segment has not been sealed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? SealedAs { get; init; }
 
-    /// <summary>Nothing is left of the blocks that the sealed form was made of.</summary>
+    /// <summary>Whether the original blocks have been deleted after sealing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSwept { get; init; }
 
-    /// <summary>
-    /// When it became Truncated, by the clock of who did it: from then on the retention time counts (W12). Records of before carry none.
-    /// </summary>
+    /// <summary>The start of the retention time (W12), by the truncating process's clock. Absent in older records.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? TruncatedAt { get; init; }
 }

@@ -1,7 +1,4 @@
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>
-/// Segments are numbered from <paramref name="First"/> on in the next log that is created: no log that was deleted had one of these
-/// numbers.
-/// </summary>
+/// <summary>The first segment number for the next new log. It is higher than any number used by a deleted log.</summary>
 internal sealed record SegmentNumberRecord(long First) : DurableRecord;

@@ -3,8 +3,8 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// The keys of a segment's blocks. Under a lock they carry the term, and what tells the taking of its lock from all others: a put that an
-/// older writer left on its way, in this life of the log's name or an earlier one, lands under a key that nobody reads.
+/// The keys of a segment's blocks. With lock fencing they include the term and fencing token, so a late put from an old writer, even of a
+/// deleted log with the same name, lands on a key that is never read.
 /// </summary>
 internal readonly record struct BlockKeys(string Log, long Segment, long Epoch, long? FencingToken)
 {

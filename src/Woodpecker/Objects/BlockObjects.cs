@@ -7,8 +7,8 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// Blocks as objects that are put under a key nobody has taken yet. Who takes a key first wins: that is the order of the log and its
-/// fence at once. A put whose reply was lost is tried again and recognises its own object by its bytes (W14).
+/// Reads and writes block objects with retries. The first conditional put to a key wins, which both orders the log and fences it. After a
+/// lost reply, the retry recognizes its own object by comparing the bytes (W14).
 /// </summary>
 internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options, TimeProvider time)
 {
@@ -16,7 +16,7 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
 
     private readonly Retry _retry = options.ObjectRetry(time);
 
-    /// <summary>False when somebody else's object lies there. Durable when it returns.</summary>
+    /// <summary>Durably creates the object. Returns false if the key already holds different content.</summary>
     public async ValueTask<bool> TryPutAsync(string key, ReadOnlySequence<byte> bytes, CancellationToken ct)
     {
         try
@@ -31,17 +31,15 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
         }
     }
 
-    /// <summary>
-    /// Puts under a key that nobody else has, whatever lies there: it can only be this, again or late (W14). Durable when it returns.
-    /// </summary>
+    /// <summary>Writes durably and unconditionally. The key must be unique to the caller, so that retries are harmless (W14).</summary>
     public async ValueTask PutAsync(string key, ReadOnlySequence<byte> bytes, CancellationToken ct) =>
         await _retry.RunAsync(key, token => store.PutAsync(key, bytes, PutCondition.Always, token), ct);
 
-    /// <summary>Null when absent, which is never said of a store that did not answer (W11).</summary>
+    /// <summary>Returns null if the object is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken ct) =>
         TryAsync(key, token => store.GetAsync(key, token), ct);
 
-    /// <summary>A block's header alone, or what there is of it; null when absent.</summary>
+    /// <summary>Gets a block's header, which may be incomplete; null if the object is absent.</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetHeaderAsync(string key, CancellationToken ct) =>
         GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
 
@@ -61,14 +59,14 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
         }
     }
 
-    /// <summary>An object that is thought to be smaller, by one request.</summary>
+    /// <summary>Gets an object without retries. Returns its bytes only if it is smaller than <paramref name="bytesMax"/>.</summary>
     public async ValueTask<PrefetchResult> PrefetchAsync(string key, int bytesMax, CancellationToken ct)
     {
         var found = await PrefetchRangeAsync(key, 0, bytesMax, ct);
         return found.Bytes?.Length < bytesMax ? found : found with { Bytes = null };
     }
 
-    /// <summary>A range of an object, by one request.</summary>
+    /// <summary>Gets a range without retries.</summary>
     public async ValueTask<PrefetchResult> PrefetchRangeAsync(string key, long offset, int bytes, CancellationToken ct)
     {
         try
@@ -83,7 +81,6 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
 
     public async ValueTask<bool> ExistsAsync(string key, CancellationToken ct) => await store.HeadAsync(key, ct) is not null;
 
-    /// <summary>The numbers of a segment's blocks that are there.</summary>
     public ValueTask<IReadOnlyList<long>> ListNumbersAsync(string log, long segment, CancellationToken ct)
     {
         var prefix = LogObjectKeys.Segment(log, segment);

@@ -6,30 +6,30 @@ namespace MiniMilvus.Woodpecker.Objects;
 // Blocks 0 to 6 exist, the reader asks for block 2, and the window is 4:
 //
 //   block  state
-//   1      returned before
+//   1      already returned
 //   2      was prefetched: returned now
 //   3      requested: known to exist
 //   4      requested: known to exist, because block 4 was a probe that was found
-//   5      not requested: nobody knows whether it exists
+//   5      not requested: not known to exist
 //   6      requested as the probe. If it is found, block 5 exists too, and the next probe goes further
 //
-// The normal course:
-//   1. ReadAsync(n) looks at the answers that have come: a block that was found proves that all before it exist.
-//   2. It requests the blocks behind n that are known to exist, as far as the window and the memory budget allow,
+// Each read:
+//   1. ReadAsync(n) processes completed requests. A hit implies that all earlier blocks exist.
+//   2. It requests the blocks after n that are known to exist, as far as the window and the memory budget allow,
 //      and one probe further ahead.
-//   3. It returns block n: from the prefetch, or by a request of its own.
-//   4. A reader that had to wait for the store gets a larger window. A miss makes it small again.
+//   3. It returns block n, fetching it on demand if it was not prefetched.
+//   4. The window doubles if the reader had to wait, and resets on a miss.
 //
-// What always holds:
+// Invariants:
 //   - Blocks are returned in order.
-//   - "Absent" is only said after a request that was sent when the reader asked. A prefetch that missed is read again (W10).
-//   - Near the end of the log few requests are for nothing, and at its end none is.
-//   - Prefetched bytes come from the budget of all readers (Q8). A block that the reader asks for does not.
+//   - Only an on-demand request can report a block as absent. A prefetch that missed is read again (W10).
+//   - Few prefetches are wasted near the end of the log, and none at the end.
+//   - Prefetched bytes come from the budget of all readers (Q8). On-demand reads do not.
 
-/// <summary>The requests of one reader of numbered objects, sent ahead of it.</summary>
+/// <summary>Prefetches numbered units (blocks or byte ranges) for one sequential reader.</summary>
 internal sealed class BlockPrefetch : IAsyncDisposable
 {
-    /// <summary>One more request beyond what is known to exist, for so many units that were found in a row.</summary>
+    /// <summary>The number of consecutive hits that allows one more speculative request.</summary>
     private const int HitsPerGuess = 16;
     private readonly IPrefetchSource _source;
     private readonly Reservation _memory;
@@ -43,11 +43,10 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     private int _hitsInARow;
     private long _firstMiss = long.MaxValue;
 
-    /// <param name="source">What is read.</param>
     /// <param name="budget">Shared by all readers. None waits for it, so a full quota slows readers but cannot stop them.</param>
-    /// <param name="windowMax">Gets on their way, or delivered ahead, at once.</param>
-    /// <param name="window">How many at first: more where it is known that much is there.</param>
-    /// <param name="units">How many units there are at least.</param>
+    /// <param name="windowMax">The maximum number of requests in flight or buffered.</param>
+    /// <param name="window">The initial window.</param>
+    /// <param name="units">The number of units known to exist.</param>
     public BlockPrefetch(IPrefetchSource source, MemoryQuota budget, int windowMax, int window, long units)
     {
         (_source, _memory, _windowMax, _knownToExist) = (source, budget.Charge(), windowMax, units);
@@ -55,22 +54,16 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         _probeDistance = _window > 1 ? _window : 0;
     }
 
-    /// <summary>
-    /// How many units there are by what the caller knows of other things: they are requested like those that are known to exist, until one
-    /// is missing.
-    /// </summary>
+    /// <summary>Sets an estimate of the unit count. These units are prefetched as if known to exist, until one is missing.</summary>
     public void Expect(long units) => _expectedUnits = units;
 
-    /// <summary>
-    /// The unit, which is the one after the last that was found, or that one again; null when it is absent now. Errors: those of the
-    /// source.
-    /// </summary>
+    /// <summary>Reads the next unit, or the last one again. Returns null if it is absent. Errors of the source propagate.</summary>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(long unit, CancellationToken ct)
     {
         ProcessAnswers(unit);
         if (unit >= _firstMiss)
         {
-            // perhaps the end: what follows is found out anew
+            // This may be the end of the log, so reset the estimates.
             (_firstMiss, _expectedUnits, _probeDistance, _hitsInARow) = (long.MaxValue, 0, 0, 0);
         }
 
@@ -107,7 +100,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         return found;
     }
 
-    /// <summary>Takes back the requests that are on their way, and returns when they have ended.</summary>
+    /// <summary>Cancels the requests in flight and waits for them.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stop.IsCancellationRequested)
@@ -119,7 +112,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         foreach (var request in _requests.Values)
         {
             await Task.WhenAny(request.Answer);
-            _ = request.Answer.Exception; // nobody wanted what it read
+            _ = request.Answer.Exception; // Ignore errors of unused prefetches.
         }
 
         RemoveAnswered();
@@ -128,8 +121,8 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     }
 
     /// <summary>
-    /// Looks at what has been answered: what was found proves what lies before it, and reserves no more than its size; a miss brings the
-    /// probes nearer.
+    /// Processes completed requests. A hit implies that earlier units exist, and its reservation shrinks to its actual size. A miss halves
+    /// the probe distance.
     /// </summary>
     private void ProcessAnswers(long unit)
     {
@@ -172,7 +165,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         }
 
         var guesses = _requests.Keys.Count(n => n >= _knownToExist);
-        until = Math.Min(until, _firstMiss); // what was not there is looked for when its turn has come
+        until = Math.Min(until, _firstMiss); // A missed unit is fetched again only on demand.
         _probeDistance = Math.Min(_probeDistance == 0 && _hitsInARow > 1 ? 1 : _probeDistance, _window);
         if (guesses == 0 && _probeDistance > 0 && Math.Max(_knownToExist, Math.Min(from + _probeDistance, until) - 1) is var probe
             && probe < until && TryPrefetch(probe))
@@ -209,7 +202,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {
-            return default; // asked for again when its turn comes, and then as often as it takes
+            return default; // The unit is fetched on demand later, with retries.
         }
     }
 
@@ -237,7 +230,6 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     {
         public Task<PrefetchResult> Answer { get; } = answer;
 
-        /// <summary>Its part of the reader's reservation.</summary>
         public int ReservedBytes { get; set; }
 
         public bool IsProcessed { get; set; }

@@ -3,15 +3,12 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// Finds the block to begin with by the headers of a few: their numbers and their first entries rise together. Leaps from the first block
-/// on until one lies too far or does not exist, then halves. What it passes over is not looked at: a reader from here on did not ask for
-/// it.
+/// Finds the block that holds an entry by exponential search over block headers, followed by binary search. Skipped blocks are not
+/// verified, because the reader does not need them.
 /// </summary>
 internal static class BlockSearch
 {
-    /// <summary>
-    /// The number and the first entry of a block at or before the one that holds the entry; of the first where none verifies.
-    /// </summary>
+    /// <summary>Returns a block at or before the one that holds the entry, or block 0 if no probed header is valid.</summary>
     public static async ValueTask<(long Number, long FirstEntry)> FindAsync(
         BlockObjects objects, BlockKeys keys, long entry, CancellationToken ct)
     {
@@ -42,7 +39,7 @@ internal static class BlockSearch
 
         return low;
 
-        // Null for a footer too: it holds no entry, and who looks for the last block begins with a block.
+        // A footer counts as a miss, so the search always ends on a data block.
         async ValueTask<(long, long)?> LookAsync(long number) =>
             await ReadHeaderAsync(objects, keys, number, ct) is { } header && header.FirstEntry <= entry
                 ? (number, header.FirstEntry)

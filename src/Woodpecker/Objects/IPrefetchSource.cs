@@ -1,12 +1,12 @@
 namespace MiniMilvus.Woodpecker.Objects;
 
-/// <summary>What is read in order, by number: the objects of a segment, or ranges of them.</summary>
+/// <summary>Numbered units that are read in order: a segment's objects, or byte ranges of them.</summary>
 internal interface IPrefetchSource
 {
-    /// <summary>What to set aside for a unit that is read ahead; it may turn out smaller.</summary>
+    /// <summary>The number of bytes to reserve for prefetching a unit, which may turn out smaller.</summary>
     int ReserveFor(long unit);
 
-    /// <summary>Gets a unit before it is asked for, at most <paramref name="bytesMax"/> of it. Not tried again here.</summary>
+    /// <summary>Prefetches up to <paramref name="bytesMax"/> bytes of a unit, without retries.</summary>
     ValueTask<PrefetchResult> PrefetchAsync(long unit, int bytesMax, CancellationToken ct);
 
     /// <summary>Gets a unit; null when it is absent now.</summary>

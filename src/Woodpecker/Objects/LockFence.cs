@@ -7,15 +7,15 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// The fence where the store has none (docs/decisions/0008-etcd-lock.md): first the lock is taken, and no older writer confirms any more;
-/// then what it had confirmed is read from the lock, and that is the segment's end. What it put beyond was never acked, and stays unread.
+/// Fencing for stores without conditional puts (docs/decisions/0008-etcd-lock.md). Acquiring the lock stops older writers from confirming
+/// entries. The confirmed position in the lock then becomes the segment's end; later blocks were never acked and are ignored.
 /// </summary>
 internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func<LogSegmentRecord, string, ObjectSegmentReader> newReader)
 {
     public async ValueTask<IEpochGuard> FenceAsync(string log, Term epoch, CancellationToken ct) =>
         new LockGuard(metadata, log, await metadata.AcquireLockAsync(log, epoch, ct));
 
-    /// <summary>The confirmed end of an unfinished segment, when everything below it is there and verifies.</summary>
+    /// <summary>Verifies the confirmed blocks of an unfinished segment and returns their entry count.</summary>
     public async ValueTask<long> RecoverSegmentAsync(
         string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct)
     {
@@ -39,7 +39,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
         var (end, blocks) = confirmed.Segment == segment.Number ? (confirmed.Entry, found.Record.Blocks) : (0, 0);
         await RequireWholeAsync(log, segment, end, blocks, ct);
 
-        // For who has no metadata at hand; under a key of this term, for nothing keeps the older writer's own from being put any time.
+        // The footer serves readers without metadata. It uses this term's key, because the old writer can still overwrite its own.
         var footer = EncodedBlock.Footer(segment.Number, end, epoch.Value, new LogPosition(segment.Number, end));
         var keys = new BlockKeys(log, segment.Number, epoch.Value, guard.FencingToken);
         await objects.PutAsync(keys[blocks], BlockObjects.Encode(footer, log, blocks), ct);
@@ -50,7 +50,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
         ErrorReason.NotSupported, $"log '{log}', segment {segment}: expected it to be written {expected}, found it written {found}: "
             + "the two methods do not fence each other. Use the object store on which the log was created");
 
-    /// <summary>An object that is missing or damaged below what was confirmed is corruption, never the end (W16).</summary>
+    /// <summary>A missing or invalid object below the confirmed position is corruption, not the end of the segment (W16).</summary>
     private async ValueTask RequireWholeAsync(string log, LogSegmentRecord segment, long end, long blocks, CancellationToken ct)
     {
         await using var reader = newReader(segment, log);

@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// A writer's hold on its log's lock. Confirming compares the lock and records what is confirmed, in one transaction: the group may be
-/// acked when it has passed, and whoever takes the lock later finds it there (W1, W3).
+/// A writer's handle on its log's lock. One transaction checks the lock and records the confirmed position. The group may then be acked,
+/// because any later lock holder will see that position (W1, W3).
 /// </summary>
 internal sealed class LockGuard(LogMetadata metadata, string log, Versioned<LogLockRecord> taken) : IEpochGuard
 {
@@ -16,7 +16,7 @@ internal sealed class LockGuard(LogMetadata metadata, string log, Versioned<LogL
 
     public long? FencingToken { get; } = taken.Record.FencingToken;
 
-    /// <summary>Called in the order of the log, one at a time, when everything below <paramref name="end"/> is durable.</summary>
+    /// <summary>Must be called serially, in log order, once everything below <paramref name="end"/> is durable.</summary>
     public async ValueTask ConfirmAsync(LogPosition end, long blocks, CancellationToken ct)
     {
         await CheckAsync(ct);
@@ -32,7 +32,7 @@ internal sealed class LockGuard(LogMetadata metadata, string log, Versioned<LogL
         }
     }
 
-    /// <summary>Asks nobody: the confirmation before it, and the decision of a segment's end after it, compare for themselves.</summary>
+    /// <summary>Needs no request: confirming a group and completing a segment each do their own compare-and-set.</summary>
     public ValueTask CheckAsync(CancellationToken ct) => Volatile.Read(ref _lost) is { } lost ? ValueTask.FromException(lost) : default;
 
     public ValueTask DisposeAsync() => default;

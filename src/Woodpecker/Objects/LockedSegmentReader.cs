@@ -7,12 +7,11 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// Reads a segment that was written under a lock: no block is handed out that the lock's record, or the segment's decided end, does not
-/// cover, for nothing keeps an older writer from putting more. What is covered and absent is damage, never "not yet" (W16). Metadata is
-/// asked at first, when a block is found that is not covered, when the caller knows more to be confirmed, and then as rarely as by any
-/// reader that waits.
+/// Reads a lock-fenced segment. A fenced writer can still upload blocks, so only those covered by the lock record or the segment's decided
+/// end are returned. A missing block in that range is corruption, never "not yet" (W16). The metadata is read at the start, on finding an
+/// unconfirmed block, when the caller knows a higher confirmed position, and periodically while waiting.
 /// </summary>
-/// <param name="refreshInterval">Metadata is not asked sooner without a reason.</param>
+/// <param name="refreshInterval">The interval of the periodic metadata reads.</param>
 internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetadata metadata, string log, LogSegmentRecord segment,
     TimeSpan refreshInterval, TimeProvider time) : ISegmentReader
 {
@@ -73,7 +72,7 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
 
             if (read.Kind == BlockReadKind.Footer)
             {
-                return read; // of the segment's own writer, which puts it when all before it has been confirmed
+                return read; // The segment's writer puts its footer only after all blocks are confirmed.
             }
 
             next = new LogPosition(segment.Number, objects.NextEntry);
@@ -84,7 +83,7 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
 
             if (await RefreshAsync(next < _confirmedElsewhere, ct) && next < _known)
             {
-                continue; // what was confirmed had been put before: look again
+                continue; // The block is now confirmed, so it must exist. Read it again.
             }
 
             return read with { Header = read.Header with { Confirmed = _known } };
@@ -99,10 +98,7 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
 
     public ValueTask DisposeAsync() => objects.DisposeAsync();
 
-    /// <summary>
-    /// At once for a block that is new here or known elsewhere to be confirmed, else so long after the last time; false when nobody was
-    /// asked.
-    /// </summary>
+    /// <summary>Reads the metadata if there is evidence of progress or the interval has elapsed. Returns whether it did.</summary>
     private async ValueTask<bool> RefreshAsync(bool isNews, CancellationToken ct)
     {
         if (_isEnded || (!isNews && time.GetElapsedTime(_refreshedAt) < refreshInterval))
@@ -128,7 +124,7 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
             _known = lockRecord.Confirmed > _known ? lockRecord.Confirmed : _known;
         }
 
-        // It is decided before anything of a later segment is confirmed (W15), and perhaps before that.
+        // The segment may have ended even if the lock has not moved on to a later one yet (W15).
         if (await metadata.FindSegmentAsync(log, segment.Number, ct) is { Record.State: not LogSegmentState.Active } decided)
         {
             (_known, _isEnded) = (decided.Record.End, true);

@@ -5,8 +5,8 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// Puts blocks under keys of its own, many at once and unconditionally; each group is then confirmed by the lock, in order. A group whose
-/// puts failed, and every later one, is never confirmed (W2).
+/// Uploads blocks concurrently and unconditionally under writer-specific keys, then confirms the groups in order through the lock. After a
+/// failed upload, neither that group nor any later one is confirmed (W2).
 /// </summary>
 internal sealed class LockedSegmentWriter(BlockObjects objects, BlockKeys keys, LockGuard guard) : ISegmentWriter
 {
@@ -15,7 +15,7 @@ internal sealed class LockedSegmentWriter(BlockObjects objects, BlockKeys keys, 
 
     public ValueTask WriteAsync(IReadOnlyList<EncodedBlock> blocks, CancellationToken ct)
     {
-        // Numbers, and the turn to be confirmed, are given before the first wait: groups on their way at once keep their order.
+        // Block numbers and confirmation order are fixed before the first await, so concurrent groups keep their order.
         var first = _next;
         _next += blocks.Count;
         var puts = new Task[blocks.Count];

@@ -16,10 +16,10 @@ internal static class LogObjectKeys
     public static string Block(string log, long segment, long block) =>
         string.Create(CultureInfo.InvariantCulture, $"logs/{log}/{segment:D8}/{block:D8}");
 
-    /// <summary>The segment that a key below it belongs to; null when it belongs to none.</summary>
+    /// <summary>Parses the segment number from a key; null if the key belongs to no segment.</summary>
     public static long? ParseSegment(string key) => key.Split('/', 4) is ["logs", _, { Length: >= 8 } segment, _] ? Parse(segment) : null;
 
-    /// <summary>The sealed form of a segment. <paramref name="copy"/> is a name that no other try to seal it has.</summary>
+    /// <summary>The key prefix of a sealed copy. <paramref name="copy"/> distinguishes competing attempts to seal the segment.</summary>
     public static string Sealed(string log, long segment, string copy) => $"{Segment(log, segment)}{SealedPrefix}{copy}/";
 
     public static string SealedPart(string log, long segment, string copy, int part) =>
@@ -27,23 +27,18 @@ internal static class LogObjectKeys
 
     public static string SealedIndex(string log, long segment, string copy) => Sealed(log, segment, copy) + IndexName;
 
-    /// <summary>What a key below a sealed form stands for (<see cref="IndexName"/>, or a part); null when it is none's.</summary>
+    /// <summary>Parses the key of a sealed copy's index or part; null for other keys.</summary>
     public static (string Log, long Segment, string Copy, string Name)? ParseSealed(string key) =>
         key.Split('/') is ["logs", var log, { Length: >= 8 } segment, var copy, var name]
             && copy.StartsWith(SealedPrefix, StringComparison.Ordinal) && Parse(segment) is { } s
             ? (log, s, copy[SealedPrefix.Length..], name)
             : null;
 
-    /// <summary>
-    /// Of a segment that is written under a lock: after the number, the term and the revision that tells the taking of its lock from all
-    /// others.
-    /// </summary>
+    /// <summary>A block key with lock fencing: block number, term and fencing token.</summary>
     public static string LockedBlock(string log, long segment, long block, long epoch, long revision) =>
         string.Create(CultureInfo.InvariantCulture, $"logs/{log}/{segment:D8}/{block:D8}.{epoch}.{revision}");
 
-    /// <summary>
-    /// What a key stands for; null when it is no block's. The revision is 0, or of a block that was put under a lock: that lock's.
-    /// </summary>
+    /// <summary>Parses a block key; null for other keys. The fencing token is 0 if no lock was used.</summary>
     public static (string Log, long Segment, long Number, long FencingToken)? ParseBlock(string key) =>
         key.Split('/') is ["logs", var log, { Length: >= 8 } segment, { Length: >= 8 } block] && Parse(segment) is { } s
             ? block.Split('.') switch

@@ -9,10 +9,16 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Objects;
 
+// Each block is written with put-if-absent under the next number. A new writer fences the old one by putting a footer at the first
+// free number. Acks are in order, so nothing from there on is acked, even if it was already in flight:
+//
+//   block number   0       1       2          3
+//   old writer     acked   acked   conflict   stored, but never acked
+//   new writer                     footer
+
 /// <summary>
-/// Log segments as objects, one for each block. The fence is a footer under the first number that is free: the older writer cannot take it
-/// any more, so nothing from there on is ever acked, whatever of it was already on its way. Where the store does not know the condition, a
-/// lock fences (<see cref="LockFence"/>). A segment's record says how it was written, so that anybody reads both.
+/// Stores one object per block. Stores without conditional puts use <see cref="LockFence"/> instead of a fencing footer. Each segment's
+/// record names its method, so any reader can read both kinds.
 /// </summary>
 internal sealed class ObjectBackend : ILogBackend
 {
@@ -78,7 +84,7 @@ internal sealed class ObjectBackend : ILogBackend
                     var end = new LogPosition(segment.Number, reader.NextEntry);
                     if (await FindLossAsync(reader, log, end, ct) is { } confirmed)
                     {
-                        // What confirms it was put after it: it may have come since the look at it.
+                        // Read the block again: it may have been written and confirmed since the first read.
                         read = await reader.NextAsync(0, ct);
                         if (read.Kind == BlockReadKind.NotYet)
                         {
@@ -92,7 +98,7 @@ internal sealed class ObjectBackend : ILogBackend
                     var footer = EncodedBlock.Footer(segment.Number, end.Entry, epoch.Value, end);
                     await _objects.TryPutAsync(LogObjectKeys.Block(log, segment.Number, reader.BlockNumber),
                         BlockObjects.Encode(footer, log, reader.BlockNumber), ct);
-                    break; // read what lies there now: our footer, or what came before it
+                    break; // Read the winner: our footer or a competing put.
                 default:
                     throw MiniMilvusException.Internal($"unknown kind of block {read.Kind}");
             }
@@ -100,9 +106,8 @@ internal sealed class ObjectBackend : ILogBackend
     }
 
     /// <summary>
-    /// A free number is the segment's end, unless a block behind it, or the truncation point, says that entries there had been confirmed:
-    /// then its object was lost (W16). What was put out of order and never acked confirms nothing beyond the gap. Null when nothing is
-    /// missed.
+    /// Returns the confirmed position if a later block or the truncation point proves that the missing block was lost (W16). Otherwise
+    /// returns null: the gap is the segment's end. Unacked blocks that landed out of order confirm nothing past the gap.
     /// </summary>
     private async ValueTask<LogPosition?> FindLossAsync(ObjectSegmentReader reader, string log, LogPosition end, CancellationToken ct)
     {
@@ -140,7 +145,7 @@ internal sealed class ObjectBackend : ILogBackend
             : null;
     }
 
-    /// <summary>Of a segment that has ended, so that its own writer's keys hold all of it, under a lock too.</summary>
+    /// <summary>Compaction reads blocks without checking the lock, because a completed segment's end is already decided.</summary>
     public Func<CompactionMetrics, ISegmentSealer>? Sealer => _options.CompactsSegments
         ? metrics =>
             new SegmentCompactor(new CompactionStore(_store, metrics), _options, _time, (objects, log, segment) => new ObjectSegmentReader(
@@ -148,7 +153,7 @@ internal sealed class ObjectBackend : ILogBackend
                     new BlockPrefetch(source, _readAhead, _options.CompactionReadsMax, _options.CompactionReadsMax, units: 0)))
         : null;
 
-    /// <summary>Under a lock a block's key is told by the metadata alone.</summary>
+    /// <summary>With lock fencing, block keys cannot be derived without the metadata.</summary>
     public async ValueTask<bool> SegmentExistsAsync(string log, long segment, CancellationToken ct) => _lock is null
         ? await _objects.ExistsAsync(LogObjectKeys.Block(log, segment, 0), ct)
         : await _metadata.FindSegmentAsync(log, segment, ct) is not null;
@@ -167,7 +172,7 @@ internal sealed class ObjectBackend : ILogBackend
         return bytes;
     }
 
-    /// <summary>Keys come in the order of the segments' numbers, so this ends at the first that is not below.</summary>
+    /// <summary>Keys are listed in segment order, so the scan stops at the bound.</summary>
     public async ValueTask<IReadOnlyList<long>> ListSegmentsAsync(string log, long below, CancellationToken ct)
     {
         var found = new List<long>();
@@ -187,14 +192,14 @@ internal sealed class ObjectBackend : ILogBackend
         return found;
     }
 
-    /// <summary>Under a lock the keys are the writer's own.</summary>
+    /// <summary>With lock fencing, late writes use keys unique to their writer.</summary>
     public bool HasLateWrites => _lock is null;
 
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct)
     {
         if (_lock is not null)
         {
-            await _metadata.RemoveLockAsync(log, ct); // first, so that its writer acks nothing of what goes
+            await _metadata.RemoveLockAsync(log, ct); // Fence first, so that the writer cannot ack deleted data.
         }
 
         await _objects.DeleteAllAsync(
@@ -208,8 +213,8 @@ internal sealed class ObjectBackend : ILogBackend
             source => new BlockPrefetch(source, _readAhead, _options.ReadsAheadMax, isFinished ? _options.ReadsAheadMax : 1, units: 0));
 
     /// <summary>
-    /// A put under a free number already proves that no footer came first. What it cannot tell is that the whole log has been deleted, and
-    /// the numbers with it; the metadata can.
+    /// A successful conditional put already proves that no footer took its number. The metadata check is needed only to detect deletion of
+    /// the log, which frees all numbers.
     /// </summary>
     private sealed class OwnerGuard(LogMetadata metadata, string log, Term epoch) : IEpochGuard
     {

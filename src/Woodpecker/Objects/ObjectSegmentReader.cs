@@ -5,9 +5,7 @@ using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.Objects;
 
-/// <summary>
-/// Reads a segment's blocks by number. An object is there whole or not at all, so one that does not verify is damaged, never torn.
-/// </summary>
+/// <summary>Reads a segment's blocks by number. Puts are atomic, so an invalid object is corrupt, never torn.</summary>
 internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
 {
     private const int ReserveBytesMin = 64 * 1024;
@@ -66,7 +64,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
         _prefetch.Expect(BlockNumber + BlocksToCome());
         if (await _prefetch.ReadAsync(BlockNumber, ct) is not { } bytes)
         {
-            _usualEntries = 0; // nothing is expected until a block comes
+            _usualEntries = 0; // Suspend the estimate until another block arrives.
             return new(BlockReadKind.NotYet, default, null, where);
         }
 
@@ -98,7 +96,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     public async ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct) =>
         await _objects.ExistsAsync(_keys[BlockNumber], ct) ? LogPosition.Max : LogPosition.Beginning;
 
-    /// <summary>By the last block behind the present place that verifies, for claims only rise.</summary>
+    /// <summary>Uses the last valid header, because confirmed positions only increase.</summary>
     public async ValueTask<LogPosition?> FindConfirmedBehindAsync(CancellationToken ct)
     {
         foreach (var number in (await _objects.ListNumbersAsync(_keys.Log, _keys.Segment, ct)).Where(n => n > BlockNumber)
@@ -119,11 +117,11 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     public string Where() => string.Create(
         CultureInfo.InvariantCulture, $"log '{_keys.Log}', segment {_keys.Segment}, block {BlockNumber}, offset 0 of its object");
 
-    /// <summary>What is confirmed is there, in about so many blocks.</summary>
+    /// <summary>Estimates the number of confirmed blocks that remain to be read.</summary>
     private long BlocksToCome() =>
         _usualEntries == 0 || _confirmed.Segment != _keys.Segment ? 0 : Math.Max(0, _confirmed.Entry - NextEntry) / _usualEntries;
 
-    /// <summary>Blocks of a log are mostly alike: room for one twice as large as the larger ones of late.</summary>
+    /// <summary>Reserves twice the recent maximum, since a log's blocks tend to have similar sizes.</summary>
     int IPrefetchSource.ReserveFor(long unit) => Math.Max(ReserveBytesMin, _usualBytes > int.MaxValue / 2 ? int.MaxValue : 2 * _usualBytes);
 
     ValueTask<PrefetchResult> IPrefetchSource.PrefetchAsync(long unit, int bytesMax, CancellationToken ct) =>

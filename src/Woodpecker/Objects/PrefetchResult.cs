@@ -1,5 +1,5 @@
 namespace MiniMilvus.Woodpecker.Objects;
 
-/// <param name="Exists">Then everything before it exists too, as a rule.</param>
-/// <param name="Bytes">All of it; null when it does not exist, or is larger than what was set aside.</param>
+/// <param name="Exists">If true, all earlier units normally exist too.</param>
+/// <param name="Bytes">The whole unit; null if it is absent or exceeds its reservation.</param>
 internal readonly record struct PrefetchResult(bool Exists, ReadOnlyMemory<byte>? Bytes);

@@ -2,9 +2,9 @@ using MiniMilvus.Woodpecker.LogStore;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <param name="Id">Of its disk: a store whose disk was wiped is another store.</param>
-/// <param name="Zone">Empty where none is named.</param>
-/// <param name="IsUp">It has a session, has room, and is not being drained.</param>
+/// <param name="Id">Identifies the disk: a wiped store gets a new id.</param>
+/// <param name="Zone">Empty if no zone is configured.</param>
+/// <param name="IsUp">The store has a session and free space, and is not draining.</param>
 public sealed record LogStoreInfo(string Id, string Zone, bool IsUp)
 {
     /// <summary>Identifies the store's current session; zero if it has none.</summary>
@@ -17,9 +17,9 @@ public sealed record LogStoreInfo(string Id, string Zone, bool IsUp)
 /// <summary>The log stores of a deployment. Errors: Unavailable.</summary>
 public interface ILogStores
 {
-    /// <summary>All that are known, up or not.</summary>
+    /// <summary>Lists all registered stores, including those that are down.</summary>
     ValueTask<IReadOnlyList<LogStoreInfo>> ListAsync(CancellationToken ct);
 
-    /// <summary>Asks nobody: the calls of a store that is gone, or that nobody knows, are Unavailable.</summary>
+    /// <summary>Returns a client without doing I/O. Its calls throw Unavailable if the store is down or unknown.</summary>
     ILogStore Connect(string id);
 }

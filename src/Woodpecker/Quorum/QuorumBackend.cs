@@ -11,12 +11,19 @@ using MiniMilvus.Woodpecker.Objects;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
+// An entry is acked once a majority of its segment's log stores has flushed it. A new writer fences a majority, which always
+// includes a store with every acked entry (W5):
+//
+//             +--> store A: 0 1 2 3
+//   writer ---+--> store B: 0 1 2      entries 0 to 2 are acked
+//             +--> store C: 0
+
 /// <summary>
-/// Log segments at log stores while they are young, and in the object store afterwards. A segment's record says where it lies, so a
-/// deployment may change its mode and come back: older segments are read, recovered and deleted where they are.
+/// Keeps recent segments on log stores and sealed ones in the object store. Each segment's record gives its location, so a deployment can
+/// switch modes: older segments are read, recovered and deleted in place.
 /// </summary>
-/// <param name="others">Has the segments whose record names no stores.</param>
-/// <param name="sealedForms">Has the sealed forms; perhaps the same.</param>
+/// <param name="others">The backend for unreplicated segments.</param>
+/// <param name="sealedForms">The backend for sealed copies; may be the same instance.</param>
 internal sealed class QuorumBackend(
     ILogStores stores, IObjectStore objects, ILogBackend others, ObjectBackend sealedForms, LogMetadata metadata, WoodpeckerOptions options,
     TimeProvider time) : ILogBackend
@@ -117,7 +124,7 @@ internal sealed class QuorumBackend(
         }
     }
 
-    /// <summary>Of replicas the longest one that answers.</summary>
+    /// <summary>Of the replicas, only the longest reachable one is counted.</summary>
     public async ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct)
     {
         var lengths = new ConcurrentBag<long>();
@@ -134,7 +141,7 @@ internal sealed class QuorumBackend(
         return [.. atStores.Union(await sealedForms.ListSegmentsAsync(log, below, ct)).Union(elsewhere).Order()];
     }
 
-    /// <summary>Enough stores of each open segment must hear of it: then its writer acks nothing more.</summary>
+    /// <summary>The deletion must reach a fencing quorum of each active segment, so that its writer can ack nothing more.</summary>
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct)
     {
         var sets = (await metadata.ListSegmentsAsync(log.Name, ct)).Select(s => s.Record).Where(s => s.Replicas is not null && !s.IsSwept)
@@ -149,7 +156,7 @@ internal sealed class QuorumBackend(
         foreach (var other in told.Values)
         {
             await Task.WhenAny(other);
-            _ = other.Exception; // it finds out by itself when it is back
+            _ = other.Exception; // A store that missed the deletion sweeps its replicas later.
         }
 
         await sealedForms.DeleteLogAsync(log, ct);
@@ -173,8 +180,7 @@ internal sealed class QuorumBackend(
     }
 
     /// <summary>
-    /// Every store of the segment that answers, and has answered lately. What they are to delete the others find out by themselves when
-    /// they are back.
+    /// Calls the segment's responsive stores and ignores failures. A store that misses a deletion sweeps the replica later.
     /// </summary>
     private async ValueTask AskAsync(
         string log, long segment, Func<ILogStore, ReplicaId, CancellationToken, ValueTask> ask, CancellationToken ct)
@@ -205,8 +211,8 @@ internal sealed class QuorumBackend(
     }
 
     /// <summary>
-    /// The stores themselves refuse an older term, in the same step that makes an entry durable (W1). Only segments that lie elsewhere need
-    /// their own fence, before they are looked at.
+    /// Log stores check the epoch themselves as part of each append (W1), so no separate check is needed. The other backend is fenced only
+    /// before one of its segments is recovered.
     /// </summary>
     private sealed class StoresGuard(Func<CancellationToken, ValueTask<IEpochGuard>> fenceOthers) : IEpochGuard
     {

@@ -4,10 +4,8 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>
-/// Moves finished segments from the log stores to the object store, in the form that every sealed segment has, and trims them there.
-/// </summary>
-/// <param name="others">Of segments that never lay at log stores; null where those are left as they are.</param>
+/// <summary>Compacts completed segments into the object store, then deletes their replicas from the log stores.</summary>
+/// <param name="others">The sealer for unreplicated segments; null if they are not compacted.</param>
 /// <param name="trim">Deletes a segment's replicas.</param>
 internal sealed class QuorumSealer(
     ISegmentSealer replicated, ISegmentSealer? others, Func<string, long, CancellationToken, ValueTask> trim) : ISegmentSealer

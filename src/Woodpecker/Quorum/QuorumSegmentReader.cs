@@ -7,10 +7,7 @@ using MiniMilvus.Woodpecker.LogStore;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>
-/// Reads a segment from its replicas, block by block, as a local one is read from its file. What does not verify at one replica is looked
-/// for at the others.
-/// </summary>
+/// <summary>Reads a replicated segment like a local file. A block that is invalid on one replica is read from another.</summary>
 internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, int readBytes, MemoryQuota budget) : ISegmentReader
 {
     private readonly LocalSegmentReader _blocks = new(file, id.Log, id.Segment, readBytes, budget);
@@ -35,7 +32,7 @@ internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, i
     }
 
     /// <summary>
-    /// Twice: a replica may go between a header and its payload, and another one, or the segment's sealed form, has both.
+    /// Retries once: a replica may disappear between header and payload, while another replica or the sealed copy has both.
     /// </summary>
     private async ValueTask<BlockRead> LookAsync(long fromEntry, CancellationToken ct)
     {

@@ -8,9 +8,9 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// The open end of a replicated segment. Blocks are encoded once and go to all its stores at once; they are durable when enough stores have
-/// them on disk, and the slow one finishes behind. When a store is lost the segment goes on with the others, and ends as soon as a whole
-/// set of stores is up again.
+/// Writes a replicated segment. Blocks are encoded once and sent to all stores in parallel. They are durable once an ack quorum has flushed
+/// them; slower stores catch up in the background. If a store fails, the segment continues on the others and rolls over as soon as a full
+/// replica set is available.
 /// </summary>
 internal sealed class QuorumSegmentWriter : ISegmentWriter
 {
@@ -104,7 +104,7 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
         await Replies.EnoughAsync(finished, _set.Size.Acks, $"end of log segment {_id}");
     }
 
-    /// <summary>What is on its way to a slow store goes on by itself.</summary>
+    /// <summary>Sends to a slow store continue in the background.</summary>
     public ValueTask DisposeAsync() => _successor.DisposeAsync();
 
     private long Behind(int replica)

@@ -19,6 +19,6 @@ internal readonly record struct QuorumSize
 
     public int Acks { get; }
 
-    /// <summary>So many replicas at least have every acked entry between them, and leave too few to ack another (W5).</summary>
+    /// <summary>The fencing quorum. It intersects every ack quorum, so it covers all acked entries and prevents new acks (W5).</summary>
     public int FenceReplies => Replicas - Acks + 1;
 }

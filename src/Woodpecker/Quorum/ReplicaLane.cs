@@ -5,12 +5,12 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// The way to one replica of an open segment: blocks go out in their order, several at once, and are repeated for a while when no answer
-/// comes. What fails then, or falls too far behind, is lost to the segment: a replica has no gaps.
+/// Pipelines blocks to one replica in order, with bounded retries. A replica that still fails, or lags too far, is excluded for the rest of
+/// the segment, because replicas must have no gaps.
 /// </summary>
-/// <param name="behind">By how many bytes the replica is behind what is acked. What no store has yet says nothing against this one.</param>
-/// <param name="durable">Told how far the replica is on disk.</param>
-/// <param name="lost">Told once why nothing more goes there.</param>
+/// <param name="behind">Returns the replica's lag in bytes. Only acked data counts as lag.</param>
+/// <param name="durable">Called with the replica's durable offset.</param>
+/// <param name="lost">Called once, with the reason, when the replica is excluded.</param>
 internal sealed class ReplicaLane(
     string store, ReplicaId replica, long epoch, StoreHealth health, WoodpeckerOptions options,
     Func<long> behind, Action<long> durable, Action<Exception> lost)
@@ -65,7 +65,7 @@ internal sealed class ReplicaLane(
         Pump();
     }
 
-    /// <summary>Ends the replica behind everything that was sent.</summary>
+    /// <summary>Waits for all pending sends, then writes the footer.</summary>
     public async Task FinishAsync(long offset, ReadOnlyMemory<byte> footer)
     {
         while (true)
@@ -108,7 +108,7 @@ internal sealed class ReplicaLane(
                     return;
                 }
 
-                // The store answers a beginning when something behind it wants a flush: that has to be on its way as well.
+                // A send with hasMore completes only when a later one triggers a flush, so such sends must never fill the window.
                 _beginnings = next.HasMore && _beginnings + 1 < SendsAtOnceMax ? _beginnings + 1 : 0;
                 hasMore = _beginnings > 0;
                 _sending++;

@@ -3,10 +3,9 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// Whole blocks as they lie in the segment's file, in one piece of memory for all replicas. Blocks of small entries are sent from where
-/// they were encoded. Large entries belong to their owner, who may change them after the ack, while a slow replica still waits for them:
-/// those are copied. The memory is used again when every replica has the message; one that was lost, or had to be asked twice, may still be
-/// looking at it.
+/// A contiguous run of encoded blocks, shared by all replicas. Blocks of small entries are sent without copying. Large entries are copied,
+/// because the caller may modify them after the ack, while a slow replica still needs them. The buffer is reused only if every send
+/// succeeded on its first attempt: a failed attempt may still be reading it.
 /// </summary>
 internal sealed class ReplicaMessage
 {
@@ -16,7 +15,7 @@ internal sealed class ReplicaMessage
     private ReplicaMessage(BlockBuffer buffer, ArraySegment<byte> bytes, long offset, bool hasMore) =>
         (_buffer, _bytes, Offset, HasMore) = (buffer, bytes, offset, hasMore);
 
-    /// <summary>Another one of the group comes behind it.</summary>
+    /// <summary>Whether another message of the same group follows.</summary>
     public bool HasMore { get; }
 
     public long Offset { get; }
@@ -25,16 +24,14 @@ internal sealed class ReplicaMessage
 
     public ReadOnlyMemory<byte> Blocks => _bytes;
 
-    /// <summary>As many blocks as lie together, or as one buffer holds.</summary>
-    /// <param name="blocks">Of a group.</param>
-    /// <param name="next">The first one of the message, and then the one behind it.</param>
-    /// <param name="log">Of the segment.</param>
-    /// <param name="offset">Of the first one in the segment's file.</param>
-    /// <param name="replicas">Each of which calls <see cref="Release"/>.</param>
+    /// <summary>Builds a message from as many blocks as are contiguous or fit in one buffer.</summary>
+    /// <param name="next">The index of the first block; advanced past the blocks taken.</param>
+    /// <param name="offset">The file offset of the first block.</param>
+    /// <param name="replicas">The number of <see cref="Release"/> calls that free the buffer.</param>
     public static ReplicaMessage Take(IReadOnlyList<EncodedBlock> blocks, ref int next, string log, long offset, int replicas) =>
         blocks[next].IsOnePiece ? TakeInPlace(blocks, ref next, log, offset, replicas) : Copy(blocks, ref next, log, offset, replicas);
 
-    /// <summary>One replica has it on disk, and nothing of this process sends it there any more.</summary>
+    /// <summary>Called when one replica has flushed the message and no send to it is in flight.</summary>
     public void Release() => _buffer.Release();
 
     private static ReplicaMessage TakeInPlace(IReadOnlyList<EncodedBlock> blocks, ref int next, string log, long offset, int replicas)

@@ -4,13 +4,13 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>The stores that hold a log segment, as its record in the metadata names them: <c>2/ID,ID,ID</c>, the acks first.</summary>
+/// <summary>A segment's ack quorum and log stores, recorded in the metadata as <c>2/ID,ID,ID</c>.</summary>
 internal sealed record ReplicaSet(QuorumSize Size, ImmutableArray<string> Stores)
 {
     public static ReplicaSet Of(int acks, IReadOnlyCollection<string> stores) => new(new QuorumSize(stores.Count, acks), [.. stores]);
 
     /// <summary>
-    /// Corrupted unless it is whole: nothing is filled in, for a guessed member would answer for entries that it never had.
+    /// Throws Corrupted for invalid text. There are no defaults: a guessed store would vote on entries that it never held.
     /// </summary>
     public static ReplicaSet Parse(string log, long segment, string? text)
     {

@@ -5,24 +5,24 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// The replicas of a segment as one file: each place is read from the replica that gave the last one, else from any other that has it. So
-/// one that lags never shortens the segment (W7), and nobody waits for a machine that is gone. Read only.
+/// Presents a segment's replicas as one read-only file. Reads prefer the replica that served the last one and fall back to the others, so a
+/// lagging replica never shortens the segment (W7) and a dead one does not block readers.
 /// </summary>
 internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth health) : IDiskFile
 {
     private readonly Dictionary<string, Task<ReplicaEnd>> _locates = new(StringComparer.Ordinal);
     private int _preferred = Math.Max(0, set.Stores.IndexOf(set.Stores.FirstOrDefault(s => !health.IsSilent(s)) ?? ""));
 
-    /// <summary>Asks a store once, or for a while.</summary>
+    /// <summary>Calls a store, with or without retries.</summary>
     private delegate ValueTask<ReplicaBytes> Ask(
         string store, long bytes, Func<ILogStore, CancellationToken, ValueTask<ReplicaBytes>> read, CancellationToken ct);
 
-    /// <summary>Unknown: its end is where enough replicas have nothing.</summary>
+    /// <summary>The length is unknown: the file ends where a fencing quorum has no data.</summary>
     public long Length => long.MaxValue;
 
     public int Replicas => set.Stores.Length;
 
-    /// <summary>What the present replica gave does not verify.</summary>
+    /// <summary>Switches to the next replica after the current one returned invalid data.</summary>
     public void LeaveReplica() => _preferred = (_preferred + 1) % set.Stores.Length;
 
     /// <summary>
@@ -51,7 +51,7 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
         return default; // The read that follows reports the failures.
     }
 
-    /// <summary>Each replica is asked once; only when too few have answered is it worth waiting for one.</summary>
+    /// <summary>Tries each replica once, and retries only if too few of them respond.</summary>
     public async ValueTask<int> ReadAtAsync(long offset, Memory<byte> buffer, CancellationToken ct) =>
         await ReadAtAsync(offset, buffer, health.TryAsync, ct) ?? await ReadAtAsync(offset, buffer, health.CallAsync, ct)
         ?? throw MiniMilvusException.Unavailable($"log segment {id}, offset {offset}: expected {set.Size.FenceReplies} of its log stores "
@@ -78,16 +78,16 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Fenced)
             {
-                without++; // deleted
+                without++; // The replica was deleted.
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.Corrupted)
             {
-                continue; // it says nothing
+                continue; // A failure is not evidence of absence.
             }
 
             if (UnionRead.Judge(set.Size, without) == UnionAnswer.Nothing)
             {
-                return 0; // whatever the others say, if they say anything
+                return 0; // The remaining replies cannot change the result.
             }
         }
 

@@ -2,11 +2,12 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>Asks several stores at once and goes on with the first that are enough; the others finish by themselves.</summary>
+/// <summary>Waits for a quorum of concurrent calls. The remaining calls finish in the background.</summary>
 internal static class Replies
 {
     /// <summary>
-    /// Returns when so many have succeeded. Fenced as soon as one says so; Unavailable, with every reason, when too few can succeed.
+    /// Waits until <paramref name="enough"/> calls succeed. Throws Fenced as soon as one call does, or Unavailable, listing all failures,
+    /// once the quorum is out of reach.
     /// </summary>
     public static async ValueTask EnoughAsync(IReadOnlyCollection<Task> asked, int enough, string what)
     {
@@ -41,7 +42,7 @@ internal static class Replies
         left.ForEach(Forget);
     }
 
-    /// <summary>However it ends, nobody waits for it.</summary>
+    /// <summary>Observes the exception of a task that will not be awaited.</summary>
     public static void Forget(Task task) =>
         _ = task.ContinueWith(
             static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);

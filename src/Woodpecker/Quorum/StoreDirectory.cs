@@ -5,12 +5,11 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// The log stores as the metadata has them. A failed call has their addresses looked up anew, for a store may come back elsewhere: once an
-/// interval for all calls together, because every log goes on calling a store that is gone. No call waits for that but the first.
+/// Resolves log store ids to addresses from the metadata. A failed call triggers a background refresh, because the store may have moved.
+/// Refreshes are shared and rate-limited, since every log keeps calling a dead store. A call waits only if the address is unknown.
 /// </summary>
-/// <param name="range">The entries of the metadata below a prefix.</param>
-/// <param name="connect">To an address, where a store of that id is expected.</param>
-/// <param name="time">Of the interval.</param>
+/// <param name="range">Reads the metadata entries under a prefix.</param>
+/// <param name="connect">Creates a client from an address and the expected store id.</param>
 public sealed class StoreDirectory(
     Func<string, CancellationToken, ValueTask<MetaRange>> range, Func<string, string, ILogStore> connect, TimeProvider time) : ILogStores
 {
@@ -67,7 +66,7 @@ public sealed class StoreDirectory(
         }
     }
 
-    /// <summary>The look under way, or the last one while that is recent.</summary>
+    /// <summary>Starts a refresh, or returns the running or recent one.</summary>
     private Task LookAgain()
     {
         lock (_lock)
@@ -84,7 +83,7 @@ public sealed class StoreDirectory(
 
     private async Task LookAsync()
     {
-        await Task.Yield(); // out of the caller's lock
+        await Task.Yield(); // Continue outside the caller's lock.
         using var limit = new CancellationTokenSource(s_lookTimeMax, time);
         await ListAsync(limit.Token);
     }
@@ -135,7 +134,7 @@ public sealed class StoreDirectory(
             }
             catch (Exception e) when (e is MiniMilvusException { Kind: ErrorKind.Unavailable } or OperationCanceledException)
             {
-                // Also where nobody answers at all: its caller gives up before the connection does.
+                // Cancellation counts too: if the host is unreachable, the caller times out before the connection does.
                 _ = directory.LookAgain();
                 throw;
             }

@@ -3,9 +3,7 @@ using MiniMilvus.Woodpecker.LogStore;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>
-/// The stores as this process finds them: one that did not answer here counts as down for a while, whatever its session says.
-/// </summary>
+/// <summary>A local failure detector: a store that fails to respond counts as down for a while, even if it has a session.</summary>
 internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, TimeProvider time)
 {
     private const int SuspicionFactor = 5;
@@ -19,8 +17,8 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
     public ValueTask<IReadOnlyList<StoreCandidate>> ListAsync(CancellationToken ct) => ListAsync(TimeSpan.Zero, ct);
 
     /// <summary>
-    /// For those who look again and again: once the last answer is so old, one of them asks, and the others make do with that answer until
-    /// there is a new one.
+    /// Lists the stores from a cache. Once it is older than <paramref name="ageMax"/>, one caller refreshes it while the others use the
+    /// stale list.
     /// </summary>
     public async ValueTask<IReadOnlyList<StoreCandidate>> ListAsync(TimeSpan ageMax, CancellationToken ct)
     {
@@ -101,7 +99,7 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
         }
     }
 
-    /// <summary>One try, for whoever can turn to another store.</summary>
+    /// <summary>Makes a single attempt, for callers that can fall back to another store.</summary>
     public async ValueTask<T> TryAsync<T>(
         string id, long bytes, Func<ILogStore, CancellationToken, ValueTask<T>> call, CancellationToken ct)
     {
@@ -124,8 +122,8 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
     }
 
     /// <summary>
-    /// Repeats a call, which does the same when it is done twice, until it succeeds or the store's time is up. Each try has half of it;
-    /// what carries bytes has a second more for every 8 MiB.
+    /// Retries an idempotent call until it succeeds or the store timeout expires. The timeout grows by one second per 8 MiB, and each
+    /// attempt may use half of it.
     /// </summary>
     public async ValueTask<T> CallAsync<T>(
         string id, long bytes, Func<ILogStore, CancellationToken, ValueTask<T>> call, CancellationToken ct)

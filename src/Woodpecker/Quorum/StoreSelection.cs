@@ -4,20 +4,20 @@ using System.Text;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>A store as a new segment sees it.</summary>
-/// <param name="Zone">Empty where none is named.</param>
-/// <param name="IsUp">It has a session, has room, is not being drained, and answered the last time that it was asked.</param>
+/// <summary>A store considered for a new segment.</summary>
+/// <param name="Zone">Empty if no zone is configured.</param>
+/// <param name="IsUp">The store has a session and free space, is not draining, and has not recently failed to respond.</param>
 /// <param name="MayBeUp">It is up, or it counts as down only because it has no session or did not answer recently.</param>
 internal readonly record struct StoreCandidate(string Id, string Zone, bool IsUp, bool MayBeUp = false);
 
 /// <summary>
-/// Chooses the stores of a new log segment: those that are up before those that are not, then as many zones as there are, spread over the
-/// stores by the segment's name. A store that is down fills the set where nothing better is left: it may be back before the next failure.
+/// Chooses the stores for a new segment. It prefers live stores, then distinct zones, and breaks ties by rendezvous hashing. If necessary,
+/// a store that is down completes the set, since it may return before the next failure.
 /// </summary>
 internal static class StoreSelection
 {
-    /// <summary>Unavailable while fewer than the acks are up, fewer than the replicas are known, or a zone has no store.</summary>
-    /// <param name="zones">That stores are taken of; empty: any.</param>
+    /// <summary>Throws Unavailable if no ack quorum is up, too few stores are registered, or a zone has no store.</summary>
+    /// <param name="zones">The eligible zones; empty means all.</param>
     public static ReplicaSet Select(
         QuorumSize size, IReadOnlyCollection<StoreCandidate> stores, IReadOnlyList<string> zones, string log, long segment)
     {
@@ -50,7 +50,7 @@ internal static class StoreSelection
         return ReplicaSet.Of(size.Acks, [.. chosen.Select(s => s.Id)]);
     }
 
-    /// <summary>Whether <see cref="Select"/> would find a set of which every store is up.</summary>
+    /// <summary>Whether <see cref="Select"/> would return only live stores.</summary>
     public static bool HasWholeSet(QuorumSize size, IReadOnlyCollection<StoreCandidate> stores, IReadOnlyList<string> zones) =>
         zones.All(zone => stores.Any(s => s.Zone == zone)) && In(zones, stores).Count(s => s.IsUp) >= size.Replicas;
 

@@ -6,9 +6,8 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// Finds out when an open segment is better followed by another: it has lost a store, or one of its stores is gone or is to go, and a set
-/// of stores that are all up can be made. A segment that nothing is sent to loses no store, so it looks too, but rarely, and all logs of a
-/// process share one answer.
+/// Requests a rollover when one of the segment's stores is excluded, down or draining and a full set of live stores is available. An idle
+/// segment sees no failed writes, so it also polls, infrequently, a store list shared by all logs of the process.
 /// </summary>
 internal sealed class SuccessorWatch : IAsyncDisposable
 {
@@ -30,12 +29,12 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         _looks = new BackgroundTask(LookAsync);
     }
 
-    /// <summary>Completes when the segment is better ended.</summary>
+    /// <summary>Completes when the segment should roll over.</summary>
     public Task Wanted => _wanted.Task;
 
     public void Start() => _looks.Start();
 
-    /// <summary>Nothing more goes to this store: the segment has a gap there.</summary>
+    /// <summary>Records that a store was excluded from the segment.</summary>
     public void SetLost(string store)
     {
         _lost.TryAdd(store, 0);
@@ -70,13 +69,12 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         }
     }
 
-    /// <param name="ageMax">How old an answer of the metadata may be: as old as the last look.</param>
-    /// <param name="ct">Gives the look up.</param>
+    /// <param name="ageMax">The maximum age of the cached store list: the time since the last check.</param>
     private async ValueTask<bool> TryAsync(TimeSpan ageMax, CancellationToken ct)
     {
         try
         {
-            // Asked last for what is true now: whoever did not answer meanwhile counts as down, whatever its session says.
+            // List the stores again at the end: one that just failed the probe now counts as down, even with a session.
             if (!WouldMove(await _health.ListAsync(ageMax, ct)) || !await CanEndAsync(ct) || !WouldMove(await _health.ListAsync(ct)))
             {
                 return false;
@@ -84,7 +82,7 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         }
         catch (MiniMilvusException)
         {
-            return false; // the metadata is away: the segment goes on with what it has
+            return false; // The metadata is unavailable, so keep the current segment.
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -100,8 +98,8 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         && StoreSelection.HasWholeSet(_set.Size, stores, _options.Zones);
 
     /// <summary>
-    /// Whether enough stores that hold all of it answer. A writer that cannot end its segment fails, and without a writer an idle log
-    /// serves no search any more.
+    /// Whether an ack quorum of complete replicas responds. Otherwise the rollover would fail the writer, and an idle log without a writer
+    /// can no longer serve searches.
     /// </summary>
     private async ValueTask<bool> CanEndAsync(CancellationToken ct)
     {

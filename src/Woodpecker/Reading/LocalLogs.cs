@@ -4,7 +4,7 @@ using MiniMilvus.Woodpecker.Writing;
 
 namespace MiniMilvus.Woodpecker.Reading;
 
-/// <summary>What this process does with each log: its writer, if it has one, and its readers.</summary>
+/// <summary>The registry of this process's writers and readers, by log.</summary>
 internal sealed class LocalLogs
 {
     private readonly ConcurrentDictionary<string, State> _logs = new(StringComparer.Ordinal);
@@ -12,7 +12,7 @@ internal sealed class LocalLogs
 
     public ReadMetrics Reads { get; } = new();
 
-    /// <summary>The tail of a writer that lives here; null when there is none.</summary>
+    /// <summary>The tail of the log's active local writer, or null.</summary>
     public LogTail? TailOf(string log) => _logs.TryGetValue(log, out var state) && state.Tail is { IsClosed: false } tail ? tail : null;
 
     public LogWriter? WriterOf(string log) => _logs.TryGetValue(log, out var state) ? state.Writer : null;
@@ -20,7 +20,7 @@ internal sealed class LocalLogs
     public IEnumerable<LogWriter> Writers =>
         _logs.ToArray().OrderBy(l => l.Key, StringComparer.Ordinal).Select(l => l.Value.Writer).OfType<LogWriter>();
 
-    /// <summary>Opening, truncating and deleting one log happen one at a time.</summary>
+    /// <summary>Enters the log's gate, which serializes opening, truncation and deletion.</summary>
     public async ValueTask<AsyncGate.Turn> EnterAsync(string log, CancellationToken ct)
     {
         while (true)
@@ -32,17 +32,17 @@ internal sealed class LocalLogs
                 return turn;
             }
 
-            turn.Dispose(); // the log was deleted meanwhile; whatever its name stands for now has another gate
+            turn.Dispose(); // The log was deleted in the meantime, so the name now has a new gate.
         }
     }
 
-    /// <summary>A log was deleted; the caller has its turn. One that is still read, or whose writer has yet to stop, stays.</summary>
+    /// <summary>Drops a deleted log's state unless it still has readers or a running writer. The caller must hold its gate.</summary>
     public void Forget(string log)
     {
         if (_logs.TryGetValue(log, out var state) && (state.Writer is null || state.Writer.Stopped.IsCompleted))
         {
             state.IsForgotten = true;
-            Interlocked.MemoryBarrier(); // who begins to read adds itself and then looks whether the log was forgotten
+            Interlocked.MemoryBarrier(); // Pairs with AddReader, which registers first and then checks the flag.
             if (state.Readers.IsEmpty)
             {
                 _logs.TryRemove(new(log, state));
@@ -54,7 +54,7 @@ internal sealed class LocalLogs
         }
     }
 
-    /// <param name="takenFrom">When it was taken over from another process, by the clock; null when it was not.</param>
+    /// <param name="takenFrom">The timestamp of the takeover from another process, or null if there was none.</param>
     public void Opened(string log, LogWriter writer, LogTail tail, long? takenFrom)
     {
         var state = StateOf(log);
@@ -82,26 +82,26 @@ internal sealed class LocalLogs
 
     public void RemoveReader(string log, LogReader reader) => StateOf(log).Readers.TryRemove(reader, out _);
 
-    /// <summary>The oldest segment that a reader of this process stands in.</summary>
+    /// <summary>The oldest segment in use by a local reader.</summary>
     public long OldestSegmentInUse(string log) => StateOf(log).Readers.Keys.Select(r => r.Segment).DefaultIfEmpty(long.MaxValue).Min();
 
-    /// <summary>Whether any log is read here.</summary>
+    /// <summary>Whether any log has a local reader.</summary>
     public bool AreRead => _logs.Values.Any(state => !state.Readers.IsEmpty);
 
-    /// <summary>The logs that are read here and written elsewhere, or not at all, and the oldest segment that each is read from.</summary>
+    /// <summary>The logs that have local readers but no local writer, each with its oldest segment in use.</summary>
     public IEnumerable<(string Log, long Segment)> ReadWithoutWriter() => _logs
         .Where(l => l.Value.Tail is not { IsClosed: false })
         .Select(l => (l.Key, Segment: OldestSegmentInUse(l.Key)))
         .Where(l => l.Segment != long.MaxValue);
 
-    /// <summary>A segment was sealed here: readers that stand in its blocks go over to that form at their next step.</summary>
+    /// <summary>Tells local readers of the segment to switch to its sealed copy on their next read.</summary>
     public void Sealed(string log, long segment) => StateOf(log).Sealed.TryAdd(segment, 0);
 
     public void Swept(string log, long segment) => StateOf(log).Sealed.TryRemove(segment, out _);
 
     public bool IsSealed(string log, long segment) => _logs.TryGetValue(log, out var state) && state.Sealed.ContainsKey(segment);
 
-    /// <summary>Whether a reader of this process stands in the blocks that a segment was sealed from, or may be about to.</summary>
+    /// <summary>Whether a local reader is using, or may be about to open, the segment's original blocks.</summary>
     public bool IsReadInBlocks(string log, long segment) =>
         StateOf(log).Readers.Keys.Any(r => r.Segment == segment && r.SealedSegment != segment);
 

@@ -7,6 +7,11 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.Reading;
 
+// A reader catches up from storage, then follows the writer. It never passes the confirmed position:
+//
+//   truncated | storage (SegmentCursor) | tail cache (LogTail) | in flight
+//             ^ truncation point                               ^ confirmed position
+
 /// <summary>
 /// A single read of a log, starting at or above the truncation point. If truncation later passes the reader, it continues, because garbage
 /// collection retains the segments that it still needs (W12). It fails with "truncated" only if the data is gone.

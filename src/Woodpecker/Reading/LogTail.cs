@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>
-/// The end of a log as its writer publishes it to readers in the same process: the confirmed position, a signal when it moves, and the
-/// newest blocks in memory (only while somebody reads, and bounded: a reader that falls behind goes to the files).
+/// Publishes a writer's confirmed position and newest blocks to readers in the same process. The block cache is bounded and is filled only
+/// while there are readers. A reader that falls behind it reads from storage.
 /// </summary>
 /// <param name="quota">Shared by all logs. A tail that exceeds it evicts only its own blocks.</param>
 internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota)
@@ -21,7 +21,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
     private int _readers;
     private bool _isClosed;
 
-    /// <summary>Completes at the next change; take it before looking.</summary>
+    /// <summary>Completes at the next change. Get it before checking the state, to avoid a lost wakeup.</summary>
     public Task Moved => _moved.Next;
 
     public LogPosition Confirmed
@@ -35,9 +35,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         }
     }
 
-    /// <summary>
-    /// Where readers wait for more: what is confirmed, or the beginning of a segment that nothing has been appended to.
-    /// </summary>
+    /// <summary>The position at which readers wait: the confirmed position, or the start of a new, empty segment.</summary>
     public LogPosition End
     {
         get
@@ -49,7 +47,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         }
     }
 
-    /// <summary>The writer has ended: what follows is not told here.</summary>
+    /// <summary>Whether the writer has stopped. Later entries are not published here.</summary>
     public bool IsClosed
     {
         get
@@ -81,7 +79,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
     }
 
     /// <summary>
-    /// Blocks as readers may keep them, or null when nobody reads. Runs beside the flush, so that copying costs the ack nothing.
+    /// Builds blocks that readers can retain; null if there are no readers. It overlaps the flush, to keep copying off the ack path.
     /// </summary>
     public List<DecodedBlock>? Prepare(IReadOnlyList<EncodedBlock> blocks)
     {
@@ -115,7 +113,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         _moved.Pulse();
     }
 
-    /// <summary>The next entry comes there: whoever waits for it leaves the segment before, which is about to take another form.</summary>
+    /// <summary>Moves waiting readers to a new segment, so that they release the previous one for compaction.</summary>
     public void MoveTo(LogPosition start)
     {
         lock (_lock)
@@ -139,8 +137,8 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
     }
 
     /// <summary>
-    /// The confirmed block that holds <paramref name="position"/>, or (when its segment ended there) the one after it; null when memory
-    /// does not have it.
+    /// Returns the cached block that holds <paramref name="position"/>, or the next block if the position is a segment's end. Returns null
+    /// on a cache miss.
     /// </summary>
     public DecodedBlock? Find(LogPosition position)
     {

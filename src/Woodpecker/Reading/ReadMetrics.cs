@@ -2,9 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MiniMilvus.Woodpecker.Reading;
 
-/// <summary>
-/// Where this process's readers got their blocks from, and how often one that followed the tail in memory fell behind it (Q8).
-/// </summary>
+/// <summary>Counts blocks read from the tail cache and from storage, and readers that fell behind the cache (Q8).</summary>
 internal sealed class ReadMetrics : IDisposable
 {
     private static readonly KeyValuePair<string, object?> s_tail = new("from", "tail");

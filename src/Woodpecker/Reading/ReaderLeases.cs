@@ -5,11 +5,10 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>
-/// Tells collectors in other processes what is read here (W12): one record for each log that is read without its writer being here, with
-/// the oldest segment that a reading stands in, written before the reading begins and again three times in a lease's life. A process that
-/// dies writes no more, and its record counts for nothing when a lease's life has passed. While nothing is read nothing is written. A
-/// reader whose writer was here and is elsewhere now is held by the next beat, also when its caller rests; so long a new owner collects
-/// nothing.
+/// Protects local readers from garbage collectors in other processes (W12). Each log that is read without a local writer gets one lease,
+/// naming the oldest segment in use. It is written before the read starts, renewed three times per lease period, and expires if the process
+/// dies. If the writer moves to another process, the next renewal covers existing readers, even idle ones; the new owner delays collection
+/// for one lease period.
 /// </summary>
 internal sealed class ReaderLeases : IAsyncDisposable
 {
@@ -26,16 +25,14 @@ internal sealed class ReaderLeases : IAsyncDisposable
     public ReaderLeases(LogMetadata metadata, LocalLogs logs, WoodpeckerOptions options, TimeProvider time) =>
         (_metadata, _logs, _options, _time, _loop) = (metadata, logs, options, time, new BackgroundTask(RunAsync));
 
-    /// <summary>Something is read here.</summary>
+    /// <summary>Starts or wakes the renewal loop when a read begins.</summary>
     public void Begin()
     {
         _changed.Pulse();
         _loop.Start();
     }
 
-    /// <summary>
-    /// When it returns, whoever lists the readers of the log from now on sees that this segment and all above are needed.
-    /// </summary>
+    /// <summary>Ensures that the metadata holds a lease on this segment and all later ones.</summary>
     public async ValueTask LeaseAsync(string log, long segment, CancellationToken ct)
     {
         if (IsLeased(log, segment))
@@ -56,7 +53,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
         }
     }
 
-    /// <summary>What was held is given back at once, if metadata answers; else the leases run out.</summary>
+    /// <summary>Releases the leases if the metadata store is reachable.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!await _loop.StopAsync())
@@ -71,7 +68,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
         }
         catch (Exception e) when (e is MiniMilvusException or OperationCanceledException)
         {
-            // They run out by themselves.
+            // The leases will expire.
         }
     }
 
@@ -84,7 +81,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
                 var changed = _changed.Next;
                 if (Leased().Count == 0 && !_logs.AreRead)
                 {
-                    await changed.WaitAsync(ct); // nothing is read: nothing is written
+                    await changed.WaitAsync(ct); // No readers, so nothing to renew.
                 }
 
                 await Task.Delay(_options.ReaderLeaseTime / 3, _time, ct);
@@ -97,8 +94,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
             }
             catch (MiniMilvusException)
             {
-                // Whatever it was, it may pass. Tried often already. Who reads may lose its lease now, and is then told "truncated" where
-                // it finds nothing; the next beat holds it again.
+                // Retries are exhausted; the next renewal tries again. If the lease expires first, a reader may fail with "truncated".
                 _logs.Reads.LeaseNotRenewed();
             }
         }
@@ -110,8 +106,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
         List<string> done;
         lock (_lock)
         {
-            // Under the lock: a reading that begins now finds its log held, and is in this list, or finds it given up, and waits for its
-            // turn.
+            // The lock ensures that a new reader is either in this list or finds no lease and waits at the gate to take one.
             read = [.. _logs.ReadWithoutWriter()];
             done = [.. _leased.Keys.Except(read.Select(r => r.Log))];
             done.ForEach(log => _leased.Remove(log));

@@ -7,31 +7,32 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>
-/// A reader's place in one log segment: what the backend holds, against what is known to be confirmed. Here the five answers of a read are
-/// told apart (W10): a block, the end of the segment, "not yet", corruption; truncation is found when the segment is opened.
+/// A reader's position in one segment. It compares stored blocks with the confirmed position to distinguish four read outcomes (W10): a
+/// block, end of segment, "not yet" and corruption. <see cref="LogReader"/> detects the fifth, truncation.
 /// </summary>
 internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmentReader reader) : IAsyncDisposable
 {
-    /// <summary>Blocks read before anything said that they are confirmed; at most what a writer has on its way at once.</summary>
+    /// <summary>Blocks read but not yet known to be confirmed. The writer's in-flight limit bounds their number.</summary>
     private readonly Queue<DecodedBlock> _unconfirmed = new();
     private LogPosition _confirmed;
     private int _quietLooks;
 
     public long Number => Record.Number;
 
-    /// <summary>It reads the sealed form: what the record said when it was opened.</summary>
+    /// <summary>Whether the cursor was opened on the sealed copy.</summary>
     public bool IsSealedForm { get; } = record.SealedAs is not null;
 
     public LogSegmentRecord Record { get; private set; } = record;
 
-    /// <summary>The footer has been seen: metadata has, or soon will have, the end.</summary>
+    /// <summary>Whether the footer has been read. The metadata records the end, or soon will.</summary>
     public bool SawFooter { get; private set; }
 
     public void Update(LogSegmentRecord next) => Record = next;
 
     /// <summary>
-    /// The confirmed block that holds <paramref name="position"/>; null when it is not there yet. <paramref name="confirmed"/> is what the
-    /// writer or metadata says, taken before this call; <paramref name="trusted"/> is what the caller says.
+    /// Returns the confirmed block that holds <paramref name="position"/>, or null if there is none yet. <paramref name="confirmed"/> comes
+    /// from the writer or the metadata and must be read before this call; <paramref name="trusted"/> is the position that the caller
+    /// vouches for.
     /// </summary>
     public async ValueTask<DecodedBlock?> NextAsync(LogPosition position, LogPosition confirmed, LogPosition trusted, CancellationToken ct)
     {
@@ -76,7 +77,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
                     Raise(read.Header.Confirmed);
                     break;
                 case BlockReadKind.Footer:
-                    // Whoever writes a footer has made everything before it durable and acked, or kept it in recovery.
+                    // A footer confirms all preceding entries: they were either acked or kept by recovery.
                     Raise(read.Header.First);
                     SawFooter = true;
                     break;
@@ -89,7 +90,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
         }
     }
 
-    /// <summary>Told apart from "not yet" by what lies behind it, or by a caller who knows it to be confirmed.</summary>
+    /// <summary>Throws Corrupted if the next block is unreadable although a later block or the caller confirms it.</summary>
     public async ValueTask RequireNotDamagedAsync(LogPosition position, LogPosition trusted, CancellationToken ct)
     {
         if (SawFooter)
@@ -129,13 +130,11 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
                 return;
             }
 
-            // What confirms it was read after it, and it may have been completed in between: whoever confirms comes later than the bytes.
+            // Read the block again: it may have been written and confirmed since the first read.
         }
     }
 
-    /// <summary>
-    /// What is not there is damage too when something vouches for it. That costs a request, so who waits asks ever more rarely.
-    /// </summary>
+    /// <summary>Throws Corrupted if a confirmed block is missing. The check costs a request, so it backs off exponentially.</summary>
     private async ValueTask RequireNotLostAsync(LogPosition position, LogPosition trusted, CancellationToken ct)
     {
         if (!int.IsPow2(++_quietLooks) || await reader.FindConfirmedBehindAsync(ct) is not { } known)
@@ -150,7 +149,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
             return;
         }
 
-        // What confirms it was put after it: it may have come since the look at it.
+        // Read the block again: it may have been written and confirmed since the first read.
         var read = await reader.NextAsync(position.Entry, ct);
         if (read.Kind == BlockReadKind.NotYet)
         {

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MiniMilvus.Woodpecker.Writing;
 
-/// <summary>How much of the writers' room is taken, and what that did to appends, for <c>/metrics</c>.</summary>
+/// <summary>Backpressure metrics, for <c>/metrics</c>.</summary>
 internal sealed class AdmissionMetrics : IDisposable
 {
     private readonly Meter _meter = new("MiniMilvus.Woodpecker");

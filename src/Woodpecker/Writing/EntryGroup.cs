@@ -2,7 +2,7 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Writing;
 
-/// <summary>Entries of one log segment that become durable together, with the one task that all of them wait for.</summary>
+/// <summary>Entries of one segment that are flushed together and share one completion task.</summary>
 internal sealed class EntryGroup
 {
     private readonly TaskCompletionSource _durable = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -12,7 +12,7 @@ internal sealed class EntryGroup
         First = first;
         Entries = entries;
 
-        // Nobody is obliged to wait: a failure that nobody awaited is not an unobserved exception.
+        // Callers need not await the task, so observe its exception here.
         _ = _durable.Task.ContinueWith(static t => _ = t.Exception, CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
@@ -21,7 +21,7 @@ internal sealed class EntryGroup
 
     public LogPosition End => new(First.Segment, First.Entry + Entries.Count);
 
-    /// <summary>Empty again when the group has been released.</summary>
+    /// <summary>Cleared when the group is released.</summary>
     public List<ReadOnlyMemory<byte>> Entries { get; }
 
     /// <summary>Index of the first entry of each block.</summary>
@@ -33,7 +33,7 @@ internal sealed class EntryGroup
 
     public Task Durable => _durable.Task;
 
-    /// <summary>True when the entry began a block.</summary>
+    /// <summary>Returns true if the entry starts a new block.</summary>
     public bool Add(ReadOnlyMemory<byte> entry, long blockBytesMax)
     {
         var startsBlock = Entries.Count == 0 || _blockBytes + entry.Length > blockBytesMax;

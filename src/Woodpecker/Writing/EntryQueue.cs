@@ -7,8 +7,8 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Writing;
 
 /// <summary>
-/// Gives entries their places, in call order, and collects them into groups for the commit loop. Bounded in bytes and entries until they
-/// are durable; when full, callers wait in the order they came. Decides where a log segment ends: by size, blocks or age.
+/// Assigns positions to entries in call order and batches them into groups for the commit loop. The bytes and entries that are not yet
+/// durable are bounded; when the queue is full, callers wait in FIFO order. It also decides segment rollover, by size, blocks or age.
 /// </summary>
 internal sealed class EntryQueue : IDisposable
 {
@@ -43,7 +43,7 @@ internal sealed class EntryQueue : IDisposable
         _flushRate = new FlushRateLimiter(backend.GroupInterval, time, _changed.Pulse);
     }
 
-    /// <summary>The place that the next entry will get (unless a segment ends before it).</summary>
+    /// <summary>The position of the next entry, unless the segment rolls over first.</summary>
     public LogPosition Tail
     {
         get
@@ -55,10 +55,10 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>The group that takes entries just now, if there is one; read without the lock.</summary>
+    /// <summary>The group that currently accepts entries, if any. Read without the lock.</summary>
     public EntryGroup? Collecting => Volatile.Read(ref _open);
 
-    /// <summary>Completes at the next change; take it before looking.</summary>
+    /// <summary>Completes at the next change. Get it before checking the state, to avoid a lost wakeup.</summary>
     public Task Changed => _changed.Next;
 
     /// <param name="isAdmitted">The entry belongs to an admitted batch, so it may exceed the memory limit.</param>
@@ -85,7 +85,7 @@ internal sealed class EntryQueue : IDisposable
             if (_waiting.Count > 0 || !FitsQueue(entry))
             {
                 var waits = WaitAsync(new Waiter(entry), ct);
-                _changed.Pulse(); // a group that took its time presses now
+                _changed.Pulse(); // A rate-limited group must now be flushed.
                 return new(waits);
             }
 
@@ -104,7 +104,7 @@ internal sealed class EntryQueue : IDisposable
         return new(placed);
     }
 
-    /// <summary>What comes next goes into another segment.</summary>
+    /// <summary>Requests a rollover before the next entry.</summary>
     public void EndSegment(long number)
     {
         lock (_lock)
@@ -113,7 +113,9 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>What comes next goes into this segment. False when something is here: that begins the next segment by itself.</summary>
+    /// <summary>
+    /// Moves an idle queue to a new segment. Returns false if it is closed or has entries, which trigger their own rollover.
+    /// </summary>
     public bool TryBeginSegment(long number)
     {
         lock (_lock)
@@ -129,8 +131,8 @@ internal sealed class EntryQueue : IDisposable
     }
 
     /// <summary>
-    /// Under one lock, so that nobody's entry comes between these. They were admitted, so they are never too much for the process's memory.
-    /// None can be taken back: one that left while it waits for room would leave a hole in the batch (S10).
+    /// Queues an admitted batch under one lock, so that its entries are consecutive. It bypasses the memory limit and cannot be canceled,
+    /// because removing a waiting entry would leave a gap in the batch (S10).
     /// </summary>
     public Task<PendingAppend[]> EnqueueBatchAsync(IReadOnlyList<ReadOnlyMemory<byte>> entries)
     {
@@ -141,8 +143,8 @@ internal sealed class EntryQueue : IDisposable
     }
 
     /// <summary>
-    /// The next group. An idle caller takes whatever there is, also the first of another segment; a busy one only a group that is worth
-    /// starting before the one under way has ended. Null when there is none such.
+    /// Returns the next group, or null if none is ready. An idle caller takes any group. A caller with groups in flight takes only a
+    /// sufficiently large group of the same segment.
     /// </summary>
     public EntryGroup? TryDequeue(long segment, bool isIdle)
     {
@@ -165,7 +167,7 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>No more will come, and all has been taken.</summary>
+    /// <summary>Whether the queue is closed and drained.</summary>
     public bool IsEnded
     {
         get
@@ -177,7 +179,7 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>Whoever failed the queue has deposed the writer: nothing more is its to decide.</summary>
+    /// <summary>A failed queue means that the writer is deposed and must not decide the segment's end.</summary>
     public void ThrowIfFailed()
     {
         lock (_lock)
@@ -189,7 +191,7 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>A group became durable: its room goes to those who wait.</summary>
+    /// <summary>Frees a durable group's capacity and admits waiting entries.</summary>
     public void Release(EntryGroup group)
     {
         List<(Waiter Waiter, PendingAppend Placed)>? served = null;
@@ -217,7 +219,7 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>Refuses later entries; those that are queued, and those that wait for room, are still served.</summary>
+    /// <summary>Rejects new entries. Queued and waiting entries are still written.</summary>
     public void Close(Exception why)
     {
         lock (_lock)
@@ -228,7 +230,7 @@ internal sealed class EntryQueue : IDisposable
         _changed.Pulse();
     }
 
-    /// <summary>Refuses later entries and fails all that are here (W2).</summary>
+    /// <summary>Rejects new entries and fails all queued and waiting ones (W2).</summary>
     public void Fail(Exception why)
     {
         EntryGroup[] groups;
@@ -258,7 +260,7 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>The commit loop is over.</summary>
+    /// <summary>Called when the commit loop exits.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -271,9 +273,7 @@ internal sealed class EntryQueue : IDisposable
     private bool IsWorthStartingEarly(EntryGroup group, long segment) =>
         group.First.Segment == segment && group.Bytes >= _backend.EarlyGroupBytesMin;
 
-    /// <summary>
-    /// Whether waiting would win nothing: it cannot grow or is a block already, appenders wait for its room, or the writer is being closed.
-    /// </summary>
+    /// <summary>Delaying is pointless if the group is closed or fills a block, appenders are blocked, or the writer is closing.</summary>
     private bool MustFlushNow(EntryGroup group) =>
         group != _open || group.Bytes >= _backend.BlockBytesMax || _waiting.Count > 0 || _refusal is not null;
 
@@ -324,9 +324,9 @@ internal sealed class EntryQueue : IDisposable
         _next.Segment == _ended
         || _segmentBytes + entryBytes > _options.SegmentBytesMax
         || _segmentBlocks >= _options.SegmentBlocksMax
-        || (_open is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // the clock is read once a group
+        || (_open is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // One clock read per group.
 
-    /// <summary>Called under the lock, so that the order of waiting is the order of the calls.</summary>
+    /// <summary>Called under the lock, so that waiters are queued in call order.</summary>
     private Task<PendingAppend> WaitAsync(Waiter waiter, CancellationToken ct)
     {
         var node = _waiting.AddLast(waiter);
@@ -341,7 +341,7 @@ internal sealed class EntryQueue : IDisposable
                     {
                         if (node.List is null)
                         {
-                            return; // served meanwhile: it has its place
+                            return; // Too late to cancel: the entry already has a position.
                         }
 
                         _waiting.Remove(node);

@@ -6,7 +6,7 @@ namespace MiniMilvus.Woodpecker.Writing;
 /// group that must be flushed now (it is full, or others wait for it) is not delayed. Guarded by the queue's lock.
 /// </summary>
 /// <param name="interval">Zero: no limit.</param>
-/// <param name="due">Called, by a timer, when a group that was held back may start; perhaps in vain.</param>
+/// <param name="due">Called by a timer when a delayed group may start. Spurious calls are possible.</param>
 internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Action due) : IDisposable
 {
     private ITimer? _timer;
@@ -15,7 +15,7 @@ internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Act
 
     public bool IsOn => interval > TimeSpan.Zero;
 
-    /// <summary>Whether the next group starts now, which is then counted; else <c>due</c> is called when it may.</summary>
+    /// <summary>Records a start and returns true, or returns false and schedules a call to <c>due</c>.</summary>
     public bool TryStart(bool mustFlushNow)
     {
         if (!IsOn)
@@ -46,7 +46,7 @@ internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Act
             return;
         }
 
-        // Timers count milliseconds and cut off the rest: one that fires early would be armed again for nothing.
+        // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
         var whole = TimeSpan.FromMilliseconds(Math.Ceiling(rest.TotalMilliseconds));
         _timer ??= time.CreateTimer(static d => ((Action)d!)(), due, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _timer.Change(whole, Timeout.InfiniteTimeSpan);

@@ -4,20 +4,20 @@ using MiniMilvus.Core.Errors;
 namespace MiniMilvus.Woodpecker.Writing;
 
 /// <summary>
-/// Ends a writer whose disk or store does not answer in time (W13): its callers get an error, and another node can take the log over. The
-/// write that hangs may still take effect later (W14); nothing waits for it any more.
+/// Fails a writer whose storage hangs (W13), so that callers get an error and another node can take over. The hung write is abandoned, but
+/// may still take effect later (W14).
 /// </summary>
 internal sealed class StorageWatchdog(string log, Term term, TimeSpan limit, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private bool _isBeginning;
 
-    /// <summary>A step has run out of its time.</summary>
+    /// <summary>Whether an operation has timed out.</summary>
     public bool HasExpired { get; private set; }
 
     /// <summary>
-    /// Called when a step blocks the thread that began it, as a frozen disk does with a short write: that thread cannot report it. It finds
-    /// <see cref="HasExpired"/> when it goes on.
+    /// Called from a timer if an operation blocks its calling thread, as a short write to a frozen disk does. That thread cannot report the
+    /// timeout; it sees <see cref="HasExpired"/> when it resumes.
     /// </summary>
     public Action<MiniMilvusException>? OnThreadBlocked { get; set; }
 
@@ -61,7 +61,7 @@ internal sealed class StorageWatchdog(string log, Term term, TimeSpan limit, Tim
         }
     }
 
-    /// <summary>Closes it; when a step of it is still on its way, that is its own affair.</summary>
+    /// <summary>Disposes a resource. After a timeout it does not wait, because the I/O may still hang.</summary>
     public async ValueTask CloseAsync(IAsyncDisposable closing, LogPosition at)
     {
         if (HasExpired)
@@ -74,7 +74,7 @@ internal sealed class StorageWatchdog(string log, Term term, TimeSpan limit, Tim
         }
     }
 
-    /// <summary>For a loop whose groups have been failed while its thread was held.</summary>
+    /// <summary>Stops a commit loop whose groups were failed while its thread was blocked.</summary>
     public void ThrowIfExpired(string what, LogPosition at)
     {
         if (HasExpired)
@@ -99,7 +99,7 @@ internal sealed class StorageWatchdog(string log, Term term, TimeSpan limit, Tim
         $"log '{log}', writer of term {term}: expected {what} {at} within {limit}, but its disk or store does not answer; "
         + "unacknowledged entries may or may not be durable", inner);
 
-    /// <summary>However it ends, it has been answered for.</summary>
+    /// <summary>Observes the exception of a task that will not be awaited.</summary>
     public static void Leave(Task task) => _ = task.ContinueWith(
         static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 }

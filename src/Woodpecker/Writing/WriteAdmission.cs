@@ -6,13 +6,12 @@ using MiniMilvus.Woodpecker.Backends;
 namespace MiniMilvus.Woodpecker.Writing;
 
 /// <summary>
-/// Admits appends by the memory that entries take until they are durable, over all writers of a process, and by free disk space. Above the
-/// low mark of either, appends are delayed in proportion. At the high mark they are refused with a retriable error, and no writer fails.
-/// Appends resume when space is free again.
+/// Applies backpressure based on the unacked bytes of all writers in the process and on free disk space. Above either low watermark,
+/// appends are delayed in proportion. At the high watermark, they are rejected with a retriable error until space is free; no writer fails.
 /// </summary>
 internal sealed class WriteAdmission : IDisposable
 {
-    /// <summary>The lists of large groups are large objects; a few go round between all logs.</summary>
+    /// <summary>The entry lists of large groups are on the large object heap, so all logs share a small pool.</summary>
     private const int SpareListsMax = 8;
 
     private readonly Stack<List<ReadOnlyMemory<byte>>> _spare = new();
@@ -39,7 +38,7 @@ internal sealed class WriteAdmission : IDisposable
 
     public double DiskPressure => _backend.Headroom.Pressure;
 
-    /// <summary>Throws Unavailable where an append would be refused; else tells how much it is to be slowed.</summary>
+    /// <summary>Returns the delay for an append, or throws Unavailable if it must be rejected.</summary>
     public TimeSpan Admit(string log)
     {
         var disk = ThrowIfDiskFull(log);
@@ -47,7 +46,7 @@ internal sealed class WriteAdmission : IDisposable
         return unacked >= _memory.High && unacked > 0 ? throw Refusal(log, 0) : DelayAt(disk);
     }
 
-    /// <summary>Throws Unavailable (DiskFull) while the disk is too full; else its pressure.</summary>
+    /// <summary>Returns the disk pressure, or throws Unavailable (DiskFull).</summary>
     public double ThrowIfDiskFull(string log)
     {
         var headroom = _backend.Headroom;
@@ -66,14 +65,12 @@ internal sealed class WriteAdmission : IDisposable
         return pressure > 0 ? _delayMax * pressure : TimeSpan.Zero;
     }
 
-    /// <summary>Completes after the delay, or when <paramref name="ct"/> ends it: then canceled.</summary>
     public Task DelayAsync(TimeSpan delay, CancellationToken ct)
     {
         _metrics.Slowed(delay);
         return Task.Delay(delay, _time, ct);
     }
 
-    /// <summary>An empty list for the entries of a group.</summary>
     public List<ReadOnlyMemory<byte>> RentList()
     {
         lock (_spare)
@@ -82,7 +79,7 @@ internal sealed class WriteAdmission : IDisposable
         }
     }
 
-    /// <summary>Takes a list that nobody reads any more.</summary>
+    /// <summary>Returns a list to the pool. The caller must not use it afterwards.</summary>
     public void ReturnList(List<ReadOnlyMemory<byte>> list)
     {
         list.Clear();

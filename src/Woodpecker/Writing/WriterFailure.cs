@@ -4,7 +4,7 @@ using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Woodpecker.Writing;
 
-/// <summary>What stopped a writer, as its callers see it.</summary>
+/// <summary>Maps a writer's failure to the error that its callers see.</summary>
 internal static class WriterFailure
 {
     public static MiniMilvusException From(string log, Term term, Exception why) => why switch
@@ -15,9 +15,7 @@ internal static class WriterFailure
         _ => MiniMilvusException.Internal($"log '{log}', writer of term {term}: {why.Message}", why),
     };
 
-    /// <summary>
-    /// The same for an entry that was on its way when the writer stopped: it may be in the log. What waited behind it is not.
-    /// </summary>
+    /// <summary>The error for entries in flight, which may be in the log. Entries that were still queued are not.</summary>
     public static MiniMilvusException InDoubt(Exception failure) => failure switch
     {
         MiniMilvusException { Kind: ErrorKind.Unavailable } e => new MiniMilvusException(ErrorKind.OutcomeUnknown, e.Reason, e.Message, e),
