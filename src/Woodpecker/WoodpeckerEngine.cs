@@ -121,7 +121,8 @@ public abstract class WoodpeckerEngine : IWoodpecker
         catch (Exception e)
         {
             // Hung disk I/O ignores cancellation (W13). If the open completes later, close the writer, because it has no caller.
-            _ = opening.ContinueWith(Leave, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _ = opening.ContinueWith(
+                AbandonLateWriter, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             if (e is TimeoutException && !opening.IsFaulted)
             {
                 throw OpenTimedOut(e);
@@ -130,7 +131,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
             throw;
         }
 
-        void Leave(Task<LogWriter> late)
+        void AbandonLateWriter(Task<LogWriter> late)
         {
             if (late.IsCompletedSuccessfully)
             {

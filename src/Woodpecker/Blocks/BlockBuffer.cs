@@ -13,7 +13,7 @@ internal sealed class BlockBuffer
 
     private readonly byte[] _bytes;
     private int _used;
-    private int _holds;
+    private int _references;
 
     private BlockBuffer(int bytes) => _bytes = ArrayPool<byte>.Shared.Rent(bytes);
 
@@ -33,11 +33,11 @@ internal sealed class BlockBuffer
     }
 
     /// <summary>Adds references, each of which must be released once.</summary>
-    public void Hold(int times) => Interlocked.Add(ref _holds, times);
+    public void Hold(int times) => Interlocked.Add(ref _references, times);
 
     public void Release()
     {
-        if (Interlocked.Decrement(ref _holds) == 0)
+        if (Interlocked.Decrement(ref _references) == 0)
         {
             ArrayPool<byte>.Shared.Return(_bytes);
         }

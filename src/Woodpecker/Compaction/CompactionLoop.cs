@@ -212,12 +212,12 @@ internal sealed class CompactionLoop : IAsyncDisposable
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.Fenced or ErrorKind.NotFound)
         {
-            await GiveUpAsync(log, segment, name, e, ct);
+            await AbortSealAsync(log, segment, name, e, ct);
         }
     }
 
     /// <summary>Cleans up after a failed seal. Corruption is ignored if the segment has since been truncated or sealed.</summary>
-    private async ValueTask GiveUpAsync(string log, LogSegmentRecord segment, string name, MiniMilvusException why, CancellationToken ct)
+    private async ValueTask AbortSealAsync(string log, LogSegmentRecord segment, string name, MiniMilvusException why, CancellationToken ct)
     {
         var now = (await _metadata.FindSegmentAsync(log, segment.Number, ct))?.Record;
         if (now?.State != LogSegmentState.Completed && now?.SealedAs != name)

@@ -129,11 +129,11 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
 
         if (next > TimeSpan.Zero)
         {
-            using var enough = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            using var cancelTimer = CancellationTokenSource.CreateLinkedTokenSource(ct);
             // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
-            var whole = TimeSpan.FromMilliseconds(Math.Ceiling(next.TotalMilliseconds));
-            await Task.WhenAny(changed, Task.Delay(whole, time, enough.Token));
-            enough.Cancel();
+            var roundedUp = TimeSpan.FromMilliseconds(Math.Ceiling(next.TotalMilliseconds));
+            await Task.WhenAny(changed, Task.Delay(roundedUp, time, cancelTimer.Token));
+            cancelTimer.Cancel();
         }
 
         ct.ThrowIfCancellationRequested();

@@ -15,10 +15,11 @@ internal sealed class CompactionStore(IObjectStore inner, CompactionMetrics metr
         return info;
     }
 
-    public async ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) => Got(await Asked(inner.GetAsync(key, ct)));
+    public async ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) =>
+        CountBytes(await CountRequest(inner.GetAsync(key, ct)));
 
     public async ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>
-        Got(await Asked(inner.GetRangeAsync(key, offset, bytes, ct)));
+        CountBytes(await CountRequest(inner.GetRangeAsync(key, offset, bytes, ct)));
 
     public ValueTask<ObjectInfo?> HeadAsync(string key, CancellationToken ct)
     {
@@ -49,13 +50,13 @@ internal sealed class CompactionStore(IObjectStore inner, CompactionMetrics metr
         return inner.DeleteAsync(key, ct);
     }
 
-    private ValueTask<ReadOnlyMemory<byte>> Asked(ValueTask<ReadOnlyMemory<byte>> get)
+    private ValueTask<ReadOnlyMemory<byte>> CountRequest(ValueTask<ReadOnlyMemory<byte>> get)
     {
         metrics.Requested("get", default(ObjectRequestTotals) with { Gets = 1 });
         return get;
     }
 
-    private ReadOnlyMemory<byte> Got(ReadOnlyMemory<byte> bytes)
+    private ReadOnlyMemory<byte> CountBytes(ReadOnlyMemory<byte> bytes)
     {
         metrics.Carried("get", default(ObjectRequestTotals) with { GetBytes = bytes.Length });
         return bytes;

@@ -107,17 +107,17 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
             return default; // A probe past the end needs no request.
         }
 
-        var (key, offset, bytes) = Place(unit);
+        var (key, offset, bytes) = RangeOf(unit);
         return await _objects.PrefetchRangeAsync(key, offset, bytes, ct);
     }
 
     ValueTask<ReadOnlyMemory<byte>?> IPrefetchSource.GetAsync(long unit, CancellationToken ct)
     {
-        var (key, offset, bytes) = Place(unit);
+        var (key, offset, bytes) = RangeOf(unit);
         return _objects.GetRangeAsync(key, offset, bytes, ct);
     }
 
-    private (string Key, long Offset, int Bytes) Place(long unit)
+    private (string Key, long Offset, int Bytes) RangeOf(long unit)
     {
         var range = _ranges[(int)unit];
         var first = _index.Blocks[range.First];

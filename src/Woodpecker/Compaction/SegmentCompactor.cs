@@ -87,27 +87,27 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
 
     public ValueTask SweepAsync(string log, long segment, string name, CancellationToken ct)
     {
-        var stays = LogObjectKeys.Sealed(log, segment, name);
-        return DeleteAsync(LogObjectKeys.Segment(log, segment), key => !key.StartsWith(stays, StringComparison.Ordinal), ct);
+        var keptPrefix = LogObjectKeys.Sealed(log, segment, name);
+        return DeleteAsync(LogObjectKeys.Segment(log, segment), key => !key.StartsWith(keptPrefix, StringComparison.Ordinal), ct);
     }
 
     public ValueTask DropAsync(string log, long segment, string name, CancellationToken ct) =>
         DeleteAsync(LogObjectKeys.Sealed(log, segment, name), static _ => true, ct);
 
-    private async ValueTask DeleteAsync(string prefix, Func<string, bool> goes, CancellationToken ct)
+    private async ValueTask DeleteAsync(string prefix, Func<string, bool> shouldDelete, CancellationToken ct)
     {
         var keys = new List<string>();
         await foreach (var info in store.ListAsync(prefix, ct))
         {
-            if (goes(info.Key))
+            if (shouldDelete(info.Key))
             {
                 keys.Add(info.Key);
             }
         }
 
-        foreach (var some in keys.Chunk(options.CompactionUploadsMax))
+        foreach (var batch in keys.Chunk(options.CompactionUploadsMax))
         {
-            await Task.WhenAll(some.Select(key => store.DeleteAsync(key, ct).AsTask()));
+            await Task.WhenAll(batch.Select(key => store.DeleteAsync(key, ct).AsTask()));
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class GcScheduler : IAsyncDisposable
     /// <summary>Runs passes over one log until no work is due.</summary>
     public async ValueTask CollectAsync(string log, CancellationToken ct)
     {
-        while (await VisitTurnAsync(
+        while (await RunPassAsync(
             new(log, TimeSpan.Zero, -1, ImmutableDictionary<long, long>.Empty, Sweeps: true), ct) is { DueIn: { } due }
             && due <= TimeSpan.Zero)
         {
@@ -86,7 +86,7 @@ internal sealed class GcScheduler : IAsyncDisposable
                 }
                 else
                 {
-                    await VisitAsync(next, ct);
+                    await TryRunPassAsync(next, ct);
                     await Task.Delay(_options.CollectionPause, _time, ct);
                 }
             }
@@ -134,14 +134,14 @@ internal sealed class GcScheduler : IAsyncDisposable
         }
     }
 
-    private async Task VisitAsync(GcBacklog.Visit visit, CancellationToken ct)
+    private async Task TryRunPassAsync(GcBacklog.Visit visit, CancellationToken ct)
     {
         var log = visit.Log;
         using var limit = new CancellationTokenSource(_options.CollectionTimeMax, _time);
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            await VisitTurnAsync(visit, bounded.Token);
+            await RunPassAsync(visit, bounded.Token);
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
@@ -155,7 +155,7 @@ internal sealed class GcScheduler : IAsyncDisposable
     }
 
     /// <summary>Returns null if the log no longer exists.</summary>
-    private async Task<GcResult?> VisitTurnAsync(GcBacklog.Visit visit, CancellationToken ct)
+    private async Task<GcResult?> RunPassAsync(GcBacklog.Visit visit, CancellationToken ct)
     {
         var log = visit.Log;
         using var turn = await _logs.EnterAsync(log, ct); // Excludes a concurrent local open, truncation or deletion.

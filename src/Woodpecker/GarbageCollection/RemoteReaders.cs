@@ -15,7 +15,7 @@ internal sealed class RemoteReaders(LogMetadata metadata, WoodpeckerOptions opti
     public async ValueTask<long> OldestAsync(string log, CancellationToken ct)
     {
         var oldest = long.MaxValue;
-        var (living, listed) = (new Dictionary<string, (long, long)>(StringComparer.Ordinal), await metadata.ListReadersAsync(log, ct));
+        var (live, listed) = (new Dictionary<string, (long, long)>(StringComparer.Ordinal), await metadata.ListReadersAsync(log, ct));
         foreach (var reader in listed)
         {
             var seenAt = SeenBefore(log, reader) ?? time.GetTimestamp();
@@ -25,16 +25,16 @@ internal sealed class RemoteReaders(LogMetadata metadata, WoodpeckerOptions opti
                 continue;
             }
 
-            living[reader.Key] = (reader.ModRevision, seenAt);
+            live[reader.Key] = (reader.ModRevision, seenAt);
             oldest = Math.Min(oldest, reader.Segment);
         }
 
         lock (_lock)
         {
             _seen.Remove(log);
-            if (living.Count > 0)
+            if (live.Count > 0)
             {
-                _seen[log] = living;
+                _seen[log] = live;
             }
         }
 

@@ -81,11 +81,11 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
 
         // Check readers after reading the truncation point: a reader missed here has seen a point at least as high.
         var oldest = marked[0];
-        var rest = options.RetentionTime - _ages.OfOldest(log, marked);
-        if (rest > TimeSpan.Zero || await oldestReader(log, ct) <= oldest.Number)
+        var dueIn = options.RetentionTime - _ages.OfOldest(log, marked);
+        if (dueIn > TimeSpan.Zero || await oldestReader(log, ct) <= oldest.Number)
         {
             return new(
-                await KeptAsync(log, marked, known, ct), rest > TimeSpan.Zero ? rest : options.CollectionRetryInterval, null, 0, false);
+                await KeptAsync(log, marked, known, ct), dueIn > TimeSpan.Zero ? dueIn : options.CollectionRetryInterval, null, 0, false);
         }
 
         var bytes = known.TryGetValue(oldest.Number, out var measured)

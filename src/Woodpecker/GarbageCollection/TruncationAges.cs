@@ -9,7 +9,7 @@ namespace MiniMilvus.Woodpecker.GarbageCollection;
 internal sealed class TruncationAges(TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, Dictionary<Mark, FirstLook>> _seen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Dictionary<Mark, Observation>> _seen = new(StringComparer.Ordinal);
 
     /// <summary>The age of the lowest-numbered segment.</summary>
     /// <param name="marked">All truncated segments of the log. Any others are dropped from the cache.</param>
@@ -19,7 +19,7 @@ internal sealed class TruncationAges(TimeProvider time)
         {
             var before = _seen.GetValueOrDefault(log);
             var now = _seen[log] = marked.Select(m => new Mark(m.Number, m.TruncatedAt!.Value)).ToDictionary(
-                mark => mark, mark => before is not null && before.TryGetValue(mark, out var seen) ? seen : Look(mark));
+                mark => mark, mark => before is not null && before.TryGetValue(mark, out var seen) ? seen : Observe(mark));
             var oldest = now.MinBy(s => s.Key.Segment).Value;
             return oldest.Age + time.GetElapsedTime(oldest.At);
         }
@@ -33,13 +33,13 @@ internal sealed class TruncationAges(TimeProvider time)
         }
     }
 
-    private FirstLook Look(Mark mark)
+    private Observation Observe(Mark mark)
     {
         var age = time.GetUtcNow() - mark.TruncatedAt;
-        return new FirstLook(age > TimeSpan.Zero ? age : TimeSpan.Zero, time.GetTimestamp());
+        return new Observation(age > TimeSpan.Zero ? age : TimeSpan.Zero, time.GetTimestamp());
     }
 
     private readonly record struct Mark(long Segment, DateTimeOffset TruncatedAt);
 
-    private readonly record struct FirstLook(TimeSpan Age, long At);
+    private readonly record struct Observation(TimeSpan Age, long At);
 }

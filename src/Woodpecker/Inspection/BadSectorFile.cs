@@ -12,7 +12,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
 {
     private const int PageBytes = 4096; // The operating system's smallest read.
-    private const byte Filling = 0xff; // Zeros would look like unwritten space.
+    private const byte FillByte = 0xff; // Zeros would look like unwritten space.
     private readonly Lock _lock = new();
     private readonly SortedSet<long> _badPages = [];
 
@@ -63,7 +63,7 @@ internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
             }
 
             var lost = (int)Math.Clamp(file.Length - offset, 0, buffer.Length);
-            buffer.Span[..lost].Fill(Filling);
+            buffer.Span[..lost].Fill(FillByte);
             return lost;
         }
 

@@ -45,8 +45,8 @@ internal sealed class LocalPlace(IDisk disk) : ILogPlace
             {
                 await foreach (var block in scan.ReadAsync(ct))
                 {
-                    var says = block.IsFooter ? block.First : block.Confirmed;
-                    claimed = says > claimed ? says : claimed;
+                    var reported = block.IsFooter ? block.First : block.Confirmed;
+                    claimed = reported > claimed ? reported : claimed;
                 }
             }
         }

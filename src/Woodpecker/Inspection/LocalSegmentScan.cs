@@ -23,7 +23,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
     {
         if (!await _reader.HasHeaderAsync(ct))
         {
-            await RaiseAsync(ct);
+            await AdvanceConfirmedAsync(ct);
             var isUnreadable = file.FindBad(0, SegmentHeader.Bytes) is not null;
             var lost = isUnreadable || _known > new LogPosition(segment, 0);
             yield return await DescribeAsync(default, lost ? BlockVerdict.Damaged : BlockVerdict.TornTail,
@@ -88,19 +88,19 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
     private async ValueTask<(long Number, long Offset, BlockRead Read)> NextAsync(CancellationToken ct)
     {
         var (number, offset) = (_reader.BlockNumber, _reader.Offset);
-        var read = await LookAsync(ct);
+        var read = await ReadBlockAsync(ct);
         if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
         {
-            await RaiseAsync(ct);
-            read = await LookAsync(ct);
+            await AdvanceConfirmedAsync(ct);
+            read = await ReadBlockAsync(ct);
         }
 
         return (number, offset, read);
     }
 
-    private ValueTask<BlockRead> LookAsync(CancellationToken ct) => _reader.NextAsync(request.Payloads ? 0 : long.MaxValue, ct);
+    private ValueTask<BlockRead> ReadBlockAsync(CancellationToken ct) => _reader.NextAsync(request.Payloads ? 0 : long.MaxValue, ct);
 
-    private async ValueTask RaiseAsync(CancellationToken ct)
+    private async ValueTask AdvanceConfirmedAsync(CancellationToken ct)
     {
         var ahead = await _reader.FindConfirmedAheadAsync(ct);
         _known = ahead > _known ? ahead : _known;

@@ -97,7 +97,7 @@ public sealed class LogInspector
                     yield return block;
                 }
             }
-            else if (known.Entry > 0 && !await IsGivenUpAsync(log, segment, ct))
+            else if (known.Entry > 0 && !await IsDiscardedAsync(log, segment, ct))
             {
                 yield return new BlockInspection(
                     log.Name, segment.Number, 0, 0, BlockVerdict.Damaged,
@@ -115,7 +115,7 @@ public sealed class LogInspector
             {
                 if (block.Verdict == BlockVerdict.Damaged && block.Header.IsEmpty)
                 {
-                    if (await IsGivenUpAsync(log, segment, ct))
+                    if (await IsDiscardedAsync(log, segment, ct))
                     {
                         yield break; // Truncated or deleted during the scan.
                     }
@@ -190,7 +190,7 @@ public sealed class LogInspector
     }
 
     /// <summary>Whether a truncation or deletion, possibly a concurrent one, explains the missing data.</summary>
-    private async ValueTask<bool> IsGivenUpAsync(LogInspection log, SegmentInspection segment, CancellationToken ct)
+    private async ValueTask<bool> IsDiscardedAsync(LogInspection log, SegmentInspection segment, CancellationToken ct)
     {
         if (segment.State == nameof(LogSegmentState.Truncated) || segment.End <= log.TruncatedUntil || log.IsDeleted)
         {

@@ -14,12 +14,12 @@ internal sealed class ObjectSegmentScan(
     ObjectPlace place, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
 {
     /// <summary>The maximum number of concurrent requests.</summary>
-    private const int AheadMax = 8;
-    private readonly Dictionary<long, Task<ReadOnlyMemory<byte>?>> _ahead = [];
+    private const int PrefetchesMax = 8;
+    private readonly Dictionary<long, Task<ReadOnlyMemory<byte>?>> _prefetches = [];
     private readonly Queue<long> _wanted = new(blocks.Numbers);
     private LogPosition _known = request.Known;
     private long _entry;
-    private bool _looked;
+    private bool _hasScannedAhead;
     // The previous object was invalid or missing, so its last entry is unknown. It may have been the footer.
     private bool _isLost;
 
@@ -31,8 +31,8 @@ internal sealed class ObjectSegmentScan(
             if (bytes is null)
             {
                 // Read the block again: it may have been written and confirmed since the first read.
-                await RaiseAsync(number, ct);
-                bytes = IsMissed ? await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct) : null;
+                await AdvanceConfirmedAsync(number, ct);
+                bytes = IsNextConfirmed ? await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct) : null;
             }
 
             if (bytes is null)
@@ -43,7 +43,7 @@ internal sealed class ObjectSegmentScan(
                 }
 
                 var next = blocks.Numbers.FirstOrDefault(k => k > number, -1);
-                if (next < 0 || !IsMissed)
+                if (next < 0 || !IsNextConfirmed)
                 {
                     yield break;
                 }
@@ -52,7 +52,7 @@ internal sealed class ObjectSegmentScan(
                 continue;
             }
 
-            var found = Judge(number, bytes.Value);
+            var found = Classify(number, bytes.Value);
             yield return found;
             if (found is { IsFooter: true, Verdict: BlockVerdict.Intact })
             {
@@ -70,18 +70,18 @@ internal sealed class ObjectSegmentScan(
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var get in _ahead.Values)
+        foreach (var get in _prefetches.Values)
         {
             await get.ContinueWith(
                 static t => _ = t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }
     }
 
-    private bool IsMissed => _known > new LogPosition(segment, _entry);
+    private bool IsNextConfirmed => _known > new LogPosition(segment, _entry);
 
     private IEnumerable<BlockInspection> DescribeGap(long number)
     {
-        if (IsMissed)
+        if (IsNextConfirmed)
         {
             return [
                 Describe(number, BlockVerdict.Damaged,
@@ -99,7 +99,7 @@ internal sealed class ObjectSegmentScan(
                     $"follows the missing block {number}; there is no evidence that either was confirmed", default, default));
     }
 
-    private BlockInspection Judge(long number, ReadOnlyMemory<byte> bytes)
+    private BlockInspection Classify(long number, ReadOnlyMemory<byte> bytes)
     {
         if (!BlockHeader.TryRead(bytes.Span, log, number, out var header))
         {
@@ -136,31 +136,31 @@ internal sealed class ObjectSegmentScan(
     }
 
     /// <summary>Advances the confirmed position from the last valid block after a gap, which records the highest one.</summary>
-    private async ValueTask RaiseAsync(long gap, CancellationToken ct)
+    private async ValueTask AdvanceConfirmedAsync(long gap, CancellationToken ct)
     {
-        foreach (var number in blocks.Numbers.Where(k => k > gap && !_looked).Reverse().ToList())
+        foreach (var number in blocks.Numbers.Where(k => k > gap && !_hasScannedAhead).Reverse().ToList())
         {
             if (await place.GetAsync(blocks.KeyOf(number), payload: false, ct) is { } bytes
                 && BlockHeader.TryRead(bytes.Span, log, number, out var header) && header.Segment == segment)
             {
-                var says = header.Type == BlockType.Footer ? header.First : header.Confirmed;
-                _known = says > _known ? says : _known;
+                var reported = header.Type == BlockType.Footer ? header.First : header.Confirmed;
+                _known = reported > _known ? reported : _known;
                 break;
             }
         }
 
-        _looked = true;
+        _hasScannedAhead = true;
     }
 
     private async ValueTask<ReadOnlyMemory<byte>?> GetAsync(long number, CancellationToken ct)
     {
-        while (_ahead.Count < AheadMax && _wanted.TryDequeue(out var next))
+        while (_prefetches.Count < PrefetchesMax && _wanted.TryDequeue(out var next))
         {
-            _ahead[next] = place.GetAsync(blocks.KeyOf(next), request.Payloads, ct).AsTask();
+            _prefetches[next] = place.GetAsync(blocks.KeyOf(next), request.Payloads, ct).AsTask();
         }
 
         // An unlisted block may have been written since the listing.
-        return _ahead.Remove(number, out var get) ? await get : await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct);
+        return _prefetches.Remove(number, out var get) ? await get : await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct);
     }
 
     private BlockInspection Describe(long number, BlockVerdict verdict, string? problem, BlockHeader header, ReadOnlyMemory<byte> bytes)

@@ -14,22 +14,22 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
     ScanRequest request, IReadOnlyDictionary<int, long> parts) : ISegmentScan
 {
     /// <summary>The maximum number of concurrent requests.</summary>
-    private const int AheadMax = 8;
-    private readonly Queue<Task<ReadOnlyMemory<byte>?>> _ahead = new();
+    private const int PrefetchesMax = 8;
+    private readonly Queue<Task<ReadOnlyMemory<byte>?>> _prefetches = new();
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        var asked = 0;
+        var requested = 0;
         for (var number = 0; number < index.Blocks.Count; number++)
         {
-            while (asked < index.Blocks.Count && _ahead.Count < AheadMax)
+            while (requested < index.Blocks.Count && _prefetches.Count < PrefetchesMax)
             {
-                var next = index.Blocks[asked++];
-                _ahead.Enqueue(
+                var next = index.Blocks[requested++];
+                _prefetches.Enqueue(
                     place.GetRangeAsync(KeyOf(next), next.Offset, request.Payloads ? next.Bytes : BlockHeader.Bytes, ct).AsTask());
             }
 
-            yield return Judge(number, await _ahead.Dequeue());
+            yield return Classify(number, await _prefetches.Dequeue());
         }
 
         var end = new LogPosition(index.Segment, index.Entries);
@@ -46,14 +46,14 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var get in _ahead)
+        foreach (var get in _prefetches)
         {
             await Task.WhenAny(get);
             _ = get.Exception; // Ignore errors of unused prefetches.
         }
     }
 
-    private BlockInspection Judge(int number, ReadOnlyMemory<byte>? bytes)
+    private BlockInspection Classify(int number, ReadOnlyMemory<byte>? bytes)
     {
         var expected = index.Blocks[number];
         if (bytes is not { } found)

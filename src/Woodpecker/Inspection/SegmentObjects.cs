@@ -9,7 +9,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 internal sealed class SegmentObjects(string log, long segment)
 {
     private readonly SortedDictionary<long, (string Key, long Bytes, long Revision)> _blocks = [];
-    private readonly List<(long Number, string Key)> _shutOut = [];
+    private readonly List<(long Number, string Key)> _fenced = [];
     private (string Suffix, long Revision) _writer = ("", long.MaxValue);
 
     public int Count => _blocks.Count;
@@ -17,7 +17,7 @@ internal sealed class SegmentObjects(string log, long segment)
     public IEnumerable<long> Numbers => _blocks.Keys;
 
     /// <summary>Blocks superseded by a later term's footer.</summary>
-    public IEnumerable<(long Number, string Key)> ShutOut => _shutOut;
+    public IEnumerable<(long Number, string Key)> ShutOut => _fenced;
 
     /// <summary>Block numbers by descending term, then number, so the highest confirmed position comes first.</summary>
     public IEnumerable<long> NumbersThatSayMost =>
@@ -40,13 +40,13 @@ internal sealed class SegmentObjects(string log, long segment)
             _blocks[block.Number] = (key, bytes, block.FencingToken);
             if (other.Key is not null)
             {
-                _shutOut.Add((block.Number, other.Key));
+                _fenced.Add((block.Number, other.Key));
             }
 
             return;
         }
 
-        _shutOut.Add((block.Number, key));
+        _fenced.Add((block.Number, key));
     }
 
     /// <summary>For an unlisted number, returns the key that the segment's writer would use.</summary>

@@ -68,7 +68,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         try
         {
             await WriteAsync(path + ".new", log, segment, replace, ct);
-            var kept = await disk.ExistsAsync(path, ct) ? await KeepAsync(path, ct) : null;
+            var kept = await disk.ExistsAsync(path, ct) ? await BackUpAsync(path, ct) : null;
             await disk.RenameAsync(path + ".new", path, ct);
             await disk.FlushDirectoryAsync(LocalPaths.Folder(log.Name), ct);
             return kept;
@@ -152,10 +152,10 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
 
         await file.FlushAsync(ct);
-        await RequireWholeAsync(path, log.Name, segment.Number, next, isFinished, ct);
+        await VerifyAsync(path, log.Name, segment.Number, next, isFinished, ct);
     }
 
-    private async ValueTask RequireWholeAsync(
+    private async ValueTask VerifyAsync(
         string path, string log, long segment, LogPosition end, bool isFinished, CancellationToken ct)
     {
         var request = new ScanRequest(end, isFinished, Payloads: true, IsKnown: true, SealedAs: null);
@@ -175,7 +175,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
     }
 
     /// <summary>Backs up the damaged file, unless an interrupted run already did.</summary>
-    private async ValueTask<string> KeepAsync(string path, CancellationToken ct)
+    private async ValueTask<string> BackUpAsync(string path, CancellationToken ct)
     {
         for (var number = 1; ; number++)
         {

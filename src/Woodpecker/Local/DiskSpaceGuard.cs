@@ -9,7 +9,7 @@ namespace MiniMilvus.Woodpecker.Local;
 internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private volatile Answer? _last;
+    private volatile Sample? _last;
 
     /// <summary>Read on every append, so it takes no lock while the cached value is fresh.</summary>
     public DiskHeadroom Headroom
@@ -29,15 +29,15 @@ internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, Time
                 }
 
                 var at = time.GetTimestamp();
-                _last = new Answer(Look(), at);
+                _last = new Sample(Probe(), at);
                 return _last.Headroom;
             }
         }
     }
 
-    private Answer? FindFresh() => _last is { } last && time.GetElapsedTime(last.At) < options.DiskSpaceLookInterval ? last : null;
+    private Sample? FindFresh() => _last is { } last && time.GetElapsedTime(last.At) < options.DiskSpaceLookInterval ? last : null;
 
-    private DiskHeadroom Look()
+    private DiskHeadroom Probe()
     {
         try
         {
@@ -54,5 +54,5 @@ internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, Time
         }
     }
 
-    private sealed record Answer(DiskHeadroom Headroom, long At);
+    private sealed record Sample(DiskHeadroom Headroom, long At);
 }

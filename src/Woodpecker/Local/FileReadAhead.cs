@@ -14,17 +14,17 @@ namespace MiniMilvus.Woodpecker.Local;
 /// <param name="sizes">In bytes.</param>
 internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileReadAhead.Sizes sizes) : IAsyncDisposable
 {
-    private const int PiecesAhead = 3;
-    private readonly Queue<(byte[] Piece, Task<int> Read)> _ahead = new(PiecesAhead);
+    private const int PrefetchesMax = 3;
+    private readonly Queue<(byte[] Piece, Task<int> Read)> _ahead = new(PrefetchesMax);
     private readonly Stack<byte[]> _spare = new();
     private readonly byte[] _head = new byte[sizes.Head];
-    private byte[]? _piece;
+    private byte[]? _buffer;
     private long _offset;
     private int _bytes;
     private long _next;
-    private long _run;
+    private long _sequentialBytes;
     private Reservation? _memory;
-    private bool _isStraight;
+    private bool _isDirect;
 
     /// <param name="Piece">The size of a read-ahead buffer.</param>
     /// <param name="Head">The size of the small read at a header.</param>
@@ -45,11 +45,11 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
     /// <summary>Reads up to the buffer's length; returns less only at the end of the file.</summary>
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> to, CancellationToken ct)
     {
-        _run = offset == _next ? _run : 0;
+        _sequentialBytes = offset == _next ? _sequentialBytes : 0;
         if (to.Length > BlockHeader.Bytes)
         {
             // Assume that the next payload has a similar size. Header reads predict nothing.
-            _isStraight = to.Length >= (_run < sizes.Large ? sizes.Straight : sizes.Large);
+            _isDirect = to.Length >= (_sequentialBytes < sizes.Large ? sizes.Straight : sizes.Large);
         }
 
         var total = 0;
@@ -58,7 +58,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
             var at = offset + total;
             if (at < _offset || at >= End)
             {
-                if (_isStraight && to.Length - total >= sizes.Straight && (_ahead.Count == 0 || at != End))
+                if (_isDirect && to.Length - total >= sizes.Straight && (_ahead.Count == 0 || at != End))
                 {
                     total += await file.ReadAtAsync(at, to[total..], ct);
                     break;
@@ -71,11 +71,11 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
             }
 
             var part = (int)Math.Min(to.Length - total, End - at);
-            (_piece ?? _head).AsSpan((int)(at - _offset), part).CopyTo(to.Span[total..]);
+            (_buffer ?? _head).AsSpan((int)(at - _offset), part).CopyTo(to.Span[total..]);
             total += part;
         }
 
-        _run += total;
+        _sequentialBytes += total;
         _next = offset + total;
         return total;
     }
@@ -84,7 +84,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
     public async ValueTask ForgetAsync()
     {
         await DropAheadAsync();
-        Forget();
+        Invalidate();
     }
 
     /// <summary>Releases the buffers only if no read is in flight, so that a hung disk cannot block the caller.</summary>
@@ -97,15 +97,15 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
                 DropNext();
             }
 
-            Forget();
+            Invalidate();
         }
     }
 
-    private void Forget()
+    private void Invalidate()
     {
-        (_bytes, _run) = (0, 0);
+        (_bytes, _sequentialBytes) = (0, 0);
         _spare.Clear();
-        _piece = null;
+        _buffer = null;
         ReleaseMemory();
     }
 
@@ -139,8 +139,8 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
 
     private async ValueTask<bool> MoveToAsync(long offset, CancellationToken ct)
     {
-        var readsOn = offset == End && _bytes == (_piece ?? _head).Length;
-        if (readsOn && _ahead.TryPeek(out var next))
+        var isSequential = offset == End && _bytes == (_buffer ?? _head).Length;
+        if (isSequential && _ahead.TryPeek(out var next))
         {
             await Task.WhenAny(next.Read).WaitAsync(ct);
             _ahead.Dequeue();
@@ -151,11 +151,11 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
         else
         {
             await DropAheadAsync();
-            Use(readsOn && !_isStraight ? TryTakePiece() : null);
-            (_offset, _bytes) = (offset, await file.ReadAtAsync(offset, _piece ?? _head, ct));
+            Use(isSequential && !_isDirect ? TryRentBuffer() : null);
+            (_offset, _bytes) = (offset, await file.ReadAtAsync(offset, _buffer ?? _head, ct));
         }
 
-        while (readsOn && !_isStraight && _bytes == _piece?.Length && _ahead.Count < PiecesAhead && TryTakePiece() is { } piece)
+        while (isSequential && !_isDirect && _bytes == _buffer?.Length && _ahead.Count < PrefetchesMax && TryRentBuffer() is { } piece)
         {
             var read = file.ReadAtAsync(End + ((long)_ahead.Count * sizes.Piece), piece, CancellationToken.None).AsTask();
             _ahead.Enqueue((piece, read));
@@ -168,7 +168,7 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
         return _bytes > 0;
     }
 
-    private byte[]? TryTakePiece()
+    private byte[]? TryRentBuffer()
     {
         if (_spare.TryPop(out var spare))
         {
@@ -192,11 +192,11 @@ internal sealed class FileReadAhead(IDiskFile file, MemoryQuota budget, FileRead
     private void Use(byte[]? piece)
     {
         _bytes = 0; // Invalidate the old contents in case the next read fails.
-        if (_piece is not null)
+        if (_buffer is not null)
         {
-            _spare.Push(_piece);
+            _spare.Push(_buffer);
         }
 
-        _piece = piece;
+        _buffer = piece;
     }
 }

@@ -71,7 +71,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     {
         try
         {
-            return await LookTwiceAsync(fromEntry, ct);
+            return await ReadWithRefreshAsync(fromEntry, ct);
         }
         catch (IOException e)
         {
@@ -79,14 +79,14 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         }
     }
 
-    private async ValueTask<BlockRead> LookTwiceAsync(long fromEntry, CancellationToken ct)
+    private async ValueTask<BlockRead> ReadWithRefreshAsync(long fromEntry, CancellationToken ct)
     {
-        var read = await LookAsync(fromEntry, ct);
+        var read = await ReadBlockAsync(fromEntry, ct);
         if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
         {
             // The read-ahead buffer may be stale.
             await _ahead.ForgetAsync();
-            read = await LookAsync(fromEntry, ct);
+            read = await ReadBlockAsync(fromEntry, ct);
             if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
             {
                 await _ahead.ForgetAsync();
@@ -160,7 +160,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
 
     public ValueTask DisposeAsync() => _ahead.DisposeAsync();
 
-    private async ValueTask<BlockRead> LookAsync(long fromEntry, CancellationToken ct)
+    private async ValueTask<BlockRead> ReadBlockAsync(long fromEntry, CancellationToken ct)
     {
         var bytes = _header.AsMemory(0, await _ahead.ReadAsync(Offset, _header, ct));
         if (!BlockHeader.TryRead(bytes.Span, log, Offset, out var header))

@@ -98,7 +98,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
             _offset += block.Bytes;
         }
 
-        _written = WriteBehindAsync(_written, start, _offset, parts, ct);
+        _written = WriteAfterAsync(_written, start, _offset, parts, ct);
         return new ValueTask(_written);
     }
 
@@ -107,18 +107,18 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     {
         var start = _offset;
         _offset += blocks.Length;
-        _written = WriteBehindAsync(_written, start, _offset, [blocks], ct);
+        _written = WriteAfterAsync(_written, start, _offset, [blocks], ct);
         return new ValueTask(_written);
     }
 
-    private async Task WriteBehindAsync(Task earlier, long start, long end, List<ReadOnlyMemory<byte>> parts, CancellationToken ct)
+    private async Task WriteAfterAsync(Task earlier, long start, long end, List<ReadOnlyMemory<byte>> parts, CancellationToken ct)
     {
         await earlier;
         await HaveZeroedAsync(end);
         await _file.WriteAtAsync(start, parts, ct);
         if (Interlocked.Add(ref _toFlush, end - start) < LargeFlushBytes && Interlocked.Read(ref _flushedLast) < LargeFlushBytes)
         {
-            GrowAhead(end, ct);
+            PreallocateIfNeeded(end, ct);
         }
     }
 
@@ -132,7 +132,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
 
     public async ValueTask FinishAsync(BlockHeader footer, CancellationToken ct)
     {
-        await GrownAsync();
+        await WaitForPreallocationAsync();
         var bytes = new byte[BlockHeader.Bytes];
         footer.WriteTo(bytes, _log, _offset);
         await _file.WriteAtAsync(_offset, bytes, ct);
@@ -145,7 +145,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     {
         try
         {
-            await GrownAsync();
+            await WaitForPreallocationAsync();
         }
         finally
         {
@@ -160,7 +160,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     {
         if (_growth is { IsCompleted: true } || end > _zeroedUntil)
         {
-            await GrownAsync();
+            await WaitForPreallocationAsync();
         }
 
         _zeroedUntil = Math.Max(_zeroedUntil, end);
@@ -170,7 +170,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     /// When half of the zeros are used, preallocates as much space as the data occupies, so that a small log stays small. The new zeros
     /// start after everything written so far, so the next writes do not overlap them.
     /// </summary>
-    private void GrowAhead(long end, CancellationToken ct)
+    private void PreallocateIfNeeded(long end, CancellationToken ct)
     {
         var ahead = Math.Max(_options.PreallocateBytesFirst, Math.Min(end, _options.PreallocateBytesMax));
         if (_growth is null && _zeroedUntil - end < ahead / 2 && _zeroedUntil < _options.SegmentBytesMax)
@@ -192,7 +192,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
         }
     }
 
-    private async ValueTask GrownAsync()
+    private async ValueTask WaitForPreallocationAsync()
     {
         if (_growth is { } growth)
         {

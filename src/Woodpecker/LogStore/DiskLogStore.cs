@@ -11,12 +11,12 @@ namespace MiniMilvus.Woodpecker.LogStore;
 /// </summary>
 public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProvider time) : ILogStore, IAsyncDisposable
 {
-    private const int FlushesAtOnceMax = 4;
+    private const int ConcurrentFlushesMax = 4;
     private readonly Lock _lock = new();
     private readonly Dictionary<ReplicaId, Task<Replica>> _replicas = [];
     private readonly Dictionary<string, long> _floors = new(StringComparer.Ordinal);
     private readonly AsyncGate _opening = new();
-    private readonly FlushScheduler _flushes = new(FlushesAtOnceMax);
+    private readonly FlushScheduler _flushes = new(ConcurrentFlushesMax);
     private readonly DiskSpaceGuard _space = new(disk, options, time);
 
     /// <summary>Why writes are rejected, or null if there is enough free space.</summary>

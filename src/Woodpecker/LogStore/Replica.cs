@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.LogStore;
 /// </summary>
 internal sealed class Replica : IAsyncDisposable
 {
-    private readonly AsyncGate _turn = new();
+    private readonly AsyncGate _gate = new();
     private readonly Lock _lock = new();
     private readonly AsyncSignal _arrived = new();
     private readonly IDisk _disk;
@@ -46,7 +46,7 @@ internal sealed class Replica : IAsyncDisposable
 
     public async ValueTask CreateAsync(long epoch, CancellationToken ct)
     {
-        using var turn = await _turn.EnterAsync(ct);
+        using var turn = await _gate.EnterAsync(ct);
         Fence(epoch);
         if (_ledger.Next == 0)
         {
@@ -78,7 +78,7 @@ internal sealed class Replica : IAsyncDisposable
         }
 
         Task? flushed;
-        for (var arrived = _arrived.Next; !TryTake(epoch, offset, blocks, first, end, hasMore, out flushed); arrived = _arrived.Next)
+        for (var arrived = _arrived.Next; !TryAccept(epoch, offset, blocks, first, end, hasMore, out flushed); arrived = _arrived.Next)
         {
             await WaitForGapAsync(arrived, offset, ct);
         }
@@ -108,7 +108,7 @@ internal sealed class Replica : IAsyncDisposable
     /// <summary>Flushes all accepted appends before returning, so the reported end is final.</summary>
     public async ValueTask<ReplicaEnd> FenceAsync(long epoch, CancellationToken ct)
     {
-        using var turn = await _turn.EnterAsync(ct);
+        using var turn = await _gate.EnterAsync(ct);
         Fence(epoch);
         if (epoch > _fenceOnDisk) // Also true if an earlier attempt failed to persist the fence (W3).
         {
@@ -133,7 +133,7 @@ internal sealed class Replica : IAsyncDisposable
                 $"log segment {_id}, offset {offset}: expected a footer of the segment, found {footer.Length} invalid bytes");
         }
 
-        using var turn = await _turn.EnterAsync(ct);
+        using var turn = await _gate.EnterAsync(ct);
         Fence(epoch);
         await _file.FlushAsync();
         lock (_lock)
@@ -182,7 +182,7 @@ internal sealed class Replica : IAsyncDisposable
     /// <summary>Deletes the file and leaves a fence above every term as a tombstone.</summary>
     public async ValueTask RemoveAsync(CancellationToken ct)
     {
-        using var turn = await _turn.EnterAsync(ct);
+        using var turn = await _gate.EnterAsync(ct);
         lock (_lock)
         {
             _ledger = new ReplicaLedger(long.MaxValue, 0);
@@ -195,7 +195,7 @@ internal sealed class Replica : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        using var turn = await _turn.EnterAsync(CancellationToken.None);
+        using var turn = await _gate.EnterAsync(CancellationToken.None);
         await _file.DisposeAsync();
     }
 
@@ -231,7 +231,7 @@ internal sealed class Replica : IAsyncDisposable
     /// The flush that the rest of the group will trigger, joined under the lock so that it cannot be missed. Null if the caller must flush,
     /// as for a retransmission, which may have no later blocks to trigger one.
     /// </param>
-    private bool TryTake(
+    private bool TryAccept(
         long epoch, long offset, ReadOnlyMemory<byte> blocks, long first, long end, bool hasMore, out Task? flushed)
     {
         flushed = null;

@@ -5,8 +5,8 @@ internal sealed class SharedFlush(Func<Task> flush)
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource? _next;
-    private bool _isWanted;
-    private bool _isUnderWay;
+    private bool _isRequested;
+    private bool _isRunning;
 
     /// <summary>Requests and awaits a flush that starts after this call.</summary>
     public Task RunAsync()
@@ -14,13 +14,13 @@ internal sealed class SharedFlush(Func<Task> flush)
         TaskCompletionSource? joined;
         lock (_lock)
         {
-            if (_isUnderWay)
+            if (_isRunning)
             {
-                _isWanted = true;
+                _isRequested = true;
                 return (_next ??= New()).Task;
             }
 
-            (_isUnderWay, joined, _next) = (true, _next, null);
+            (_isRunning, joined, _next) = (true, _next, null);
         }
 
         return RunFirstAsync(joined);
@@ -73,13 +73,13 @@ internal sealed class SharedFlush(Func<Task> flush)
     {
         lock (_lock)
         {
-            if (!_isWanted)
+            if (!_isRequested)
             {
-                _isUnderWay = false;
+                _isRunning = false;
                 return null;
             }
 
-            (_isWanted, var next, _next) = (false, _next, null);
+            (_isRequested, var next, _next) = (false, _next, null);
             return next;
         }
     }

@@ -85,8 +85,8 @@ public sealed class StoreIdentity
         {
             var found = await _meta.GetAsync(key, ct);
             // A record with this epoch and address is our own earlier write, whose reply was lost.
-            if (found is not null && StoreJson.ReadStore(key, found.Value.Span) is var there
-                && (there.Epoch > next.Epoch || (there.Epoch == next.Epoch && there.Address != address)))
+            if (found is not null && StoreJson.ReadStore(key, found.Value.Span) is var existing
+                && (existing.Epoch > next.Epoch || (existing.Epoch == next.Epoch && existing.Address != address)))
             {
                 throw MiniMilvusException.Fenced($"log store {Id}: another process uses its identity; was its folder copied?");
             }

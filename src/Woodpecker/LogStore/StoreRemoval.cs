@@ -27,19 +27,19 @@ public sealed class StoreRemoval(IMetaStore meta)
             throw IsUp(id);
         }
 
-        var needing = (await meta.RangeAsync(LogKeys.Logs, ct)).Entries
-            .Where(e => LogKeys.IsSegment(e.Key) && Names(RecordJson.ReadSegment(e.Key, e.Value.Span), id))
+        var dependents = (await meta.RangeAsync(LogKeys.Logs, ct)).Entries
+            .Where(e => LogKeys.IsSegment(e.Key) && References(RecordJson.ReadSegment(e.Key, e.Value.Span), id))
             .Select(e => e.Key[LogKeys.Logs.Length..].Replace("/segments/", "/", StringComparison.Ordinal)).ToList();
-        if (needing.Count > 0)
+        if (dependents.Count > 0)
         {
-            return needing;
+            return dependents;
         }
 
         MetaCompare[] unchanged = [new MetaCompare.ModRevision(key, store.ModRevision), MetaCompare.IsAbsent(session)];
         return (await meta.TransactAsync([.. unchanged], [new MetaOperation.Delete(key)], ct)).Succeeded ? [] : throw IsUp(id);
     }
 
-    private static bool Names(LogSegmentRecord segment, string store) =>
+    private static bool References(LogSegmentRecord segment, string store) =>
         segment is { Replicas: { } replicas, IsSwept: false } && replicas.Split('/')[^1].Split(',').Contains(store);
 
     private static MiniMilvusException IsUp(string id) => MiniMilvusException.Conflict(

@@ -24,7 +24,7 @@ internal sealed class EpochWatch : IAsyncDisposable
 
     /// <summary>Checks a writer's epoch now. A newer term may have opened the log before the writer was registered.</summary>
     public async ValueTask LookAsync(LogWriter writer, CancellationToken ct) =>
-        Tell(writer, (await _metadata.FindLogAsync(writer.Log, ct))?.Record);
+        AbandonIfFenced(writer, (await _metadata.FindLogAsync(writer.Log, ct))?.Record);
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
@@ -68,7 +68,7 @@ internal sealed class EpochWatch : IAsyncDisposable
 
     private static bool IsNewer(LogRecord? found, LogWriter writer) => found is null || found.Epoch > writer.Term.Value;
 
-    private static void Tell(LogWriter writer, LogRecord? found)
+    private static void AbandonIfFenced(LogWriter writer, LogRecord? found)
     {
         if (IsNewer(found, writer))
         {

@@ -35,11 +35,11 @@ internal sealed partial class LogMetadata
                 var numbers = await FindNumbersAsync(ct);
                 var end = Math.Max(
                     numbers.First, Math.Max(record.TruncatedSegment, segments.Length > 0 ? segments[^1].Record.Number + 1 : 0));
-                var isIt = end == numbers.First
+                var isSameLog = end == numbers.First
                     ? (await FindLogAsync(log, ct))?.ModRevision == revision // The reads above saw the same log.
                     : (await store.TransactAsync([Is(log, revision), numbers.Unchanged],
                         [new MetaOperation.Put(LogKeys.Numbers, SegmentNumberJson.Write(new SegmentNumberRecord(end)))], ct)).Succeeded;
-                if (isIt)
+                if (isSameLog)
                 {
                     return new DeletedLog(log, record.First, end, revision);
                 }
@@ -57,9 +57,9 @@ internal sealed partial class LogMetadata
     {
         var entries = (await store.RangeAsync(LogKeys.Segments(log.Name), ct)).Entries
             .AddRange((await store.RangeAsync(LogKeys.Readers(log.Name), ct)).Entries);
-        foreach (var some in entries.Select(e => e.Key).Append(LogKeys.Log(log.Name)).Chunk(OperationsMax))
+        foreach (var batch in entries.Select(e => e.Key).Append(LogKeys.Log(log.Name)).Chunk(OperationsMax))
         {
-            if (!await RemoveAsync(log, [.. some.Select(key => (MetaOperation)new MetaOperation.Delete(key))], ct))
+            if (!await RemoveAsync(log, [.. batch.Select(key => (MetaOperation)new MetaOperation.Delete(key))], ct))
             {
                 return;
             }

@@ -12,11 +12,11 @@ internal sealed partial class LogMetadata
     public ValueTask<bool> PutReadersAsync(IReadOnlyCollection<(string Log, long Segment)> readers, CancellationToken ct) =>
         RetryAsync("leases of readers", async _ =>
         {
-            foreach (var some in readers.Chunk(OperationsMax))
+            foreach (var batch in readers.Chunk(OperationsMax))
             {
                 await store.TransactAsync(
                     [], [
-                        .. some.Select(
+                        .. batch.Select(
                             r => (MetaOperation)new MetaOperation.Put(
                                 LogKeys.Reader(r.Log, writerId), ReaderJson.Write(new LogReaderRecord(r.Segment))))], ct);
             }
@@ -27,10 +27,10 @@ internal sealed partial class LogMetadata
     public ValueTask<bool> RemoveReadersAsync(IReadOnlyCollection<string> logs, CancellationToken ct) =>
         RetryAsync("leases of readers", async _ =>
         {
-            foreach (var some in logs.Chunk(OperationsMax))
+            foreach (var batch in logs.Chunk(OperationsMax))
             {
                 await store.TransactAsync(
-                    [], [.. some.Select(log => (MetaOperation)new MetaOperation.Delete(LogKeys.Reader(log, writerId)))], ct);
+                    [], [.. batch.Select(log => (MetaOperation)new MetaOperation.Delete(LogKeys.Reader(log, writerId)))], ct);
             }
 
             return true;

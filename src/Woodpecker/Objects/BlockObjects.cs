@@ -12,7 +12,7 @@ namespace MiniMilvus.Woodpecker.Objects;
 /// </summary>
 internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options, TimeProvider time)
 {
-    private const int DeletesTogether = 16;
+    private const int ConcurrentDeletesMax = 16;
 
     private readonly Retry _retry = options.ObjectRetry(time);
 
@@ -27,7 +27,7 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict)
         {
             var found = await GetAsync(key, ct);
-            return found is { } there && there.Span.SequenceEqual(bytes.ToArray());
+            return found is { } existing && existing.Span.SequenceEqual(bytes.ToArray());
         }
     }
 
@@ -110,9 +110,9 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
             }
         }
 
-        foreach (var some in keys.Chunk(DeletesTogether))
+        foreach (var batch in keys.Chunk(ConcurrentDeletesMax))
         {
-            await Task.WhenAll(some.Select(key => store.DeleteAsync(key, ct).AsTask()));
+            await Task.WhenAll(batch.Select(key => store.DeleteAsync(key, ct).AsTask()));
         }
     }
 

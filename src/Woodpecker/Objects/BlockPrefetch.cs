@@ -30,7 +30,7 @@ namespace MiniMilvus.Woodpecker.Objects;
 internal sealed class BlockPrefetch : IAsyncDisposable
 {
     /// <summary>The number of consecutive hits that allows one more speculative request.</summary>
-    private const int HitsPerGuess = 16;
+    private const int HitsPerProbe = 16;
     private readonly IPrefetchSource _source;
     private readonly Reservation _memory;
     private readonly int _windowMax;
@@ -40,7 +40,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     private long _expectedUnits;
     private int _window;
     private int _probeDistance;
-    private int _hitsInARow;
+    private int _hitStreak;
     private long _firstMiss = long.MaxValue;
 
     /// <param name="budget">Shared by all readers. None waits for it, so a full quota slows readers but cannot stop them.</param>
@@ -60,16 +60,16 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     /// <summary>Reads the next unit, or the last one again. Returns null if it is absent. Errors of the source propagate.</summary>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(long unit, CancellationToken ct)
     {
-        ProcessAnswers(unit);
+        ProcessCompleted(unit);
         if (unit >= _firstMiss)
         {
             // This may be the end of the log, so reset the estimates.
-            (_firstMiss, _expectedUnits, _probeDistance, _hitsInARow) = (long.MaxValue, 0, 0, 0);
+            (_firstMiss, _expectedUnits, _probeDistance, _hitStreak) = (long.MaxValue, 0, 0, 0);
         }
 
-        var isAhead = _requests.TryGetValue(unit, out var request);
-        var waits = !isAhead || !request!.Answer.IsCompleted;
-        var demanded = isAhead ? null : _source.GetAsync(unit, ct).AsTask();
+        var isPrefetched = _requests.TryGetValue(unit, out var request);
+        var waits = !isPrefetched || !request!.Answer.IsCompleted;
+        var demanded = isPrefetched ? null : _source.GetAsync(unit, ct).AsTask();
         PrefetchFrom(unit + 1);
         ReadOnlyMemory<byte>? found;
         if (demanded is null)
@@ -85,14 +85,14 @@ internal sealed class BlockPrefetch : IAsyncDisposable
 
         if (found is null)
         {
-            (_hitsInARow, _window, _probeDistance) = (0, Math.Min(1, _windowMax), 0);
-            RemoveAnswered();
+            (_hitStreak, _window, _probeDistance) = (0, Math.Min(1, _windowMax), 0);
+            RemoveCompleted();
             return null;
         }
 
         _knownToExist = Math.Max(_knownToExist, unit + 1);
-        _hitsInARow++;
-        if (waits && _hitsInARow > 1)
+        _hitStreak++;
+        if (waits && _hitStreak > 1)
         {
             _window = Math.Min(_windowMax, Math.Max(1, _window * 2));
         }
@@ -115,7 +115,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
             _ = request.Answer.Exception; // Ignore errors of unused prefetches.
         }
 
-        RemoveAnswered();
+        RemoveCompleted();
         _memory.Dispose();
         _stop.Dispose();
     }
@@ -124,7 +124,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     /// Processes completed requests. A hit implies that earlier units exist, and its reservation shrinks to its actual size. A miss halves
     /// the probe distance.
     /// </summary>
-    private void ProcessAnswers(long unit)
+    private void ProcessCompleted(long unit)
     {
         foreach (var (number, request) in _requests.Where(a => a.Value.Answer.IsCompleted && !a.Value.IsProcessed).ToList())
         {
@@ -164,20 +164,20 @@ internal sealed class BlockPrefetch : IAsyncDisposable
             }
         }
 
-        var guesses = _requests.Keys.Count(n => n >= _knownToExist);
+        var probes = _requests.Keys.Count(n => n >= _knownToExist);
         until = Math.Min(until, _firstMiss); // A missed unit is fetched again only on demand.
-        _probeDistance = Math.Min(_probeDistance == 0 && _hitsInARow > 1 ? 1 : _probeDistance, _window);
-        if (guesses == 0 && _probeDistance > 0 && Math.Max(_knownToExist, Math.Min(from + _probeDistance, until) - 1) is var probe
+        _probeDistance = Math.Min(_probeDistance == 0 && _hitStreak > 1 ? 1 : _probeDistance, _window);
+        if (probes == 0 && _probeDistance > 0 && Math.Max(_knownToExist, Math.Min(from + _probeDistance, until) - 1) is var probe
             && probe < until && TryPrefetch(probe))
         {
-            guesses++;
+            probes++;
         }
 
-        for (var n = Math.Max(_knownToExist, from); guesses > 0 && n < until && guesses < 1 + (_hitsInARow / HitsPerGuess); n++)
+        for (var n = Math.Max(_knownToExist, from); probes > 0 && n < until && probes < 1 + (_hitStreak / HitsPerProbe); n++)
         {
             if (!_requests.ContainsKey(n) && TryPrefetch(n))
             {
-                guesses++;
+                probes++;
             }
         }
     }
@@ -206,7 +206,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         }
     }
 
-    private void RemoveAnswered()
+    private void RemoveCompleted()
     {
         foreach (var (number, request) in _requests.Where(a => a.Value.Answer.IsCompleted).ToList())
         {

@@ -19,7 +19,7 @@ internal static class BlockSearch
         }
 
         long high;
-        for (high = 1; await LookAsync(high) is { } found; high *= 2)
+        for (high = 1; await ProbeAsync(high) is { } found; high *= 2)
         {
             low = found;
         }
@@ -27,7 +27,7 @@ internal static class BlockSearch
         while (high - low.Number > 1)
         {
             var middle = low.Number + ((high - low.Number) / 2);
-            if (await LookAsync(middle) is { } found)
+            if (await ProbeAsync(middle) is { } found)
             {
                 low = found;
             }
@@ -40,7 +40,7 @@ internal static class BlockSearch
         return low;
 
         // A footer counts as a miss, so the search always ends on a data block.
-        async ValueTask<(long, long)?> LookAsync(long number) =>
+        async ValueTask<(long, long)?> ProbeAsync(long number) =>
             await ReadHeaderAsync(objects, keys, number, ct) is { } header && header.FirstEntry <= entry
                 ? (number, header.FirstEntry)
                 : null;

@@ -37,7 +37,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
         }
 
         var (end, blocks) = confirmed.Segment == segment.Number ? (confirmed.Entry, found.Record.Blocks) : (0, 0);
-        await RequireWholeAsync(log, segment, end, blocks, ct);
+        await VerifyConfirmedAsync(log, segment, end, blocks, ct);
 
         // The footer serves readers without metadata. It uses this term's key, because the old writer can still overwrite its own.
         var footer = EncodedBlock.Footer(segment.Number, end, epoch.Value, new LogPosition(segment.Number, end));
@@ -51,7 +51,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
             + "the two methods do not fence each other. Use the object store on which the log was created");
 
     /// <summary>A missing or invalid object below the confirmed position is corruption, not the end of the segment (W16).</summary>
-    private async ValueTask RequireWholeAsync(string log, LogSegmentRecord segment, long end, long blocks, CancellationToken ct)
+    private async ValueTask VerifyConfirmedAsync(string log, LogSegmentRecord segment, long end, long blocks, CancellationToken ct)
     {
         await using var reader = newReader(segment, log);
         while (reader.NextEntry < end)

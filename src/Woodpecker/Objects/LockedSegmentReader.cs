@@ -99,9 +99,9 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
     public ValueTask DisposeAsync() => objects.DisposeAsync();
 
     /// <summary>Reads the metadata if there is evidence of progress or the interval has elapsed. Returns whether it did.</summary>
-    private async ValueTask<bool> RefreshAsync(bool isNews, CancellationToken ct)
+    private async ValueTask<bool> RefreshAsync(bool force, CancellationToken ct)
     {
-        if (_isEnded || (!isNews && time.GetElapsedTime(_refreshedAt) < refreshInterval))
+        if (_isEnded || (!force && time.GetElapsedTime(_refreshedAt) < refreshInterval))
         {
             return false;
         }

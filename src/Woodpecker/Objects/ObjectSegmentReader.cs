@@ -16,7 +16,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     private int _usualBytes;
     private int _usualEntries;
     private LogPosition _confirmed;
-    private bool _isPlaced;
+    private bool _isPositioned;
 
     public ObjectSegmentReader(BlockObjects objects, BlockKeys keys, Func<IPrefetchSource, BlockPrefetch> prefetch)
     {
@@ -46,7 +46,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
         {
             if (await BlockSearch.ReadHeaderAsync(_objects, _keys, last - back, ct) is { } header && header.First <= newest.Confirmed)
             {
-                (BlockNumber, NextEntry, _isPlaced) = (last - back, header.FirstEntry, true);
+                (BlockNumber, NextEntry, _isPositioned) = (last - back, header.FirstEntry, true);
                 return;
             }
         }
@@ -54,14 +54,14 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
 
     public async ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct)
     {
-        if (!_isPlaced)
+        if (!_isPositioned)
         {
             (BlockNumber, NextEntry) = await BlockSearch.FindAsync(_objects, _keys, fromEntry, ct);
-            _isPlaced = true;
+            _isPositioned = true;
         }
 
         var where = Where();
-        _prefetch.Expect(BlockNumber + BlocksToCome());
+        _prefetch.Expect(BlockNumber + EstimateRemainingBlocks());
         if (await _prefetch.ReadAsync(BlockNumber, ct) is not { } bytes)
         {
             _usualEntries = 0; // Suspend the estimate until another block arrives.
@@ -118,7 +118,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
         CultureInfo.InvariantCulture, $"log '{_keys.Log}', segment {_keys.Segment}, block {BlockNumber}, offset 0 of its object");
 
     /// <summary>Estimates the number of confirmed blocks that remain to be read.</summary>
-    private long BlocksToCome() =>
+    private long EstimateRemainingBlocks() =>
         _usualEntries == 0 || _confirmed.Segment != _keys.Segment ? 0 : Math.Max(0, _confirmed.Entry - NextEntry) / _usualEntries;
 
     /// <summary>Reserves twice the recent maximum, since a log's blocks tend to have similar sizes.</summary>

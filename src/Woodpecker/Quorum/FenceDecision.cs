@@ -16,15 +16,15 @@ internal sealed record FenceDecision(long End, IReadOnlyList<int> Holders, IRead
     /// <param name="replies">The number of durable entries on each replica; null if it did not reply or cannot vouch for its disk.</param>
     public static FenceDecision? TryMake(QuorumSize size, IReadOnlyList<long?> replies)
     {
-        var heard = Enumerable.Range(0, replies.Count).Where(r => replies[r] is not null).OrderBy(r => replies[r]).ToList();
-        if (heard.Count < Math.Max(size.FenceReplies, size.Acks))
+        var replied = Enumerable.Range(0, replies.Count).Where(r => replies[r] is not null).OrderBy(r => replies[r]).ToList();
+        if (replied.Count < Math.Max(size.FenceReplies, size.Acks))
         {
             return null;
         }
 
-        var end = replies[heard[size.Replicas - size.Acks]]!.Value;
-        var holders = heard.Where(r => replies[r] >= end).ToList();
-        var targets = heard.Where(r => replies[r] < end).Reverse().Take(size.Acks - holders.Count).ToList();
+        var end = replies[replied[size.Replicas - size.Acks]]!.Value;
+        var holders = replied.Where(r => replies[r] >= end).ToList();
+        var targets = replied.Where(r => replies[r] < end).Reverse().Take(size.Acks - holders.Count).ToList();
         return new(end, holders, targets);
     }
 }

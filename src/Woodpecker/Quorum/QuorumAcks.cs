@@ -30,9 +30,9 @@ internal sealed class QuorumAcks(QuorumSize size)
 
         _durable[replica] = end;
         var acked = _durable.OrderDescending().ElementAt(size.Acks - 1);
-        var rose = acked > Acked;
+        var advanced = acked > Acked;
         Acked = Math.Max(acked, Acked);
-        return rose;
+        return advanced;
     }
 
     /// <summary>Marks a replica as accepting no more writes. The data that it holds still counts toward the quorum.</summary>

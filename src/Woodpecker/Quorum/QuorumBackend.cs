@@ -44,7 +44,7 @@ internal sealed class QuorumBackend(
     public Func<CompactionMetrics, ISegmentSealer>? Sealer => metrics => new QuorumSealer(
         new SegmentCompactor(new CompactionStore(objects, metrics), options, time, (_, log, segment) => OpenReplicas(log, segment)),
         others.Sealer?.Invoke(metrics),
-        (log, segment, ct) => AskAsync(log, segment, static (store, id, token) => store.RemoveAsync(id, token), ct));
+        (log, segment, ct) => BroadcastAsync(log, segment, static (store, id, token) => store.RemoveAsync(id, token), ct));
 
     public bool HasLateWrites => others.HasLateWrites;
 
@@ -116,7 +116,7 @@ internal sealed class QuorumBackend(
 
     public async ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct)
     {
-        await AskAsync(log, segment, static (store, id, token) => store.RemoveBelowAsync(id.Log, id.Segment + 1, token), ct);
+        await BroadcastAsync(log, segment, static (store, id, token) => store.RemoveBelowAsync(id.Log, id.Segment + 1, token), ct);
         await sealedForms.DeleteSegmentAsync(log, segment, ct);
         if (others != sealedForms && await others.SegmentExistsAsync(log, segment, ct)) // The log may never have had a local folder.
         {
@@ -128,7 +128,7 @@ internal sealed class QuorumBackend(
     public async ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct)
     {
         var lengths = new ConcurrentBag<long>();
-        await AskAsync(log, segment, async (store, id, token) => lengths.Add((await store.ReadAsync(id, 0, 0, token)).End), ct);
+        await BroadcastAsync(log, segment, async (store, id, token) => lengths.Add((await store.ReadAsync(id, 0, 0, token)).End), ct);
         return lengths.Append(0).Max() + await sealedForms.MeasureSegmentAsync(log, segment, ct)
             + (others == sealedForms ? 0 : await others.MeasureSegmentAsync(log, segment, ct));
     }
@@ -146,14 +146,14 @@ internal sealed class QuorumBackend(
     {
         var sets = (await metadata.ListSegmentsAsync(log.Name, ct)).Select(s => s.Record).Where(s => s.Replicas is not null && !s.IsSwept)
             .Select(s => (s.State, Set: ReplicaSet.Parse(log.Name, s.Number, s.Replicas))).ToList();
-        var told = sets.SelectMany(s => s.Set.Stores).Distinct(StringComparer.Ordinal)
+        var removals = sets.SelectMany(s => s.Set.Stores).Distinct(StringComparer.Ordinal)
             .ToDictionary(store => store, store => CallAsync(store, (s, token) => s.RemoveBelowAsync(log.Name, log.End, token), ct));
         foreach (var (state, set) in sets.Where(s => s.State == LogSegmentState.Active))
         {
-            await Replies.EnoughAsync([.. set.Stores.Select(s => told[s])], set.Size.FenceReplies, $"delete of log '{log.Name}'");
+            await Replies.EnoughAsync([.. set.Stores.Select(s => removals[s])], set.Size.FenceReplies, $"delete of log '{log.Name}'");
         }
 
-        foreach (var other in told.Values)
+        foreach (var other in removals.Values)
         {
             await Task.WhenAny(other);
             _ = other.Exception; // A store that missed the deletion sweeps its replicas later.
@@ -182,18 +182,18 @@ internal sealed class QuorumBackend(
     /// <summary>
     /// Calls the segment's responsive stores and ignores failures. A store that misses a deletion sweeps the replica later.
     /// </summary>
-    private async ValueTask AskAsync(
+    private async ValueTask BroadcastAsync(
         string log, long segment, Func<ILogStore, ReplicaId, CancellationToken, ValueTask> ask, CancellationToken ct)
     {
         if ((await metadata.FindSegmentAsync(log, segment, ct))?.Record.Replicas is { } replicas)
         {
-            var heard = ReplicaSet.Parse(log, segment, replicas).Stores.Where(store => !_health.IsSilent(store));
-            var asked = heard.Select(store => _health.TryAsync(store, 0, async (s, token) =>
+            var responsive = ReplicaSet.Parse(log, segment, replicas).Stores.Where(store => !_health.IsSilent(store));
+            var calls = responsive.Select(store => _health.TryAsync(store, 0, async (s, token) =>
             {
                 await ask(s, new ReplicaId(log, segment), token);
                 return true;
             }, ct).AsTask()).ToList();
-            foreach (var answer in asked)
+            foreach (var answer in calls)
             {
                 await Task.WhenAny(answer);
                 _ = answer.Exception;

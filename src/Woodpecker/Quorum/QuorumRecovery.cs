@@ -64,24 +64,24 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
     private async ValueTask<FenceDecision> FenceAsync(ReplicaSet set, ReplicaId id, Term epoch, ReplicaEnd?[] replies, CancellationToken ct)
     {
         var failures = new List<string>();
-        var asked = set.Stores.Select(AskAsync).ToList();
-        while (asked.Count > 0)
+        var pending = set.Stores.Select(FenceStoreAsync).ToList();
+        while (pending.Count > 0)
         {
-            await TakeAsync(await Task.WhenAny(asked));
+            await RecordReplyAsync(await Task.WhenAny(pending));
             if (Decide() is { } decision)
             {
-                if (decision.Targets.Count > 0 && asked.Count > 0)
+                if (decision.Targets.Count > 0 && pending.Count > 0)
                 {
-                    await Task.WhenAny(Task.WhenAll(asked), Task.Delay(s_grace, time, ct));
-                    foreach (var answered in asked.Where(a => a.IsCompleted).ToList())
+                    await Task.WhenAny(Task.WhenAll(pending), Task.Delay(s_grace, time, ct));
+                    foreach (var answered in pending.Where(a => a.IsCompleted).ToList())
                     {
-                        await TakeAsync(answered);
+                        await RecordReplyAsync(answered);
                     }
 
                     decision = Decide()!;
                 }
 
-                asked.ForEach(Replies.Forget);
+                pending.ForEach(Replies.Forget);
                 return decision;
             }
         }
@@ -93,9 +93,9 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
         FenceDecision? Decide() => FenceDecision.TryMake(set.Size, [.. replies.Select(r => r?.Entries)]);
 
         // Stores reply at any time and on any thread, so the decision uses only the replies collected here.
-        async Task TakeAsync(Task<(int Place, ReplicaEnd? End, string Failure)> answered)
+        async Task RecordReplyAsync(Task<(int Place, ReplicaEnd? End, string Failure)> answered)
         {
-            asked.Remove(answered);
+            pending.Remove(answered);
             var (place, end, failure) = await answered;
             replies[place] = end;
             if (end is null)
@@ -104,7 +104,7 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
             }
         }
 
-        async Task<(int Place, ReplicaEnd? End, string Failure)> AskAsync(string store, int place)
+        async Task<(int Place, ReplicaEnd? End, string Failure)> FenceStoreAsync(string store, int place)
         {
             try
             {

@@ -11,17 +11,17 @@ namespace MiniMilvus.Woodpecker.Quorum;
 internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, int readBytes, MemoryQuota budget) : ISegmentReader
 {
     private readonly LocalSegmentReader _blocks = new(file, id.Log, id.Segment, readBytes, budget);
-    private bool _isPlaced;
+    private bool _isPositioned;
 
     public async ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct)
     {
-        if (!_isPlaced && await file.LocateAsync(fromEntry, ct) is { Offset: > 0 } boundary)
+        if (!_isPositioned && await file.LocateAsync(fromEntry, ct) is { Offset: > 0 } boundary)
         {
             _blocks.Seek(boundary.Offset, boundary.Entries);
         }
 
-        _isPlaced = true;
-        var read = await LookAsync(fromEntry, ct);
+        _isPositioned = true;
+        var read = await ReadWithRetryAsync(fromEntry, ct);
         for (var other = 1; read.Kind == BlockReadKind.Bad && other < file.Replicas; other++)
         {
             file.LeaveReplica();
@@ -34,7 +34,7 @@ internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, i
     /// <summary>
     /// Retries once: a replica may disappear between header and payload, while another replica or the sealed copy has both.
     /// </summary>
-    private async ValueTask<BlockRead> LookAsync(long fromEntry, CancellationToken ct)
+    private async ValueTask<BlockRead> ReadWithRetryAsync(long fromEntry, CancellationToken ct)
     {
         try
         {

@@ -15,13 +15,13 @@ internal sealed class ReplicaLane(
     string store, ReplicaId replica, long epoch, StoreHealth health, WoodpeckerOptions options,
     Func<long> behind, Action<long> durable, Action<Exception> lost)
 {
-    private const int SendsAtOnceMax = 128;
+    private const int SendsInFlightMax = 128;
     private readonly Lock _lock = new();
     private readonly Queue<ReplicaMessage> _waiting = new();
     private readonly AsyncSignal _changed = new();
     private Exception? _failure;
     private int _sending;
-    private int _beginnings;
+    private int _deferredFlushes;
     private bool _isOpen;
 
     public async Task OpenAsync()
@@ -36,7 +36,7 @@ internal sealed class ReplicaLane(
         }
         catch (Exception e)
         {
-            Lose(e);
+            Exclude(e);
             throw;
         }
 
@@ -58,7 +58,7 @@ internal sealed class ReplicaLane(
 
         if (behind() is var bytes && bytes > options.StoreBacklogBytesMax)
         {
-            Lose(MiniMilvusException.Unavailable(
+            Exclude(MiniMilvusException.Unavailable(
                 $"log store {store}: {bytes} bytes behind; at most {options.StoreBacklogBytesMax} are kept for it"));
         }
 
@@ -103,14 +103,14 @@ internal sealed class ReplicaLane(
             bool hasMore;
             lock (_lock)
             {
-                if (!_isOpen || _sending >= SendsAtOnceMax || !_waiting.TryDequeue(out next))
+                if (!_isOpen || _sending >= SendsInFlightMax || !_waiting.TryDequeue(out next))
                 {
                     return;
                 }
 
                 // A send with hasMore completes only when a later one triggers a flush, so such sends must never fill the window.
-                _beginnings = next.HasMore && _beginnings + 1 < SendsAtOnceMax ? _beginnings + 1 : 0;
-                hasMore = _beginnings > 0;
+                _deferredFlushes = next.HasMore && _deferredFlushes + 1 < SendsInFlightMax ? _deferredFlushes + 1 : 0;
+                hasMore = _deferredFlushes > 0;
                 _sending++;
             }
 
@@ -120,26 +120,26 @@ internal sealed class ReplicaLane(
 
     private async Task SendAsync(ReplicaMessage message, bool hasMore)
     {
-        var (bytes, tries) = (message.Blocks.Length, 0);
+        var (bytes, attempts) = (message.Blocks.Length, 0);
         try
         {
             await health.CallAsync(store, bytes, async (s, ct) =>
             {
-                tries++;
+                attempts++;
                 await (hasMore
                     ? s.AppendBeginningAsync(replica, epoch, message.Offset, message.Blocks, ct)
                     : s.AppendAsync(replica, epoch, message.Offset, message.Blocks, ct));
                 return true;
             }, CancellationToken.None);
             durable(message.End);
-            if (tries == 1)
+            if (attempts == 1)
             {
                 message.Release();
             }
         }
         catch (Exception e)
         {
-            Lose(e);
+            Exclude(e);
         }
 
         lock (_lock)
@@ -151,7 +151,7 @@ internal sealed class ReplicaLane(
         Pump();
     }
 
-    private void Lose(Exception why)
+    private void Exclude(Exception why)
     {
         lock (_lock)
         {

@@ -14,7 +14,7 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
     private int _preferred = Math.Max(0, set.Stores.IndexOf(set.Stores.FirstOrDefault(s => !health.IsSilent(s)) ?? ""));
 
     /// <summary>Calls a store, with or without retries.</summary>
-    private delegate ValueTask<ReplicaBytes> Ask(
+    private delegate ValueTask<ReplicaBytes> StoreCall(
         string store, long bytes, Func<ILogStore, CancellationToken, ValueTask<ReplicaBytes>> read, CancellationToken ct);
 
     /// <summary>The length is unknown: the file ends where a fencing quorum has no data.</summary>
@@ -57,16 +57,16 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
         ?? throw MiniMilvusException.Unavailable($"log segment {id}, offset {offset}: expected {set.Size.FenceReplies} of its log stores "
             + $"{string.Join(", ", set.Stores)} to report no data there, found fewer");
 
-    private async ValueTask<int?> ReadAtAsync(long offset, Memory<byte> buffer, Ask ask, CancellationToken ct)
+    private async ValueTask<int?> ReadAtAsync(long offset, Memory<byte> buffer, StoreCall call, CancellationToken ct)
     {
         var without = 0;
-        var inTurn = Enumerable.Range(_preferred, set.Stores.Length).Select(i => i % set.Stores.Length);
-        foreach (var replica in inTurn.OrderBy(i => IsUnresponsive(set.Stores[i])).ToList())
+        var rotation = Enumerable.Range(_preferred, set.Stores.Length).Select(i => i % set.Stores.Length);
+        foreach (var replica in rotation.OrderBy(i => IsUnresponsive(set.Stores[i])).ToList())
         {
             try
             {
                 var store = set.Stores[replica];
-                var found = (await ask(store, buffer.Length, (s, token) => s.ReadAsync(id, offset, buffer.Length, token), ct)).Bytes;
+                var found = (await call(store, buffer.Length, (s, token) => s.ReadAsync(id, offset, buffer.Length, token), ct)).Bytes;
                 if (found.Length > 0)
                 {
                     _preferred = replica;

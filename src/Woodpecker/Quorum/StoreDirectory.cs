@@ -13,12 +13,12 @@ namespace MiniMilvus.Woodpecker.Quorum;
 public sealed class StoreDirectory(
     Func<string, CancellationToken, ValueTask<MetaRange>> range, Func<string, string, ILogStore> connect, TimeProvider time) : ILogStores
 {
-    private static readonly TimeSpan s_lookInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_lookTimeMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_refreshTimeout = TimeSpan.FromSeconds(5);
     private readonly Lock _lock = new();
     private readonly Dictionary<string, string> _addresses = new(StringComparer.Ordinal);
-    private Task _look = Task.CompletedTask;
-    private long? _lookedAt;
+    private Task _refresh = Task.CompletedTask;
+    private long? _refreshedAt;
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<LogStoreInfo>> ListAsync(CancellationToken ct)
@@ -45,7 +45,7 @@ public sealed class StoreDirectory(
     }
 
     /// <inheritdoc/>
-    public ILogStore Connect(string id) => new Named(this, id);
+    public ILogStore Connect(string id) => new ResolvingStore(this, id);
 
     private async ValueTask<string> FindAsync(string id, CancellationToken ct)
     {
@@ -54,7 +54,7 @@ public sealed class StoreDirectory(
             return known;
         }
 
-        await LookAgain().WaitAsync(ct);
+        await RefreshIfStale().WaitAsync(ct);
         return Find(id) ?? throw MiniMilvusException.Unavailable($"log store {id}: not registered in the metadata");
     }
 
@@ -67,65 +67,65 @@ public sealed class StoreDirectory(
     }
 
     /// <summary>Starts a refresh, or returns the running or recent one.</summary>
-    private Task LookAgain()
+    private Task RefreshIfStale()
     {
         lock (_lock)
         {
-            if (_look.IsCompleted && (_lookedAt is not { } at || time.GetElapsedTime(at) >= s_lookInterval))
+            if (_refresh.IsCompleted && (_refreshedAt is not { } at || time.GetElapsedTime(at) >= s_refreshInterval))
             {
-                (_look, _lookedAt) = (LookAsync(), time.GetTimestamp());
-                Replies.Forget(_look);
+                (_refresh, _refreshedAt) = (RefreshAsync(), time.GetTimestamp());
+                Replies.Forget(_refresh);
             }
 
-            return _look;
+            return _refresh;
         }
     }
 
-    private async Task LookAsync()
+    private async Task RefreshAsync()
     {
         await Task.Yield(); // Continue outside the caller's lock.
-        using var limit = new CancellationTokenSource(s_lookTimeMax, time);
+        using var limit = new CancellationTokenSource(s_refreshTimeout, time);
         await ListAsync(limit.Token);
     }
 
     private ILogStore Reach(string address, string id) => connect(address, id);
 
-    private sealed class Named(StoreDirectory directory, string id) : ILogStore
+    private sealed class ResolvingStore(StoreDirectory directory, string id) : ILogStore
     {
         public async ValueTask CreateAsync(ReplicaId replica, long epoch, CancellationToken ct) =>
-            await AtAsync(s => s.CreateAsync(replica, epoch, ct), ct);
+            await CallAsync(s => s.CreateAsync(replica, epoch, ct), ct);
 
         public async ValueTask AppendAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> blocks, CancellationToken ct) =>
-            await AtAsync(s => s.AppendAsync(replica, epoch, offset, blocks, ct), ct);
+            await CallAsync(s => s.AppendAsync(replica, epoch, offset, blocks, ct), ct);
 
         public async ValueTask AppendBeginningAsync(
             ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> blocks, CancellationToken ct) =>
-            await AtAsync(s => s.AppendBeginningAsync(replica, epoch, offset, blocks, ct), ct);
+            await CallAsync(s => s.AppendBeginningAsync(replica, epoch, offset, blocks, ct), ct);
 
         public ValueTask<ReplicaEnd> FenceAsync(ReplicaId replica, long epoch, CancellationToken ct) =>
-            AtAsync(s => s.FenceAsync(replica, epoch, ct), ct);
+            CallAsync(s => s.FenceAsync(replica, epoch, ct), ct);
 
         public async ValueTask FinishAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> footer, CancellationToken ct) =>
-            await AtAsync(s => s.FinishAsync(replica, epoch, offset, footer, ct), ct);
+            await CallAsync(s => s.FinishAsync(replica, epoch, offset, footer, ct), ct);
 
         public ValueTask<ReplicaBytes> ReadAsync(ReplicaId replica, long offset, int bytesMax, CancellationToken ct) =>
-            AtAsync(s => s.ReadAsync(replica, offset, bytesMax, ct), ct);
+            CallAsync(s => s.ReadAsync(replica, offset, bytesMax, ct), ct);
 
         public ValueTask<ReplicaEnd> LocateAsync(ReplicaId replica, long entry, CancellationToken ct) =>
-            AtAsync(s => s.LocateAsync(replica, entry, ct), ct);
+            CallAsync(s => s.LocateAsync(replica, entry, ct), ct);
 
-        public async ValueTask RemoveAsync(ReplicaId replica, CancellationToken ct) => await AtAsync(s => s.RemoveAsync(replica, ct), ct);
+        public async ValueTask RemoveAsync(ReplicaId replica, CancellationToken ct) => await CallAsync(s => s.RemoveAsync(replica, ct), ct);
 
         public async ValueTask RemoveBelowAsync(string log, long segment, CancellationToken ct) =>
-            await AtAsync(s => s.RemoveBelowAsync(log, segment, ct), ct);
+            await CallAsync(s => s.RemoveBelowAsync(log, segment, ct), ct);
 
-        private async ValueTask AtAsync(Func<ILogStore, ValueTask> call, CancellationToken ct) => await AtAsync(async store =>
+        private async ValueTask CallAsync(Func<ILogStore, ValueTask> call, CancellationToken ct) => await CallAsync(async store =>
         {
             await call(store);
             return true;
         }, ct);
 
-        private async ValueTask<T> AtAsync<T>(Func<ILogStore, ValueTask<T>> call, CancellationToken ct)
+        private async ValueTask<T> CallAsync<T>(Func<ILogStore, ValueTask<T>> call, CancellationToken ct)
         {
             var address = await directory.FindAsync(id, ct);
             try
@@ -135,7 +135,7 @@ public sealed class StoreDirectory(
             catch (Exception e) when (e is MiniMilvusException { Kind: ErrorKind.Unavailable } or OperationCanceledException)
             {
                 // Cancellation counts too: if the host is unreachable, the caller times out before the connection does.
-                _ = directory.LookAgain();
+                _ = directory.RefreshIfStale();
                 throw;
             }
         }

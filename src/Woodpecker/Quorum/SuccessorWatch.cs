@@ -11,8 +11,8 @@ namespace MiniMilvus.Woodpecker.Quorum;
 /// </summary>
 internal sealed class SuccessorWatch : IAsyncDisposable
 {
-    private const int LookIntervalFactorMax = 16;
-    private const int FrequentLooks = 60;
+    private const int PollIntervalFactorMax = 16;
+    private const int FrequentPolls = 60;
     private readonly TaskCompletionSource _wanted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _hasLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, byte> _lost = new(StringComparer.Ordinal);
@@ -21,18 +21,18 @@ internal sealed class SuccessorWatch : IAsyncDisposable
     private readonly StoreHealth _health;
     private readonly WoodpeckerOptions _options;
     private readonly TimeProvider _time;
-    private readonly BackgroundTask _looks;
+    private readonly BackgroundTask _polling;
 
     public SuccessorWatch(ReplicaSet set, ReplicaId id, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
     {
         (_set, _id, _health, _options, _time) = (set, id, health, options, time);
-        _looks = new BackgroundTask(LookAsync);
+        _polling = new BackgroundTask(PollAsync);
     }
 
     /// <summary>Completes when the segment should roll over.</summary>
     public Task Wanted => _wanted.Task;
 
-    public void Start() => _looks.Start();
+    public void Start() => _polling.Start();
 
     /// <summary>Records that a store was excluded from the segment.</summary>
     public void SetLost(string store)
@@ -41,11 +41,11 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         _hasLost.TrySetResult();
     }
 
-    public ValueTask DisposeAsync() => _looks.DisposeAsync();
+    public ValueTask DisposeAsync() => _polling.DisposeAsync();
 
-    private async Task LookAsync(CancellationToken ct)
+    private async Task PollAsync(CancellationToken ct)
     {
-        var longest = _options.StoreLookInterval * LookIntervalFactorMax;
+        var longest = _options.StoreLookInterval * PollIntervalFactorMax;
         while (!_hasLost.Task.IsCompleted)
         {
             await _hasLost.Task.WaitAsync(longest, _time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -57,9 +57,9 @@ internal sealed class SuccessorWatch : IAsyncDisposable
 
         // A restarted store must be back in use before a rolling restart stops the next one. But a store may also be gone for days.
         var backoff = new Backoff(_time, _options.StoreLookInterval, longest);
-        for (var (pause, looks) = (TimeSpan.Zero, 1); !ct.IsCancellationRequested && !await TryAsync(pause, ct); looks++)
+        for (var (pause, polls) = (TimeSpan.Zero, 1); !ct.IsCancellationRequested && !await TryAsync(pause, ct); polls++)
         {
-            if (looks <= FrequentLooks)
+            if (polls <= FrequentPolls)
             {
                 backoff.Reset();
             }
@@ -75,7 +75,7 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         try
         {
             // List the stores again at the end: one that just failed the probe now counts as down, even with a session.
-            if (!WouldMove(await _health.ListAsync(ageMax, ct)) || !await CanEndAsync(ct) || !WouldMove(await _health.ListAsync(ct)))
+            if (!ShouldRoll(await _health.ListAsync(ageMax, ct)) || !await CanEndAsync(ct) || !ShouldRoll(await _health.ListAsync(ct)))
             {
                 return false;
             }
@@ -93,7 +93,7 @@ internal sealed class SuccessorWatch : IAsyncDisposable
         return true;
     }
 
-    private bool WouldMove(IReadOnlyList<StoreCandidate> stores) =>
+    private bool ShouldRoll(IReadOnlyList<StoreCandidate> stores) =>
         (!_lost.IsEmpty || _set.Stores.Any(id => !stores.Any(s => s.Id == id && s.IsUp)))
         && StoreSelection.HasWholeSet(_set.Size, stores, _options.Zones);
 
@@ -103,11 +103,11 @@ internal sealed class SuccessorWatch : IAsyncDisposable
     /// </summary>
     private async ValueTask<bool> CanEndAsync(CancellationToken ct)
     {
-        var answers = await Task.WhenAll(_set.Stores.Select(store => AnswersAsync(store, ct)));
+        var answers = await Task.WhenAll(_set.Stores.Select(store => ProbeAsync(store, ct)));
         return _set.Stores.Where((store, i) => answers[i] && !_lost.ContainsKey(store)).Count() >= _set.Size.Acks;
     }
 
-    private async Task<bool> AnswersAsync(string store, CancellationToken ct)
+    private async Task<bool> ProbeAsync(string store, CancellationToken ct)
     {
         if (_health.IsSilent(store))
         {

@@ -73,7 +73,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         {
             if (--_readers == 0)
             {
-                Forget();
+                ClearCache();
             }
         }
     }
@@ -102,11 +102,11 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
             (_confirmed, _end) = (end, end);
             if (blocks is null || _readers == 0 || _isClosed)
             {
-                Forget();
+                ClearCache();
             }
             else
             {
-                Remember(blocks);
+                AddToCache(blocks);
             }
         }
 
@@ -167,7 +167,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         }
     }
 
-    private void Remember(List<DecodedBlock> blocks)
+    private void AddToCache(List<DecodedBlock> blocks)
     {
         _recent.AddRange(blocks);
         _memory.Add(blocks.Sum(b => (long)b.Bytes));
@@ -180,7 +180,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         _recent.RemoveRange(0, dropped);
     }
 
-    private void Forget()
+    private void ClearCache()
     {
         _recent.Clear();
         _memory.Resize(0);

@@ -15,7 +15,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
     /// <summary>Blocks read but not yet known to be confirmed. The writer's in-flight limit bounds their number.</summary>
     private readonly Queue<DecodedBlock> _unconfirmed = new();
     private LogPosition _confirmed;
-    private int _quietLooks;
+    private int _emptyPolls;
 
     public long Number => Record.Number;
 
@@ -36,10 +36,10 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
     /// </summary>
     public async ValueTask<DecodedBlock?> NextAsync(LogPosition position, LogPosition confirmed, LogPosition trusted, CancellationToken ct)
     {
-        Raise(confirmed);
+        AdvanceConfirmed(confirmed);
         if (Record.State != LogSegmentState.Active)
         {
-            Raise(Record.End);
+            AdvanceConfirmed(Record.End);
         }
 
         while (true)
@@ -69,16 +69,16 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
             switch (read.Kind)
             {
                 case BlockReadKind.Block:
-                    Raise(read.Header.Confirmed);
+                    AdvanceConfirmed(read.Header.Confirmed);
                     _unconfirmed.Enqueue(read.Block!);
-                    _quietLooks = 0;
+                    _emptyPolls = 0;
                     break;
                 case BlockReadKind.Skipped:
-                    Raise(read.Header.Confirmed);
+                    AdvanceConfirmed(read.Header.Confirmed);
                     break;
                 case BlockReadKind.Footer:
                     // A footer confirms all preceding entries: they were either acked or kept by recovery.
-                    Raise(read.Header.First);
+                    AdvanceConfirmed(read.Header.First);
                     SawFooter = true;
                     break;
                 case BlockReadKind.NotYet or BlockReadKind.Bad:
@@ -104,7 +104,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
             if (read.Kind == BlockReadKind.Block)
             {
                 _unconfirmed.Enqueue(read.Block!);
-                Raise(read.Header.Confirmed);
+                AdvanceConfirmed(read.Header.Confirmed);
             }
 
             if (read.Kind == BlockReadKind.NotYet)
@@ -137,7 +137,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
     /// <summary>Throws Corrupted if a confirmed block is missing. The check costs a request, so it backs off exponentially.</summary>
     private async ValueTask RequireNotLostAsync(LogPosition position, LogPosition trusted, CancellationToken ct)
     {
-        if (!int.IsPow2(++_quietLooks) || await reader.FindConfirmedBehindAsync(ct) is not { } known)
+        if (!int.IsPow2(++_emptyPolls) || await reader.FindConfirmedBehindAsync(ct) is not { } known)
         {
             return;
         }
@@ -159,7 +159,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
         if (read.Kind == BlockReadKind.Block)
         {
             _unconfirmed.Enqueue(read.Block!);
-            Raise(read.Header.Confirmed);
+            AdvanceConfirmed(read.Header.Confirmed);
         }
     }
 
@@ -167,7 +167,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
 
     public ValueTask DisposeAsync() => reader.DisposeAsync();
 
-    private void Raise(LogPosition confirmed) => _confirmed = confirmed > _confirmed ? confirmed : _confirmed;
+    private void AdvanceConfirmed(LogPosition confirmed) => _confirmed = confirmed > _confirmed ? confirmed : _confirmed;
 
     private MiniMilvusException Damaged(BlockRead read, LogPosition position, LogPosition confirmed) => MiniMilvusException.Corrupted(
         $"{read.Where}: expected entry {position.Entry} in a valid block, "

@@ -31,7 +31,7 @@ internal sealed class EntryQueue : IDisposable
     private long _ended = -1;
     private long _bytes;
     private int _entries;
-    private Exception? _refusal;
+    private Exception? _rejection;
     private bool _isFailed;
 
     public EntryQueue(
@@ -68,9 +68,9 @@ internal sealed class EntryQueue : IDisposable
         bool wake;
         lock (_lock)
         {
-            if (_refusal is { } refusal)
+            if (_rejection is { } rejection)
             {
-                return ValueTask.FromException<PendingAppend>(refusal);
+                return ValueTask.FromException<PendingAppend>(rejection);
             }
 
             if (isAdmitted)
@@ -120,7 +120,7 @@ internal sealed class EntryQueue : IDisposable
     {
         lock (_lock)
         {
-            if (_groups.Count > 0 || _refusal is not null)
+            if (_groups.Count > 0 || _rejection is not null)
             {
                 return false;
             }
@@ -174,7 +174,7 @@ internal sealed class EntryQueue : IDisposable
         {
             lock (_lock)
             {
-                return _refusal is not null && _groups.Count == 0 && _waiting.Count == 0;
+                return _rejection is not null && _groups.Count == 0 && _waiting.Count == 0;
             }
         }
     }
@@ -186,7 +186,7 @@ internal sealed class EntryQueue : IDisposable
         {
             if (_isFailed)
             {
-                throw _refusal!;
+                throw _rejection!;
             }
         }
     }
@@ -224,7 +224,7 @@ internal sealed class EntryQueue : IDisposable
     {
         lock (_lock)
         {
-            _refusal ??= why;
+            _rejection ??= why;
         }
 
         _changed.Pulse();
@@ -237,7 +237,7 @@ internal sealed class EntryQueue : IDisposable
         Waiter[] waiting;
         lock (_lock)
         {
-            (_refusal, _isFailed) = (why, true);
+            (_rejection, _isFailed) = (why, true);
             groups = [.. _groups];
             waiting = [.. _waiting];
 
@@ -275,7 +275,7 @@ internal sealed class EntryQueue : IDisposable
 
     /// <summary>Delaying is pointless if the group is closed or fills a block, appenders are blocked, or the writer is closing.</summary>
     private bool MustFlushNow(EntryGroup group) =>
-        group != _open || group.Bytes >= _backend.BlockBytesMax || _waiting.Count > 0 || _refusal is not null;
+        group != _open || group.Bytes >= _backend.BlockBytesMax || _waiting.Count > 0 || _rejection is not null;
 
     private bool Reaches(int bytes, long before) => _open!.Bytes >= bytes && before < bytes;
 

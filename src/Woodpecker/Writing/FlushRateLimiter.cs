@@ -47,8 +47,8 @@ internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Act
         }
 
         // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
-        var whole = TimeSpan.FromMilliseconds(Math.Ceiling(rest.TotalMilliseconds));
+        var roundedUp = TimeSpan.FromMilliseconds(Math.Ceiling(rest.TotalMilliseconds));
         _timer ??= time.CreateTimer(static d => ((Action)d!)(), due, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _timer.Change(whole, Timeout.InfiniteTimeSpan);
+        _timer.Change(roundedUp, Timeout.InfiniteTimeSpan);
     }
 }
