@@ -35,7 +35,7 @@ public sealed class StreamingNodeRole(
     ILogger<StreamingNodeRole> logger)
 {
     /// <summary>Corruption needs manual repair, and each attempt to open creates a log segment, so retries are rare.</summary>
-    private static readonly TimeSpan s_damagePause = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_corruptionRetryDelay = TimeSpan.FromMinutes(5);
 
     /// <summary>How long rebalancing waits for a channel to open before it moves the next one.</summary>
     private static readonly TimeSpan s_openTimeMax = TimeSpan.FromSeconds(30);
@@ -264,7 +264,7 @@ public sealed class StreamingNodeRole(
             if (e is MiniMilvusException { Kind: ErrorKind.Corrupted } damage)
             {
                 _service.SetDamaged(assignment.Channel, damage);
-                pause = s_damagePause;
+                pause = s_corruptionRetryDelay;
             }
 
             var isOwnFailure = e is not MiniMilvusException { Kind: ErrorKind.Fenced or ErrorKind.Corrupted };

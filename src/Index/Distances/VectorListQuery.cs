@@ -33,9 +33,9 @@ public sealed class VectorListQuery
         nearest.Fill(Vector128.Create(float.PositiveInfinity));
         switch (_space.Metric)
         {
-            case MetricType.L2: Measure<L2Metric>(list, nearest); break;
-            case MetricType.IP: Measure<InnerProductMetric>(list, nearest); break;
-            default: Measure<CosineMetric>(list, nearest); break;
+            case MetricType.L2: ComputeDistances<L2Metric>(list, nearest); break;
+            case MetricType.IP: ComputeDistances<InnerProductMetric>(list, nearest); break;
+            default: ComputeDistances<CosineMetric>(list, nearest); break;
         }
 
         float sum = 0;
@@ -45,7 +45,7 @@ public sealed class VectorListQuery
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Measure<TMetric>(ReadOnlySpan<float> list, Span<Vector128<float>> nearest) where TMetric : struct, IMetric
+    private void ComputeDistances<TMetric>(ReadOnlySpan<float> list, Span<Vector128<float>> nearest) where TMetric : struct, IMetric
     {
         int dimension = _space.Dimension, end = list.Length / dimension, row = 0;
         ref readonly float query = ref MemoryMarshal.GetArrayDataReference(_vectors);

@@ -13,7 +13,7 @@ internal sealed class GraphLinks
 {
     public const int End = -1;
 
-    private readonly int[] _ground;
+    private readonly int[] _baseLayer;
     private readonly int[] _upper;
     private readonly int[] _upperStart;
     private readonly int[] _twins;
@@ -36,7 +36,7 @@ internal sealed class GraphLinks
                 throw new ArgumentOutOfRangeException(nameof(m), m, $"expected lists of {levels.Length} rows to fit one array");
         }
 
-        _ground = Continued(levels.Length * 2 * m, before?._ground);
+        _baseLayer = Continued(levels.Length * 2 * m, before?._baseLayer);
         _upper = Continued((int)upper, before?._upper);
         _twins = Continued(levels.Length, before?._twins);
         _twinCount = before?._twinCount ?? 0;
@@ -48,14 +48,14 @@ internal sealed class GraphLinks
 
     public int Capacity => Levels.Length;
 
-    public long MemoryBytes => (long)(_ground.Length + _upper.Length + _upperStart.Length + _twins.Length) * sizeof(int) + Levels.Length;
+    public long MemoryBytes => (long)(_baseLayer.Length + _upper.Length + _upperStart.Length + _twins.Length) * sizeof(int) + Levels.Length;
 
     public int Slots(int level) => level == 0 ? 2 * M : M;
 
     /// <summary>A row's neighbor slots. The row must exist on that level.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<int> List(int row, int level) => level == 0
-        ? MemoryMarshal.CreateSpan(ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_ground), (nint)row * 2 * M), 2 * M)
+        ? MemoryMarshal.CreateSpan(ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_baseLayer), (nint)row * 2 * M), 2 * M)
         : _upper.AsSpan(_upperStart[row] + (level - 1) * M, M);
 
     /// <summary>Prefetches the level-0 list: a row that enters the beam is likely to be expanded soon.</summary>
@@ -63,7 +63,7 @@ internal sealed class GraphLinks
     public unsafe void Prefetch(int row)
     {
         if (!Sse.IsSupported) return;
-        ref int first = ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_ground), (nint)row * 2 * M);
+        ref int first = ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_baseLayer), (nint)row * 2 * M);
         for (int offset = 0; offset < 2 * M; offset += 16) Sse.Prefetch0(Unsafe.AsPointer(ref Unsafe.Add(ref first, offset)));
     }
 

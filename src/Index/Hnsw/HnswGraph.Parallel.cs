@@ -66,7 +66,7 @@ public sealed partial class HnswGraph
 
         void Prepare(int end, int workers)
         {
-            MakeRoom(end);
+            EnsureCapacity(end);
             if (_count == 0 && end > 0) Add(0);
             if (_count < end && _batch?.Workers != workers)
                 _batch = new HnswBatch(_links, Options.EfConstruction, _notes ??= new WriterNotes(Source, _links, _entry), workers);

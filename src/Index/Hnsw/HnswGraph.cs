@@ -65,7 +65,7 @@ public sealed partial class HnswGraph : GrowingIndex
         BeginWriting(end);
         try
         {
-            MakeRoom(end);
+            EnsureCapacity(end);
             for (int row = _count; row < end; row++)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -117,7 +117,7 @@ public sealed partial class HnswGraph : GrowingIndex
     }
 
     /// <summary>Grows the arrays. Running searches keep the old ones, which cover their snapshots.</summary>
-    private void MakeRoom(int end)
+    private void EnsureCapacity(int end)
     {
         if (end <= _links.Capacity) return;
         byte[] levels = DrawLevels(Source.Capacity, Options);

@@ -35,7 +35,7 @@ internal sealed class HnswInserter
         {
             // Rule out a duplicate before linking the row on any upper level.
             for (int l = top; l > 0; l--) best = GraphWalk.Descend(measure, _links, l, int.MaxValue, best, ref unused);
-            if (HangOnTwin(measure, row, _linker.Explore(measure, row, 0, best))) return false;
+            if (TryChainDuplicate(measure, row, _linker.Explore(measure, row, 0, best))) return false;
             best = entry;
         }
 
@@ -43,7 +43,7 @@ internal sealed class HnswInserter
         for (int l = Math.Min(level, top); l >= 0; l--)
         {
             ReadOnlySpan<ulong> beam = _linker.Explore(measure, row, l, best);
-            if (level == 0 && HangOnTwin(measure, row, beam)) return false;
+            if (level == 0 && TryChainDuplicate(measure, row, beam)) return false;
             best = beam[0];
             _linker.LinkFrom(measure, row, l, beam);
             if (l == 0) _notes.Tree.Adopt(row);
@@ -57,7 +57,7 @@ internal sealed class HnswInserter
         return true;
     }
 
-    private bool HangOnTwin<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, ReadOnlySpan<ulong> beam)
+    private bool TryChainDuplicate<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, ReadOnlySpan<ulong> beam)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {

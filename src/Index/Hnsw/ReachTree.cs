@@ -44,13 +44,13 @@ internal sealed class ReachTree
         int count = GraphLinks.CountOf(neighbors), parent = None;
         for (int i = 0; i < count && parent == None; i++)
         {
-            if (HasRoom(neighbors[i])) parent = neighbors[i];
+            if (HasCapacity(neighbors[i])) parent = neighbors[i];
         }
 
         if (parent == None)
         {
             parent = neighbors[0];
-            while (!HasRoom(parent)) parent = _child[parent];
+            while (!HasCapacity(parent)) parent = _child[parent];
             neighbors[count] = parent;
         }
 
@@ -74,7 +74,7 @@ internal sealed class ReachTree
     }
 
     // The parent and children, including a new one, use at most M + 1 of the 2M slots.
-    private bool HasRoom(int row) => _children[row] < _links.M;
+    private bool HasCapacity(int row) => _children[row] < _links.M;
 
     private void Join(int row, int parent)
     {

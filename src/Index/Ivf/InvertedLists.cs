@@ -135,10 +135,10 @@ public sealed class InvertedLists : VectorIndex
         {
             (int from, int to) = (starts[list], starts[list + 1]);
             if (from == to) continue; // An empty list does not count as a probe.
-            int measured = Offer(measure, rows, from, to, filter, farthest, ref heap, out bool hasFound);
-            effort.Add(to - from, measured, hasFound);
+            int computed = Offer(measure, rows, from, to, filter, farthest, ref heap, out bool hasFound);
+            effort.Add(to - from, computed, hasFound);
             stats.Hops++;
-            stats.DistanceComputations += measured;
+            stats.DistanceComputations += computed;
         }
 
         stats.DistanceComputations += Lists;
@@ -163,17 +163,17 @@ public sealed class InvertedLists : VectorIndex
             threshold = Math.Min(heap.Threshold, farthest);
         }
 
-        int measured = at - from;
+        int computed = at - from;
         for (; at < to; at++)
         {
             if (!filter.Allows(rows[at])) continue;
-            measured++;
+            computed++;
             float distance = measure.ToRow(at);
             if (distance > threshold) continue;
             hasFound |= heap.Push(rows[at], distance);
             threshold = Math.Min(heap.Threshold, farthest);
         }
 
-        return measured;
+        return computed;
     }
 }

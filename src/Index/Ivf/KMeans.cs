@@ -13,14 +13,14 @@ namespace MiniMilvus.Index.Ivf;
 internal sealed class KMeans
 {
     private const int Rounds = 10;
-    private const int RowsPerCentre = 64;
+    private const int RowsPerCentroid = 64;
 
     /// <summary>How far a split moves each centroid, as a fraction of the distance to the farthest row.</summary>
-    private const float Apart = 1f / 8;
+    private const float SplitOffset = 1f / 8;
 
     private readonly VectorSource _source;
     private readonly NearestCentre _sample;
-    private readonly float[] _centres;
+    private readonly float[] _centroids;
     private readonly int[] _rowsOf;
     private readonly int _dimension;
 
@@ -28,16 +28,16 @@ internal sealed class KMeans
     {
         _source = source;
         _dimension = source.Space.Dimension;
-        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)centres * RowsPerCentre));
-        _centres = new float[(long)centres * _dimension];
+        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)centres * RowsPerCentroid));
+        _centroids = new float[(long)centres * _dimension];
         _rowsOf = new int[centres];
         var random = new Random((int)(seed ^ seed >> 32));
-        for (int centre = 0; centre < centres && _sample.Count > 0; centre++)
+        for (int centroid = 0; centroid < centres && _sample.Count > 0; centroid++)
         {
             // Stratified sampling, because the rows may be sorted.
-            int low = (int)((long)centre * _sample.Count / centres), high = (int)((centre + 1L) * _sample.Count / centres);
-            source.Row(_sample.Row(random.Next(low, Math.Max(low + 1, high)))).CopyTo(Centre(centre));
-            Direct(Centre(centre));
+            int low = (int)((long)centroid * _sample.Count / centres), high = (int)((centroid + 1L) * _sample.Count / centres);
+            source.Row(_sample.Row(random.Next(low, Math.Max(low + 1, high)))).CopyTo(Centroid(centroid));
+            Direct(Centroid(centroid));
         }
     }
 
@@ -48,58 +48,59 @@ internal sealed class KMeans
         KMeans means = await pool.RunAsync(() => new KMeans(source, centres, seed), cancellationToken);
         for (int round = 0; round < Rounds && centres > 1; round++)
         {
-            await means._sample.FindAsync(means._centres, pool, workers, cancellationToken);
+            await means._sample.FindAsync(means._centroids, pool, workers, cancellationToken);
             await SharedWork.RunAsync(
-                pool, workers, w => means.Move((int)((long)w * centres / workers), (int)((w + 1L) * centres / workers)), cancellationToken);
-            await SharedWork.RunAsync(pool, 1, _ => means.Fill(), cancellationToken);
+                pool, workers, w => means.UpdateCentroids((int)((long)w * centres / workers), (int)((w + 1L) * centres / workers)),
+                cancellationToken);
+            await SharedWork.RunAsync(pool, 1, _ => means.FillEmptyClusters(), cancellationToken);
         }
 
-        return means._centres;
+        return means._centroids;
     }
 
-    private Span<float> Centre(int centre) => _centres.AsSpan(centre * _dimension, _dimension);
+    private Span<float> Centroid(int centroid) => _centroids.AsSpan(centroid * _dimension, _dimension);
 
     /// <summary>Moves each centroid to its cluster's mean. One worker sums it in row order, for determinism.</summary>
-    private void Move(int from, int to)
+    private void UpdateCentroids(int from, int to)
     {
         var sums = new float[(to - from) * _dimension];
         _rowsOf.AsSpan(from, to - from).Clear();
-        ReadOnlySpan<int> centreOf = _sample.CentreOf;
-        for (int i = 0; i < centreOf.Length; i++)
+        ReadOnlySpan<int> centroidOf = _sample.CentreOf;
+        for (int i = 0; i < centroidOf.Length; i++)
         {
-            int centre = centreOf[i];
-            if (centre < from || centre >= to) continue;
-            Span<float> sum = sums.AsSpan((centre - from) * _dimension, _dimension);
+            int centroid = centroidOf[i];
+            if (centroid < from || centroid >= to) continue;
+            Span<float> sum = sums.AsSpan((centroid - from) * _dimension, _dimension);
             int row = _sample.Row(i);
             if (_source.Space.Metric == MetricType.Cosine)
                 TensorPrimitives.MultiplyAdd(_source.Row(row), _source.InverseNorms[row], sum, sum);
             else TensorPrimitives.Add(_source.Row(row), sum, sum);
-            _rowsOf[centre]++;
+            _rowsOf[centroid]++;
         }
 
-        for (int centre = from; centre < to; centre++)
+        for (int centroid = from; centroid < to; centroid++)
         {
-            Span<float> sum = sums.AsSpan((centre - from) * _dimension, _dimension);
-            if (_rowsOf[centre] == 0 || !float.IsFinite(TensorPrimitives.Sum<float>(sum))) continue; // Keep the old centroid.
-            TensorPrimitives.Divide(sum, _rowsOf[centre], Centre(centre));
-            Direct(Centre(centre));
+            Span<float> sum = sums.AsSpan((centroid - from) * _dimension, _dimension);
+            if (_rowsOf[centroid] == 0 || !float.IsFinite(TensorPrimitives.Sum<float>(sum))) continue; // Keep the old centroid.
+            TensorPrimitives.Divide(sum, _rowsOf[centroid], Centroid(centroid));
+            Direct(Centroid(centroid));
         }
     }
 
     /// <summary>Refills each empty cluster by splitting one of the largest along the direction of its farthest row.</summary>
-    private void Fill()
+    private void FillEmptyClusters()
     {
-        int[] largest = [.. Enumerable.Range(0, _rowsOf.Length).OrderByDescending(centre => _rowsOf[centre])];
+        int[] largest = [.. Enumerable.Range(0, _rowsOf.Length).OrderByDescending(centroid => _rowsOf[centroid])];
         if (_rowsOf[largest[^1]] > 0) return;
         int[] farthest = FindFarthest();
-        float[] way = new float[_dimension];
+        float[] direction = new float[_dimension];
         for (int next = 0, empty = largest.Length - 1; next < empty && _rowsOf[largest[empty]] == 0; next++)
         {
             if (farthest[largest[next]] is not (>= 0 and var row)) continue; // All rows are duplicates.
-            Span<float> left = Centre(largest[next]), right = Centre(largest[empty--]);
-            _ = DistanceTo(row, left, way);
-            TensorPrimitives.MultiplyAdd(way, -Apart, left, right);
-            TensorPrimitives.MultiplyAdd(way, Apart, left, left);
+            Span<float> left = Centroid(largest[next]), right = Centroid(largest[empty--]);
+            _ = DistanceTo(row, left, direction);
+            TensorPrimitives.MultiplyAdd(direction, -SplitOffset, left, right);
+            TensorPrimitives.MultiplyAdd(direction, SplitOffset, left, left);
             Direct(left);
             Direct(right);
         }
@@ -109,31 +110,31 @@ internal sealed class KMeans
     private int[] FindFarthest()
     {
         int[] farthest = new int[_rowsOf.Length];
-        float[] distances = new float[_rowsOf.Length], way = new float[_dimension];
+        float[] distances = new float[_rowsOf.Length], direction = new float[_dimension];
         farthest.AsSpan().Fill(-1);
-        ReadOnlySpan<int> centreOf = _sample.CentreOf;
-        for (int i = 0; i < centreOf.Length; i++)
+        ReadOnlySpan<int> centroidOf = _sample.CentreOf;
+        for (int i = 0; i < centroidOf.Length; i++)
         {
-            Span<float> centre = Centre(centreOf[i]);
-            float distance = DistanceTo(_sample.Row(i), centre, way);
-            if (!(distance > distances[centreOf[i]]) || !float.IsFinite(distance)
-                || !(distance > 1e-12f * TensorPrimitives.SumOfSquares<float>(centre))) continue;
-            (distances[centreOf[i]], farthest[centreOf[i]]) = (distance, _sample.Row(i));
+            Span<float> centroid = Centroid(centroidOf[i]);
+            float distance = DistanceTo(_sample.Row(i), centroid, direction);
+            if (!(distance > distances[centroidOf[i]]) || !float.IsFinite(distance)
+                || !(distance > 1e-12f * TensorPrimitives.SumOfSquares<float>(centroid))) continue;
+            (distances[centroidOf[i]], farthest[centroidOf[i]]) = (distance, _sample.Row(i));
         }
 
         return farthest;
     }
 
-    private float DistanceTo(int row, ReadOnlySpan<float> centre, Span<float> way)
+    private float DistanceTo(int row, ReadOnlySpan<float> centroid, Span<float> direction)
     {
-        _source.Row(row).CopyTo(way);
-        Direct(way);
-        TensorPrimitives.Subtract(way, centre, way);
-        return TensorPrimitives.SumOfSquares<float>(way);
+        _source.Row(row).CopyTo(direction);
+        Direct(direction);
+        TensorPrimitives.Subtract(direction, centroid, direction);
+        return TensorPrimitives.SumOfSquares<float>(direction);
     }
 
-    private void Direct(Span<float> centre)
+    private void Direct(Span<float> centroid)
     {
-        if (_source.Space.Metric != MetricType.L2) TensorPrimitives.Multiply(centre, InnerProduct.InverseNorm(centre), centre);
+        if (_source.Space.Metric != MetricType.L2) TensorPrimitives.Multiply(centroid, InnerProduct.InverseNorm(centroid), centroid);
     }
 }

@@ -27,7 +27,7 @@ internal struct ListOrder : IDisposable
         }
 
         for (; list < lists; list++) order._heap[list] = OrderedKey.Pack(measure.ToRow(list), list);
-        for (int parent = (lists / 2) - 1; parent >= 0; parent--) order.Sink(parent, order._heap[parent]);
+        for (int parent = (lists / 2) - 1; parent >= 0; parent--) order.SiftDown(parent, order._heap[parent]);
         return order;
     }
 
@@ -35,13 +35,13 @@ internal struct ListOrder : IDisposable
     {
         list = _count > 0 ? OrderedKey.Row(_heap[0]) : -1;
         if (_count == 0) return false;
-        if (--_count > 0) Sink(0, _heap[_count]);
+        if (--_count > 0) SiftDown(0, _heap[_count]);
         return true;
     }
 
     public readonly void Dispose() => ArrayPool<ulong>.Shared.Return(_heap);
 
-    private readonly void Sink(int at, ulong key)
+    private readonly void SiftDown(int at, ulong key)
     {
         for (int child; (child = (2 * at) + 1) < _count; at = child)
         {

@@ -21,17 +21,17 @@ public static class ListsBuilder
         var layout = new ListsLayout(source.Space.Metric, source.Space.Dimension, source.Count, lists);
         if (layout.TotalBytes > Array.MaxLength)
             throw new InvalidOperationException($"expected lists of at most {Array.MaxLength} bytes, found {layout.TotalBytes}");
-        float[] centres = await KMeans.TrainAsync(source, lists, options.Seed, pool, workers, cancellationToken);
+        float[] centroids = await KMeans.TrainAsync(source, lists, options.Seed, pool, workers, cancellationToken);
         var nearest = new NearestCentre(source, source.Count);
-        await nearest.FindAsync(centres, pool, workers, cancellationToken);
-        return await pool.RunAsync(() => Write(source, layout, centres, nearest.CentreOf), cancellationToken);
+        await nearest.FindAsync(centroids, pool, workers, cancellationToken);
+        return await pool.RunAsync(() => Write(source, layout, centroids, nearest.CentreOf), cancellationToken);
     }
 
-    private static byte[] Write(VectorSource source, ListsLayout layout, float[] centres, ReadOnlySpan<int> listOf)
+    private static byte[] Write(VectorSource source, ListsLayout layout, float[] centroids, ReadOnlySpan<int> listOf)
     {
         var bytes = new byte[layout.TotalBytes];
         layout.Encode(bytes);
-        MemoryMarshal.AsBytes<float>(centres).CopyTo(bytes.AsSpan((int)ListsLayout.CentresAt));
+        MemoryMarshal.AsBytes<float>(centroids).CopyTo(bytes.AsSpan((int)ListsLayout.CentresAt));
         Span<int> starts = ListsLayout.Section<int>(bytes.AsSpan(), layout.StartsAt, layout.Lists + 1);
         Span<int> rows = ListsLayout.Section<int>(bytes.AsSpan(), layout.RowsAt, layout.Rows);
         foreach (int list in listOf) starts[list + 1]++;

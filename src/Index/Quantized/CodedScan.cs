@@ -9,10 +9,10 @@ namespace MiniMilvus.Index.Quantized;
 internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records, in QuantizedQuery query, QuantizedScratch scratch)
     where TKernels : struct, IGraphKernels
 {
-    private const int RowsTogether = 4;
+    private const int BatchRows = 4;
 
     /// <summary>The prefetch distance.</summary>
-    private const int RowsAhead = 12;
+    private const int PrefetchRows = 12;
 
     private const int BlockRows = 512;
 
@@ -33,25 +33,25 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
             for (ulong bits = allowed?.WordWithin(word, 0, end) ?? BitSet.Within(word, 0, end); bits != 0; bits &= bits - 1)
                 rows[found++] = (word << 6) + BitOperations.TrailingZeroCount(bits);
             if (found < BlockRows) continue;
-            Measure(rows, found, width);
+            ComputeDistances(rows, found, width);
             found = 0;
         }
 
-        Measure(rows, found, width);
+        ComputeDistances(rows, found, width);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Measure(int* rows, int count, int width)
+    private void ComputeDistances(int* rows, int count, int width)
     {
-        ulong* beam = scratch.Beam, keys = stackalloc ulong[RowsTogether];
-        for (int i = 0; i < Math.Min(count, RowsAhead); i++) _records.PrefetchCode(rows[i]);
+        ulong* beam = scratch.Beam, keys = stackalloc ulong[BatchRows];
+        for (int i = 0; i < Math.Min(count, PrefetchRows); i++) _records.PrefetchCode(rows[i]);
         int row = 0;
-        for (; row <= count - RowsTogether; row += RowsTogether)
+        for (; row <= count - BatchRows; row += BatchRows)
         {
-            for (int ahead = row + RowsAhead; ahead < Math.Min(count, row + RowsAhead + RowsTogether); ahead++)
+            for (int ahead = row + PrefetchRows; ahead < Math.Min(count, row + PrefetchRows + BatchRows); ahead++)
                 _records.PrefetchCode(rows[ahead]);
             _query.To4<TKernels>(rows + row, _records, keys);
-            for (int i = 0; i < RowsTogether; i++)
+            for (int i = 0; i < BatchRows; i++)
             {
                 if (keys[i] < beam[width - 1]) TKernels.Insert(beam, width, keys[i]);
             }

@@ -17,7 +17,7 @@ namespace MiniMilvus.Index.Quantized;
 internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswOptions options, LinkedRows? begun) : GrowingIndex(source)
     where TKernels : struct, IGraphKernels
 {
-    private const int RoomMin = 1024;
+    private const int CapacityMin = 1024;
 
     /// <summary>Rows between checks of quantization accuracy.</summary>
     private const int RowsPerCheck = 1024;
@@ -29,15 +29,15 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
     private readonly EqualRows _equal = new();
     private LinkedRows? _begun = begun;
-    private QuantizedSnapshot? _shown;
+    private QuantizedSnapshot? _published;
     private GraphAssembly<TKernels>? _assembly;
     private int _checkedRows;
     private int _writing;
     private bool _servesRows = true;
 
-    public override int Count => Volatile.Read(ref _shown)?.Count ?? 0;
+    public override int Count => Volatile.Read(ref _published)?.Count ?? 0;
 
-    public override long MemoryBytes => Volatile.Read(ref _shown)?.MemoryBytes ?? 0;
+    public override long MemoryBytes => Volatile.Read(ref _published)?.MemoryBytes ?? 0;
 
     public override int FloatsPerEf => QuantizedLayout.FloatsPerEf;
 
@@ -46,9 +46,9 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     public override int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
-        QuantizedSnapshot? shown = Volatile.Read(ref _shown);
-        if (Wanted(query, search, shown?.Count ?? 0, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        int found = shown!.Search<TKernels>(query, search, k, limit, allowed, pool, results, ref stats);
+        QuantizedSnapshot? published = Volatile.Read(ref _published);
+        if (Wanted(query, search, published?.Count ?? 0, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        int found = published!.Search<TKernels>(query, search, k, limit, allowed, pool, results, ref stats);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 
@@ -59,7 +59,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         {
             if (Prepare(end, CooperativeYield.Of(Source.Space.Dimension)) is not { } assembly) return;
             (assembly.RowsPerYield, assembly.IsCourteous) = (rowsPerYield, true);
-            LinkingSteps.Run(assembly, end, Show, cancellationToken);
+            LinkingSteps.Run(assembly, end, Publish, cancellationToken);
             Check();
         }
         finally
@@ -76,7 +76,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         {
             if (await pool.RunAsync(() => Prepare(end, default), cancellationToken) is not { } assembly) return;
             assembly.IsCourteous = false;
-            await LinkingSteps.RunAsync(assembly, end, pool, workers, Show, cancellationToken);
+            await LinkingSteps.RunAsync(assembly, end, pool, workers, Publish, cancellationToken);
             await SharedWork.RunAsync(pool, 1, _ => Check(), cancellationToken);
         }
         finally
@@ -108,16 +108,16 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     // After a partly applied batch, the graph stays searchable but rejects writes.
     private void End() => Volatile.Write(ref _writing, _assembly is { IsWhole: false } ? 1 : 0);
 
-    private void Show(int rows) => Volatile.Write(ref _shown, _assembly!.Show(rows));
+    private void Publish(int rows) => Volatile.Write(ref _published, _assembly!.Show(rows));
 
     /// <summary>Ensures capacity. Returns null if there are no new rows or they cannot be quantized.</summary>
     private GraphAssembly<TKernels>? Prepare(int end, CooperativeYield yielder)
     {
         if (end <= Count || !ServesRows) return null;
         float longest = RowStatistics.SquaredLengthMaxOf(Source, Count, end, yielder);
-        int room = Math.Max(RoomMin, end + (end / 2));
-        while (room > end && !QuantizedLayout.Serves(Source.Space, options, room)) room = end + ((room - end) / 2);
-        if (!float.IsFinite(longest) || !QuantizedLayout.Serves(Source.Space, options, room))
+        int capacity = Math.Max(CapacityMin, end + (end / 2));
+        while (capacity > end && !QuantizedLayout.Serves(Source.Space, options, capacity)) capacity = end + ((capacity - end) / 2);
+        if (!float.IsFinite(longest) || !QuantizedLayout.Serves(Source.Space, options, capacity))
         {
             Volatile.Write(ref _servesRows, false);
             return null;
@@ -128,7 +128,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         bool hasLengths = Source.Space.Metric == MetricType.IP;
         bool isLonger = hasLengths && old != null && longest > old.Statistics.SquaredLengthMax;
         if (old != null && end <= old.Room && !isLonger) return old;
-        QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, room);
+        QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, capacity);
         if (Interlocked.Exchange(ref _begun, null) is { } begun && (!hasLengths || longest <= begun.Statistics.SquaredLengthMax))
             return _assembly = new GraphAssembly<TKernels>(Source, layout, begun.Statistics, _equal, begun, isGrowing: true);
         RowStatistics statistics = RowStatistics.Of(Source, end, yielder);

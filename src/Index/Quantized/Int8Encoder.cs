@@ -14,7 +14,7 @@ namespace MiniMilvus.Index.Quantized;
 internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> centre, int padded, ulong seed, float queryLength)
 {
     private const int CodeMax = 127;
-    private readonly float[] _toCentre = [.. centre.ToArray().Select(value => -value)];
+    private readonly float[] _toCentroid = [.. centre.ToArray().Select(value => -value)];
     private readonly RandomRotation _rotation = new(padded, seed);
 
     // Files of mostly zero vectors may store 0; any positive length works better.
@@ -41,8 +41,8 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     {
         int i = 0;
         for (; i <= vector.Length - Vector<float>.Count; i += Vector<float>.Count)
-            ((Vector.Create(vector[i..]) * factor) + new Vector<float>(_toCentre, i)).Store(projected + i);
-        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) + _toCentre[i];
+            ((Vector.Create(vector[i..]) * factor) + new Vector<float>(_toCentroid, i)).Store(projected + i);
+        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) + _toCentroid[i];
         new Span<float>(projected + vector.Length, padded - vector.Length).Clear();
         _rotation.Apply(projected);
     }

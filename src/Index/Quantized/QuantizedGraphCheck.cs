@@ -21,10 +21,10 @@ internal static unsafe class QuantizedGraphCheck
             {
                 float* first = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + (slot % QuantizedRecords.BlockSlots);
                 // A free slot must have an infinite distance estimate.
-                bool isRight = links[slot] < 0
+                bool isValid = links[slot] < 0
                     ? float.IsPositiveInfinity(*first)
                     : links[slot] < layout.Rows && links[slot] != node && copies?[links[slot]] != true;
-                if (!isRight)
+                if (!isValid)
                     throw Layouts.Malformed(
                         $"link {slot} of node {node}", $"a linked row below {layout.Rows}, or a free slot", links[slot]);
             }

@@ -20,7 +20,7 @@ internal sealed unsafe class QuantizedSnapshot
     private const int FrontierMax = 4096;
 
     /// <summary>The prefetch distance for reranking.</summary>
-    private const int RowsAhead = 4;
+    private const int PrefetchRows = 4;
 
     /// <summary>If the row limit hides at most one row in this many, the traversal runs unfiltered.</summary>
     private const int RowsPerHidden = 64;
@@ -164,7 +164,7 @@ internal sealed unsafe class QuantizedSnapshot
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
-        int found = 0, asked = 0;
+        int found = 0, prefetched = 0;
         float[] widened = ArrayPool<float>.Shared.Rent(prepared.Length);
         float last = float.PositiveInfinity, kth = BeamKey.Distance(beam[Math.Min(beam.Length, heap.K) - 1]);
         ulong likely = float.IsNaN(kth) ? BeamKey.None : BeamKey.LastOf(kth + RoundingError(kth, scale, scale));
@@ -172,8 +172,8 @@ internal sealed unsafe class QuantizedSnapshot
         {
             ulong key = beam[i];
             if (key == ulong.MaxValue || BeamKey.Distance(key) > last) break;
-            for (; asked < Math.Min(i + RowsAhead, beam.Length) && beam[asked] < likely; asked++)
-                Prefetch.Bytes(_source.Stored(BeamKey.Node(beam[asked])));
+            for (; prefetched < Math.Min(i + PrefetchRows, beam.Length) && beam[prefetched] < likely; prefetched++)
+                Prefetch.Bytes(_source.Stored(BeamKey.Node(beam[prefetched])));
             int node = BeamKey.Node(key), copies = 0;
             float distance = FloatSums<TMetric>.Distance(in prepared[0], in _source.Row(node, widened)[0], prepared.Length);
             if (TMetric.UsesNorms) distance *= _source.InverseNorms[node];

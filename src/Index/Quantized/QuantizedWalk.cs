@@ -21,7 +21,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     private const ulong None = BeamKey.None;
 
     /// <summary>Distances computed at once.</summary>
-    private const int Together = 4;
+    private const int BatchSize = 4;
     private readonly QuantizedRecords _records = records;
     private readonly QuantizedQuery _query = query;
 
@@ -35,7 +35,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         ulong* beam = scratch.Beam;
         var near = new SortedKeys(beam, reach.Width);
         int* fresh = scratch.Fresh, pending = scratch.Pending;
-        ulong* keys = stackalloc ulong[Together];
+        ulong* keys = stackalloc ulong[BatchSize];
         long hops = 0, measured = 0;
         Descend(entry, ref near, fresh, ref hops, ref measured);
         for (ulong current = None; ;)
@@ -50,10 +50,10 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             }
 
             measured += waiting;
-            for (int first = 0; first < waiting; first += Together)
+            for (int first = 0; first < waiting; first += BatchSize)
             {
-                int together = Measure(pending, first, waiting, keys);
-                for (int i = 0; i < together; i++)
+                int batchCount = ComputeDistances(pending, first, waiting, keys);
+                for (int i = 0; i < batchCount; i++)
                 {
                     if (keys[i] < limit) near.Insert<TKernels>(keys[i], limit);
                 }
@@ -93,7 +93,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         ulong* beam = scratch.Beam, frontier = scratch.Frontier;
         SortedKeys near = new(beam, reach.Width), passed = new(frontier, room);
         int* fresh = scratch.Fresh, pending = scratch.Pending;
-        ulong* keys = stackalloc ulong[Together];
+        ulong* keys = stackalloc ulong[BatchSize];
         int waiting = 0, allowedMin = Math.Max(reach.K, reach.Width / 4);
         long hops = 0, measured = 0;
         scratch.TryMark(entry);
@@ -110,10 +110,10 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             }
 
             measured += waiting;
-            for (int first = 0; first < waiting; first += Together)
+            for (int first = 0; first < waiting; first += BatchSize)
             {
-                int together = Measure(pending, first, waiting, keys);
-                for (int i = 0; i < together; i++)
+                int batchCount = ComputeDistances(pending, first, waiting, keys);
+                for (int i = 0; i < batchCount; i++)
                 {
                     if (keys[i] >= limit) continue;
                     passed.Insert<TKernels>(keys[i], limit);
@@ -179,7 +179,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     /// <summary>Computes the keys of up to four nodes and returns their count.</summary>
     /// <param name="nodes">Needs three spare slots for padding.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int Measure(int* nodes, int first, int end, ulong* keys)
+    private int ComputeDistances(int* nodes, int first, int end, ulong* keys)
     {
         int left = end - first;
         if (left == 1)
@@ -188,9 +188,9 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             return 1;
         }
 
-        for (int i = left; i < Together; i++) nodes[first + i] = nodes[first];
+        for (int i = left; i < BatchSize; i++) nodes[first + i] = nodes[first];
         _query.To4<TKernels>(nodes + first, _records, keys);
-        return Math.Min(left, Together);
+        return Math.Min(left, BatchSize);
     }
 
     /// <summary>Whether the row or one of its duplicates passes the filter.</summary>

@@ -22,14 +22,14 @@ internal static class NodeOrder
 
         var order = new int[rows];
         var isPlaced = new bool[rows];
-        var rim = new Queue<int>();
+        var frontier = new Queue<int>();
         var patch = new Queue<int>();
         int count = 0;
         for (int first = 0; first < rows; first++)
         {
             if (isPlaced[first] || twins[first]) continue;
-            rim.Enqueue(first);
-            while (rim.TryDequeue(out int seed))
+            frontier.Enqueue(first);
+            while (frontier.TryDequeue(out int seed))
             {
                 if (isPlaced[seed]) continue;
                 patch.Enqueue(seed);
@@ -38,7 +38,7 @@ internal static class NodeOrder
                     if (isPlaced[row]) continue;
                     if (count >= end)
                     {
-                        rim.Enqueue(row);
+                        frontier.Enqueue(row);
                         continue;
                     }
 

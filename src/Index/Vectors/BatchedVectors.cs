@@ -52,13 +52,13 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
     {
         int first = batch.FirstRow;
         if (count == 0) return;
-        if (_batchCount == _batches.Length) MakeRoom(ref _batches, _batchCount + 1);
-        if (first + count > _batchOfRow.Length) MakeRoom(ref _batchOfRow, first + count);
+        if (_batchCount == _batches.Length) Grow(ref _batches, _batchCount + 1);
+        if (first + count > _batchOfRow.Length) Grow(ref _batchOfRow, first + count);
         _batches[_batchCount] = batch;
         _batchOfRow.AsSpan(first, count).Fill(_batchCount++);
         if (Space.Metric == MetricType.Cosine)
         {
-            if (_inverseNorms.Length < _batchOfRow.Length) MakeRoom(ref _inverseNorms, _batchOfRow.Length);
+            if (_inverseNorms.Length < _batchOfRow.Length) Grow(ref _inverseNorms, _batchOfRow.Length);
             WriteInverseNorms(first, count, batch.Values.Span, batch.Narrow, _inverseNorms);
         }
 
@@ -127,7 +127,7 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         for (_coded = Math.Max(_coded, _linked); (_coded + 1) * _codeRows <= Count; _coded++)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (_coded >= _codes.Length) MakeRoom(ref _codes, _coded + 1);
+            if (_coded >= _codes.Length) Grow(ref _codes, _coded + 1);
             Volatile.Write(ref _codes[_coded], RowCodes.TryEncode(this, _coded * _codeRows, _codeRows));
         }
     }
@@ -148,7 +148,7 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         return ref Volatile.Read(ref _batches)[Volatile.Read(ref _batchOfRow)[row]];
     }
 
-    private static void MakeRoom<T>(ref T[] array, int count)
+    private static void Grow<T>(ref T[] array, int count)
     {
         var larger = new T[Math.Max(Math.Max(count, CapacityMin), (int)Math.Min(2L * array.Length, Array.MaxLength))];
         array.CopyTo(larger, 0);

@@ -17,7 +17,7 @@ namespace MiniMilvus.StreamingNode.Append;
 /// </summary>
 internal sealed class AppendService(TimeProvider time, IStationSink stations) : IStreamingHandler
 {
-    private static readonly TimeSpan OpenWait = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<PChannel, ChannelOwner> _owners = new();
     private readonly ConcurrentDictionary<PChannel, MiniMilvusException> _damaged = new();
@@ -128,7 +128,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
             return present;
         }
 
-        using var timeout = new CancellationTokenSource(OpenWait, time);
+        using var timeout = new CancellationTokenSource(OpenTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         while (true)
         {
@@ -145,7 +145,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
                 throw MiniMilvusException.Fenced(
-                    $"pchannel {channel}: not owned here in term {term} within {OpenWait.TotalSeconds:0} s; nothing was written");
+                    $"pchannel {channel}: not owned here in term {term} within {OpenTimeout.TotalSeconds:0} s; nothing was written");
             }
         }
     }

@@ -12,15 +12,15 @@ namespace MiniMilvus.StreamingNode.Append;
 internal sealed class BacklogThrottle(
     PChannel channel, BacklogGauge gauge, MemoryBudget memory, StreamingNodeOptions options, TimeProvider time)
 {
-    private readonly Watermarks _marks = Watermarks.Of(options.BacklogBytesMax, options.BacklogSlowFrom);
-    private long _slowed;
-    private long _refused;
+    private readonly Watermarks _watermarks = Watermarks.Of(options.BacklogBytesMax, options.BacklogSlowFrom);
+    private long _throttled;
+    private long _rejected;
 
-    public long Slowed => Interlocked.Read(ref _slowed);
+    public long Slowed => Interlocked.Read(ref _throttled);
 
-    public long Refused => Interlocked.Read(ref _refused);
+    public long Refused => Interlocked.Read(ref _rejected);
 
-    public double Pressure => _marks.PressureAt(gauge.Bytes);
+    public double Pressure => _watermarks.PressureAt(gauge.Bytes);
 
     public ValueTask SlowAsync(CancellationToken ct)
     {
@@ -31,29 +31,29 @@ internal sealed class BacklogThrottle(
         }
 
         var delay = options.BacklogDelayMax * Math.Max(Pressure, full);
-        if (delay == TimeSpan.Zero || gauge.Bytes > _marks.High || full >= 1)
+        if (delay == TimeSpan.Zero || gauge.Bytes > _watermarks.High || full >= 1)
         {
             return default; // Rejections are not delayed.
         }
 
-        Interlocked.Increment(ref _slowed);
+        Interlocked.Increment(ref _throttled);
         return new(Task.Delay(delay, time, ct));
     }
 
     public void ThrowIfOverloaded()
     {
         var found = gauge.Bytes;
-        if (found > _marks.High)
+        if (found > _watermarks.High)
         {
-            Interlocked.Increment(ref _refused);
+            Interlocked.Increment(ref _rejected);
             throw MiniMilvusException.Unavailable(ErrorReason.RateLimited,
-                $"pchannel {channel}: expected at most {_marks.High} unflushed bytes in its log, found {found}; "
+                $"pchannel {channel}: expected at most {_watermarks.High} unflushed bytes in its log, found {found}; "
                 + "retry after they have been flushed (Q8)");
         }
 
         if (memory.Pressure >= 1)
         {
-            Interlocked.Increment(ref _refused);
+            Interlocked.Increment(ref _rejected);
             throw MiniMilvusException.Unavailable(ErrorReason.RateLimited,
                 $"pchannel {channel}: expected free memory for new rows, found {memory.UsedBytes >> 20} MiB of {memory.BytesMax >> 20} "
                 + "MiB in use or a memory budget exhausted; retry after segments have been flushed (Q8)");

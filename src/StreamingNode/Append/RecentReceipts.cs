@@ -137,16 +137,16 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
         var oldest = now.Minus(options.IdempotencyWindow);
         while (_chosen.HasOlder(oldest))
         {
-            Forget(_chosen.Dequeue());
+            Evict(_chosen.Dequeue());
         }
 
         while (_generated.HasOlder(oldest) || _generated.Weight > options.GeneratedKeysMax)
         {
-            _evictedUntil = Timestamp.Later(_evictedUntil, Forget(_generated.Dequeue()));
+            _evictedUntil = Timestamp.Later(_evictedUntil, Evict(_generated.Dequeue()));
         }
     }
 
-    private Timestamp Forget(LoggedReceipt logged)
+    private Timestamp Evict(LoggedReceipt logged)
     {
         // A key may have been used again after its window.
         if (_known.GetValueOrDefault(logged.Receipt.Key).Tick == logged.Tick)

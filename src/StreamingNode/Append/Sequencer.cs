@@ -83,12 +83,12 @@ internal sealed class Sequencer(
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
             {
-                Refuse(0, e);
+                Reject(0, e);
                 continue;
             }
             catch (Exception e)
             {
-                Refuse(0, NothingWritten(e));
+                Reject(0, NothingWritten(e));
                 throw;
             }
 
@@ -125,7 +125,7 @@ internal sealed class Sequencer(
         catch (Exception e)
         {
             // The failed request has been answered; the later ones have not been processed.
-            Refuse(at + 1, NothingWritten(e));
+            Reject(at + 1, NothingWritten(e));
             throw;
         }
     }
@@ -146,7 +146,7 @@ internal sealed class Sequencer(
     private MiniMilvusException NothingWritten(Exception reason) =>
         MiniMilvusException.Fenced($"pchannel {channel}: the owner of term {term} is stopping; nothing was written", reason);
 
-    private void Refuse(int from, MiniMilvusException reason)
+    private void Reject(int from, MiniMilvusException reason)
     {
         foreach (var request in _group.Skip(from))
         {

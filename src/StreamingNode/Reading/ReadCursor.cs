@@ -8,13 +8,13 @@ namespace MiniMilvus.StreamingNode.Reading;
 /// </summary>
 internal sealed class ReadCursor : IDisposable
 {
-    private readonly ICollection<ReadCursor> _among;
+    private readonly ICollection<ReadCursor> _registry;
     private long _segment;
     private long _entry;
 
     public ReadCursor(PChannel channel, LogPosition from, ICollection<ReadCursor> among)
     {
-        (Channel, _segment, _entry, _among) = (channel, from.Segment, from.Entry, among);
+        (Channel, _segment, _entry, _registry) = (channel, from.Segment, from.Entry, among);
         lock (among)
         {
             among.Add(this);
@@ -38,9 +38,9 @@ internal sealed class ReadCursor : IDisposable
 
     public void Dispose()
     {
-        lock (_among)
+        lock (_registry)
         {
-            _among.Remove(this);
+            _registry.Remove(this);
         }
     }
 }

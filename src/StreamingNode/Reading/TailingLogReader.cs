@@ -21,7 +21,7 @@ namespace MiniMilvus.StreamingNode.Reading;
 public sealed class TailingLogReader(
     IWoodpecker woodpecker, IAssignmentResolver resolver, TimeProvider time, IStationSink stations) : ILogReader
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How many consecutive failures of the stored log are retried, with backoff, before the consumer sees the error.</summary>
     private const int FailuresMax = 6;
@@ -76,7 +76,7 @@ public sealed class TailingLogReader(
 
                 if (found is null)
                 {
-                    await Task.Delay(RetryPause * (1 << failures++), time, ct);
+                    await Task.Delay(RetryDelay * (1 << failures++), time, ct);
                     continue;
                 }
             }
@@ -115,7 +115,7 @@ public sealed class TailingLogReader(
             }
 
             // The owner moved, restarted, or disconnected this reader for being slow. Find the current owner and catch up.
-            await Task.Delay(RetryPause, time, ct);
+            await Task.Delay(RetryDelay, time, ct);
         }
     }
 

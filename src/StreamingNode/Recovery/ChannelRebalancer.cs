@@ -25,7 +25,7 @@ internal sealed class ChannelRebalancer(
     /// <summary>Bounds the catch-up if the log grows faster than it is replayed.</summary>
     private const int RoundsMax = 10;
 
-    private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_holdOffFirst = TimeSpan.FromMinutes(1), s_holdOffMax = TimeSpan.FromMinutes(10);
 
     private readonly ConcurrentDictionary<PChannel, ChannelRecovery> _prepared = [];
@@ -95,9 +95,9 @@ internal sealed class ChannelRebalancer(
             && nodes.TryGetValue(a.NodeId, out var owner)
             && ChannelShares.IsWorthMoving(owned[a.NodeId], owner.IsLeaving, owned.GetValueOrDefault(node))).ToList();
         // Nodes that rebalance concurrently start with different channels.
-        var takers = nodes.Values.Where(n => !n.IsLeaving).Select(n => n.NodeId).Order().ToList();
-        var rank = takers.IndexOf(node);
-        var urgent = candidates.Where(a => nodes[a.NodeId].IsLeaving).Where((_, i) => i % takers.Count == rank).ToList();
+        var eligible = nodes.Values.Where(n => !n.IsLeaving).Select(n => n.NodeId).Order().ToList();
+        var rank = eligible.IndexOf(node);
+        var urgent = candidates.Where(a => nodes[a.NodeId].IsLeaving).Where((_, i) => i % eligible.Count == rank).ToList();
         return urgent.Count > 0 || candidates.Count == 0 ? urgent : [candidates[rank % candidates.Count]];
     }
 
@@ -156,7 +156,7 @@ internal sealed class ChannelRebalancer(
                 _damaged[next.Channel] = true;
             }
 
-            await Task.Delay(s_pauseAfterFailure, time, ct).ConfigureAwait(
+            await Task.Delay(s_retryDelay, time, ct).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
         finally

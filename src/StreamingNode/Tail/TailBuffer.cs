@@ -20,10 +20,10 @@ namespace MiniMilvus.StreamingNode.Tail;
 /// </summary>
 internal sealed class TailBuffer(LogPosition start, long bytesMax)
 {
-    private const int FramesPerTurn = 256;
+    private const int FramesPerBatch = 256;
 
     /// <summary>Eviction by age stops at the capacity divided by this.</summary>
-    private const int RestShare = 16;
+    private const int AgeEvictionDivisor = 16;
 
     /// <summary>Messages that every subscriber has taken are kept up to this size, for readers that reconnect.</summary>
     private const long TakenBytesMax = 4L << 20;
@@ -98,7 +98,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
             }
 
             _tick = tick;
-            Evict(bytesMax / RestShare, tick.Tick.Minus(s_fresh));
+            Evict(bytesMax / AgeEvictionDivisor, tick.Tick.Minus(s_fresh));
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
 
     private async IAsyncEnumerable<TailFrame> FramesAsync(Cursor cursor, [EnumeratorCancellation] CancellationToken ct)
     {
-        var frames = new List<TailFrame>(FramesPerTurn);
+        var frames = new List<TailFrame>(FramesPerBatch);
         TimeTick delivered = default;
         try
         {
@@ -208,7 +208,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
                 throw MiniMilvusException.Unavailable("the channel's owner has changed", _closed);
             }
 
-            for (var i = _head + (int)(index - _firstIndex); i < _messages.Count && frames.Count < FramesPerTurn; i++)
+            for (var i = _head + (int)(index - _firstIndex); i < _messages.Count && frames.Count < FramesPerBatch; i++)
             {
                 frames.Add(new TailFrame(_messages[i].Message, default));
                 index++;

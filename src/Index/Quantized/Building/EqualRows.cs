@@ -33,8 +33,8 @@ internal sealed class EqualRows
         if (end <= Count) return;
         if (First.Length < end)
         {
-            int room = Count == 0 ? end : end + (end / 2);
-            (int[] first, int[] before) = (new int[room], new int[room]);
+            int capacity = Count == 0 ? end : end + (end / 2);
+            (int[] first, int[] before) = (new int[capacity], new int[capacity]);
             First.AsSpan(0, Count).CopyTo(first);
             Before.AsSpan(0, Count).CopyTo(before);
             (First, Before) = (first, before);
@@ -46,12 +46,12 @@ internal sealed class EqualRows
         {
             ref int last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, HashOf(source.Row(row)), out bool isKnown);
             // On a hash collision, only the last row is kept. Missed duplicates waste links but lose no results.
-            bool isCopy = isKnown && source.Row(last).SequenceEqual(source.Row(row));
-            bool isLeftOut = isCopy && source.IsAbsent(row);
-            First[row] = isLeftOut ? First[row - 1] : isCopy ? First[last] : row;
-            Before[row] = isCopy && !isLeftOut ? last : None;
-            HasAny |= isCopy;
-            if (!isLeftOut) last = row;
+            bool isDuplicate = isKnown && source.Row(last).SequenceEqual(source.Row(row));
+            bool isExcluded = isDuplicate && source.IsAbsent(row);
+            First[row] = isExcluded ? First[row - 1] : isDuplicate ? First[last] : row;
+            Before[row] = isDuplicate && !isExcluded ? last : None;
+            HasAny |= isDuplicate;
+            if (!isExcluded) last = row;
             yielder.After(row);
             Count = Math.Max(Count, row + 1); // Updated per row, or a retry would make a row its own duplicate.
         }

@@ -80,11 +80,11 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
         else
         {
-            byte[] room = GC.AllocateArray<byte>((int)_layout.TotalBytes + Layouts.Alignment, pinned: true);
+            byte[] buffer = GC.AllocateArray<byte>((int)_layout.TotalBytes + Layouts.Alignment, pinned: true);
             // An unaligned 64-byte SIMD load would touch two cache lines.
-            int from = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(room, 0) & (Layouts.Alignment - 1));
-            _content = room.AsMemory(from, (int)_layout.TotalBytes);
-            _start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(room, from);
+            int from = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(buffer, 0) & (Layouts.Alignment - 1));
+            _content = buffer.AsMemory(from, (int)_layout.TotalBytes);
+            _start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(buffer, from);
         }
 
         _records = new QuantizedRecords(_layout, _start, Room, isGrowing: false);

@@ -62,7 +62,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         int slot = Replaceable(target, ~counted[target] & all);
         Write(target, slot, node);
         counted[target] |= 1UL << slot;
-        if (!asParent || !HasRoomForChild(target)) return false;
+        if (!asParent || !CanAddChild(target)) return false;
         kept[target] |= 1UL << slot;
         return true;
     }
@@ -95,7 +95,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     private bool TryAdopt(int parent, int row, bool mayLink)
     {
-        if (!HasRoomForChild(parent)) return false;
+        if (!CanAddChild(parent)) return false;
         int slot = SlotOf(parent, row);
         if (slot < 0) return mayLink && LinkTo(parent, row, asParent: true);
         counted[parent] |= 1UL << slot;
@@ -103,7 +103,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         return true;
     }
 
-    private bool HasRoomForChild(int parent) => BitOperations.PopCount(kept[parent]) < records.Slots / 2;
+    private bool CanAddChild(int parent) => BitOperations.PopCount(kept[parent]) < records.Slots / 2;
 
     // Picks a free slot from the mask, or else the farthest neighbor's slot.
     private int Replaceable(int node, ulong slots)

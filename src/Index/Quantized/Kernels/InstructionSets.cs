@@ -12,7 +12,7 @@ public static class InstructionSets
     /// The supported instruction sets, widest first. These .NET settings restrict them, and all other SIMD code:
     /// <c>DOTNET_EnableAVX512=0</c>, <c>DOTNET_EnableAVX2=0</c>, <c>DOTNET_EnableHWIntrinsic=0</c>.
     /// </summary>
-    public static ImmutableArray<InstructionSet> Available { get; } = [.. Enum.GetValues<InstructionSet>().Where(IsThere).Reverse()];
+    public static ImmutableArray<InstructionSet> Available { get; } = [.. Enum.GetValues<InstructionSet>().Where(IsAvailable).Reverse()];
 
     /// <summary>The instruction set for newly created or opened indexes.</summary>
     public static InstructionSet Chosen { get; private set; } = Available[0];
@@ -31,7 +31,7 @@ public static class InstructionSets
     /// <summary>The valid choices, for error messages.</summary>
     public static string Expected => $"one that this processor supports: {string.Join(", ", Available)}";
 
-    private static bool IsThere(InstructionSet set) => set switch
+    private static bool IsAvailable(InstructionSet set) => set switch
     {
         InstructionSet.Avx512 => Avx512Kernels.IsSupported,
         InstructionSet.Avx2 => Avx2.IsSupported,
