@@ -25,6 +25,10 @@ internal static partial class CommandLine
             Arity = ArgumentArity.ZeroOrOne,
             HelpName = "url",
         };
+        var demo = new Option<bool>("--demo")
+        {
+            Description = $"Write and read back rows in the collection {DemoWorkload.Collection}; the page shows lost rows and pauses",
+        };
         Task<int> UpAsync(ClusterVerbs verbs, ParseResult parsed, CancellationToken ct)
         {
             string[] Forward(string option) => parsed.GetValue<string?>(option) is { } value ? [option, value] : [];
@@ -34,7 +38,7 @@ internal static partial class CommandLine
             {
                 Etcd = AddressOf(parsed, etcd), S3 = AddressOf(parsed, s3),
             };
-            return UntilSignalAsync(stop => verbs.UpAsync(options, layout.Build(), stop), ct);
+            return UntilSignalAsync(stop => verbs.UpAsync(options, layout.Build(), parsed.GetValue(demo), stop), ct);
         }
 
         Command Verb(Command command, Func<ClusterVerbs, ParseResult, CancellationToken, Task<int>> run, int unavailable = Unreachable)
@@ -54,7 +58,7 @@ internal static partial class CommandLine
             "Run every role as its own process on this machine, and inject faults. "
             + "Exit codes: 0 success; 1 failure; 2 invalid arguments; 3 no cluster is running in the data folder")
         {
-            Verb(new("up", "Run the cluster until Ctrl-C or `cluster down`. Settings apply to every role") { etcd, s3 }, UpAsync, 1),
+            Verb(new("up", "Run the cluster until Ctrl-C or `cluster down`. Settings apply to every role") { demo, etcd, s3 }, UpAsync, 1),
             Verb(new("status", "Show the process ID, state, restarts and addresses of each node"), (verbs, _, ct) => verbs.StatusAsync(ct)),
             Signal("kill", ControlVerb.Kill, "Kill a node with SIGKILL; it restarts after a second"),
             Signal("pause", ControlVerb.Pause, "Freeze a node with SIGSTOP"),

@@ -26,7 +26,7 @@ internal static class HelpPages
         ["minimilvus fork"] = ("books --at now --to books_copy --address 127.0.0.1:19530", ""),
         ["minimilvus remove-log-store"] = ("STORE_ID --address 127.0.0.1:19530", ""),
         ["minimilvus cluster"] = ("up --data ./cluster-data", ""),
-        ["minimilvus cluster up"] = ("--data ./cluster-data", "--data --grpc-port --http-port --log-level"),
+        ["minimilvus cluster up"] = ("--demo --data ./cluster-data", "--data --grpc-port --http-port --log-level"),
         ["minimilvus cluster status"] = ("--data ./cluster-data", "--data"),
         ["minimilvus cluster kill"] = ("querynode-1 --data ./cluster-data", "--data"),
         ["minimilvus cluster pause"] = ("querynode-1 --data ./cluster-data", "--data"),

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.ClusterView;
 using MiniMilvus.Host.Security;
@@ -14,8 +15,12 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
     private static readonly TimeSpan s_downTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Runs the cluster until <paramref name="ct"/> is canceled or <c>cluster down</c> is called.</summary>
-    public async Task<int> UpAsync(HostOptions options, IReadOnlyList<NodeSpec> nodes, CancellationToken ct)
+    public async Task<int> UpAsync(HostOptions options, IReadOnlyList<NodeSpec> nodes, bool hasDemo, CancellationToken ct)
     {
+        NodeSpec[] proxies = [.. nodes.Where(n => n.Stage == Stage.Proxies)];
+        using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
+        using var http = new HttpClient(handler);
+        var demo = hasDemo ? CreateDemo(options.Security, proxies, http) : null;
         using var held = folder.Acquire();
         foreach (var node in nodes)
         {
@@ -26,11 +31,11 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
         await using var supervisor = new Supervisor(nodes, launcher, time, Report);
         var secret = nodes[^1].Environment.GetValueOrDefault("MINIMILVUS__RoleSecret", options.RoleSecret);
         using var connections = Connections.ToRoles(secret, RoleTls.Load(options, time));
-        var view = new SupervisorView(supervisor, new ClusterClient(connections, time), time);
+        var view = new SupervisorView(supervisor, new ClusterClient(connections, time), time, demo);
         await using var page = await ControlPage.StartAsync(options, ClusterLayout.PagePortOf(options), supervisor, view, time, ct);
         await using var control = new ControlSocket(folder, supervisor, view, page.Url);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var serving = ServeAsync(supervisor, [.. nodes.Where(n => n.Stage == Stage.Proxies)], page.Url, stop.Token);
+        var serving = ServeAsync(supervisor, proxies, page.Url, demo, stop.Token);
         await Task.WhenAny(serving, control.DownRequested);
         stop.Cancel();
         try
@@ -114,11 +119,28 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
         return 0;
     }
 
-    private async Task ServeAsync(Supervisor supervisor, NodeSpec[] proxies, string pageUrl, CancellationToken ct)
+    private DemoWorkload CreateDemo(SecurityOptions security, NodeSpec[] proxies, HttpClient http)
+    {
+        if (security.TlsMode != 0)
+        {
+            throw MiniMilvusException.Invalid("--demo does not support TLS on the client port; set Common:Security:TlsMode to 0");
+        }
+
+        var login = security.AuthorizationEnabled ? ClientToken.FromEnvironment() ?? $"root:{security.DefaultRootPassword}" : null;
+        return new(() => new(http, [.. proxies.Select(p => p.Address)], login, time), time);
+    }
+
+    private async Task ServeAsync(Supervisor supervisor, NodeSpec[] proxies, string pageUrl, DemoWorkload? demo, CancellationToken ct)
     {
         await supervisor.StartAsync(ct);
         await output.WriteLineAsync($"The cluster is ready: gRPC and REST {string.Join(" and ", proxies.Select(p => p.Address))}, "
             + $"HTTP {proxies[0].Health.Authority}, data in {folder.Data}{output.NewLine}Watch it and inject faults at {pageUrl}");
+        if (demo is not null)
+        {
+            Report($"starting the demo workload in the collection {DemoWorkload.Collection}");
+            Report(await demo.RunAsync(ct));
+        }
+
         await Task.Delay(Timeout.InfiniteTimeSpan, time, ct);
     }
 

@@ -10,24 +10,26 @@ internal sealed class SupervisorView
 {
     private readonly SharedSnapshot _shared;
 
-    public SupervisorView(Supervisor supervisor, IClusterPeers peers, TimeProvider time)
+    public SupervisorView(Supervisor supervisor, IClusterPeers peers, TimeProvider time, DemoWorkload? demo = null)
     {
         // Asking a paused coordinator would only delay the page.
         var leader = new RemoteView(
             () => string.Join(',', supervisor.Running.Where(n => n.Stage == Stage.Coordinators).Select(n => n.Address)), peers, time);
-        _shared = new(() => TakeAsync(supervisor, leader), time);
+        _shared = new(() => TakeAsync(supervisor, leader, demo), time);
     }
 
     public Task<ClusterSnapshot> ReadAsync(CancellationToken ct) => _shared.GetAsync(ct);
 
-    private static async Task<ClusterSnapshot> TakeAsync(Supervisor supervisor, RemoteView leader)
+    private static async Task<ClusterSnapshot> TakeAsync(Supervisor supervisor, RemoteView leader, DemoWorkload? demo)
     {
         var snapshot = await leader.TakeAsync();
         var processes = await supervisor.StatusAsync(CancellationToken.None);
         var others = snapshot.Nodes.Where(n => processes.All(p => p.Address != n.Address));
+        var fault = supervisor.Faults.LastOrDefault(f => f.Kind != "resumed");
         return snapshot with
         {
             HasControls = true,
+            Demo = demo is null ? null : demo.View(fault?.Time ?? default) with { Fault = fault },
             Nodes = [.. processes.Select(p => ViewOf(p, snapshot)), .. others],
             // The sort is stable, so a fault precedes its effects within the same millisecond.
             Events = [.. supervisor.Faults.Concat(snapshot.Events).OrderBy(e => e.Time).TakeLast(ClusterHistory.EventsMax)],

@@ -31,6 +31,9 @@ internal sealed record ClusterSnapshot(
     /// <summary>Whether the server of this snapshot can kill and pause nodes.</summary>
     public bool HasControls { get; init; }
 
+    /// <summary>Null except under <c>cluster up --demo</c>.</summary>
+    public DemoView? Demo { get; init; }
+
     public static ClusterSnapshot Parse(ReadOnlySpan<byte> json) =>
         JsonSerializer.Deserialize(json, ClusterJson.Default.ClusterSnapshot) ?? throw new JsonException("expected an object, found null");
 
@@ -110,6 +113,20 @@ internal sealed record Lag(double Seconds, long Bytes)
     public static Lag? Worst(IReadOnlyCollection<Lag> lags) =>
         lags.Count == 0 ? null : new(lags.Max(l => l.Seconds), lags.Max(l => l.Bytes));
 }
+
+/// <param name="Checked">The acknowledged rows that have been queried at least once.</param>
+internal sealed record DemoView(int Acknowledged, int Checked, int Lost, DemoClientView Writer, DemoClientView Reader)
+{
+    /// <summary>The latest kill or pause. The longest pauses are measured from then on.</summary>
+    public ClusterEvent? Fault { get; init; }
+
+    /// <summary>Why the workload has not started, or has stopped.</summary>
+    public string? Notice { get; init; }
+}
+
+/// <param name="WaitingSeconds">The age of the request in progress, including its retries.</param>
+/// <param name="Error">Why the latest attempt failed.</param>
+internal sealed record DemoClientView(string Proxy, double WaitingSeconds, double LongestPauseSeconds, string? Error);
 
 internal sealed record EventTotal(string Kind, long Count, string? Reason = null);
 

@@ -1,7 +1,8 @@
 // The cluster page: polls cluster.json while it is visible.
 
+import { drawDemo } from './demo.js';
 import { drawEvents } from './history.js';
-import { drawNodes, lagText, nameOf, stateLabel } from './nodes.js';
+import { drawNodes, idleChannels, lagText, nameOf, stateLabel } from './nodes.js';
 import { duration, element, plural } from './text.js';
 
 const POLL_MS = 400;
@@ -21,13 +22,20 @@ function draw(cluster) {
   const unassigned = cluster.shards.filter(shard => !shard.node).length;
   at('unassigned').hidden = unassigned === 0;
   at('unassigned').textContent = `${plural(unassigned, 'loaded shard')} without a query node`;
+  drawDemo(at('demo'), cluster);
   drawNodes(at('roles'), cluster, control);
   drawEvents(at('events'), cluster);
   at('subscriptions').hidden = !cluster.subscribers;
   at('subscribers').replaceChildren(...(cluster.subscribers ?? []).map(({ collection, subscription, connected, lag_seconds }) =>
     element('li', {}, element('b', {}, subscription ?? 'subscriber'), collection ? ` of ${collection}` : '',
       `: ${connected > 0 ? 'connected' : 'not connected'}, lag ${duration(lag_seconds * 1000)}`)));
-  at('channels').replaceChildren(...cluster.channels.map(channel => element('tr', {}, ...[
+  const idle = idleChannels(cluster);
+  const notOpen = idle.filter(channel => !['open', 'unknown'].includes(channel.state)).length;
+  at('idle').hidden = idle.length === 0;
+  at('idle').firstChild.textContent =
+    `${at('idle').open ? 'Hide' : 'Show'} ${plural(idle.length, 'idle channel')}${notOpen ? ` (${notOpen} not open)` : ''}`;
+  const channels = [...cluster.channels.filter(channel => !idle.includes(channel)), ...(at('idle').open ? idle : [])];
+  at('channels').replaceChildren(...channels.map(channel => element('tr', {}, ...[
     channel.name, nameOf(cluster, channel.owner), String(channel.term), stateLabel(channel.state), nameOf(cluster, channel.data_node),
     lagText(channel.flush_lag), lagText(channel.query_lag),
   ].map((cell, i) => element('td', { 'data-label': columns[i] }, cell)))));
@@ -56,6 +64,8 @@ async function control(node, verb) {
     at('rejection').textContent = `Could not ${verb} ${node}: ${error.message}`;
   }
 }
+
+at('idle').addEventListener('toggle', () => draw(shown));
 
 for (;;) {
   if (!document.hidden) {

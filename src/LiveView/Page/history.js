@@ -1,19 +1,21 @@
 // The event list of the cluster page, newest first. Events that follow an injected fault show the time since that fault.
 
-import { channelLabel, nameOf, shardLabel } from './nodes.js';
-import { clock, duration, element } from './text.js';
+import { channelLabel, idleChannels, nameOf, shardLabel } from './nodes.js';
+import { clock, duration, element, plural } from './text.js';
 
 const FAULTS = ['killed', 'paused', 'resumed'];
 const EFFECT_MS = 60_000;
+const FOLD_MS = 5000;
 const SHOWN = 60;
 let drawn = '';
 
 export function drawEvents(host, cluster) {
-  const key = JSON.stringify(cluster.events);
+  const events = foldIdle(cluster);
+  const key = JSON.stringify(events);
   if (key === drawn) return;
   drawn = key;
   let faultAt = -Infinity;
-  const items = cluster.events.map(event => {
+  const items = events.map(event => {
     const time = Date.parse(event.time);
     const isFault = FAULTS.includes(event.kind);
     if (isFault) faultAt = time;
@@ -25,11 +27,30 @@ export function drawEvents(host, cluster) {
   host.replaceChildren(...items.slice(-SHOWN).reverse());
 }
 
+// Idle channels that move together become one event, which counts them in `idle`.
+function foldIdle(cluster) {
+  const idle = new Set(idleChannels(cluster).map(channel => channel.name));
+  const groups = new Map();
+  return cluster.events.flatMap(event => {
+    if (FAULTS.includes(event.kind)) groups.clear();
+    if (!idle.has(event.subject)) return [event];
+    const key = JSON.stringify([event.kind, event.from, event.node, event.reason]);
+    const group = groups.get(key);
+    if (group && Date.parse(event.time) - Date.parse(group.time) < FOLD_MS) {
+      group.idle++;
+      return [];
+    }
+    groups.set(key, { ...event, idle: 1 });
+    return [groups.get(key)];
+  });
+}
+
 const elapsed = milliseconds => milliseconds < 1000 ? `${milliseconds} ms` : duration(milliseconds);
 
 function describe(event, cluster) {
   const node = nameOf(cluster, event.node);
   const move = event.from ? `${nameOf(cluster, event.from)} → ${node}` : node;
+  if (event.idle) return ['quiet', `${event.kind === 'flush assigned' ? 'Flushing of ' : ''}${plural(event.idle, 'idle channel')}: ${move}`];
   switch (event.kind) {
     case 'killed': case 'paused': return ['bad', `${node} was ${event.kind}`];
     case 'resumed': return ['good', `${node} was resumed`];

@@ -31,6 +31,11 @@ export function shardLabel(cluster, name) {
   return collection ? `${collection}/${name.slice(name.lastIndexOf('v') + 1)}` : channelLabel(name);
 }
 
+export function idleChannels(cluster) {
+  const loaded = new Set(cluster.shards.map(shard => shard.name.slice(0, shard.name.lastIndexOf('_'))));
+  return cluster.channels.filter(channel => !loaded.has(channel.name) && !channel.flush_lag?.bytes);
+}
+
 export function drawNodes(host, cluster, control) {
   if (!host.firstChild) host.append(...Object.values(ROLES).map(title => element('div', {}, element('h3', {}, title))));
   const keys = cluster.nodes.map(node => node.name ?? `${node.role} ${node.id ?? node.address}`);
@@ -83,10 +88,14 @@ function updateCard(card, node, cluster) {
 function workOf(node, cluster) {
   const isHere = holder => node.id !== undefined && holder?.id === node.id;
   const chip = (text, state, normal) => state === normal || state === 'unknown' ? [text] : [`${text} · ${state}`, state];
+  const idle = idleChannels(cluster);
+  const active = cluster.channels.filter(channel => !idle.includes(channel));
+  const idleHere = idle.filter(channel => isHere(channel.owner) || isHere(channel.data_node)).length;
   return [
-    ...cluster.channels.filter(channel => isHere(channel.owner))
+    ...active.filter(channel => isHere(channel.owner))
       .map(channel => chip(`${channelLabel(channel.name)} · term ${channel.term}`, channel.state, 'open')),
-    ...cluster.channels.filter(channel => isHere(channel.data_node)).map(channel => [channelLabel(channel.name)]),
+    ...active.filter(channel => isHere(channel.data_node)).map(channel => [channelLabel(channel.name)]),
     ...cluster.shards.filter(shard => isHere(shard.node)).map(shard => chip(shardLabel(cluster, shard.name), shard.state, 'ready')),
+    ...(idleHere ? [[`${idleHere} idle`, 'unknown']] : []),
   ];
 }

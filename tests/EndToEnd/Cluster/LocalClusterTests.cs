@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 using MiniMilvus.Client;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Launcher;
@@ -22,7 +23,7 @@ public sealed class LocalClusterTests : IAsyncLifetime
     [LinuxTheory, MemberData(nameof(Backends))]
     public async Task Cluster_keeps_every_row_through_kills_and_pauses_and_leaves_no_process(string backend)
     {
-        var options = backend.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        string[] options = ["--demo", .. backend.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
         await UpAsync(options);
         using var first = new MilvusClient(new Uri($"http://127.0.0.1:{_port}"));
         using var second = new MilvusClient(new Uri($"http://127.0.0.1:{_port + 1}"));
@@ -30,8 +31,12 @@ public sealed class LocalClusterTests : IAsyncLifetime
         await WriteAsync(first);
         Assert.Contains("a cluster is already running", await ClusterAsync(1, "up"), StringComparison.Ordinal);
 
+        var proxy = (await DemoProgressAsync()).GetProperty("writer").GetProperty("proxy");
+        await ClusterAsync(0, "kill", proxy.ValueEquals($"127.0.0.1:{_port}") ? "proxy-1" : "proxy-2");
         await ClusterAsync(0, "kill", "streamingnode-1");
         await WriteAsync(second);
+        var fault = (await DemoProgressAsync()).GetProperty("fault");
+        Assert.Equal("streamingnode", fault.GetProperty("node").GetProperty("role").GetString());
         await UntilAsync("the loss is in the cluster view", async () =>
         {
             string[] inspect = [ServerProcess.Executable, "inspect", "cluster", "--json"];
@@ -67,6 +72,7 @@ public sealed class LocalClusterTests : IAsyncLifetime
             using var again = new MilvusClient(new Uri($"http://127.0.0.1:{_port}"));
             await again.GetCollection(_ledger.Collection).WaitForCollectionLoadAsync();
             await _ledger.AssertByQueryAsync(again);
+            await DemoProgressAsync();
         }
 
         await ClusterAsync(0, "pause", "coordinator-1");
@@ -118,6 +124,19 @@ public sealed class LocalClusterTests : IAsyncLifetime
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         .Where(cells => cells.Length > 0 && !cells[0].EndsWith(':'))
         .ToDictionary(cells => cells[0], cells => new Node(cells[1], cells[2], cells[3]));
+
+    /// <summary>Waits until the demo has written and read back more rows, and asserts that none is lost.</summary>
+    private async Task<JsonElement> DemoProgressAsync()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var page = new Uri($"http://127.0.0.1:{_port + 16}/webui/cluster.json");
+        async Task<JsonElement> ReadAsync() => JsonElement.Parse(await http.GetStringAsync(page)).GetProperty("demo");
+        var demo = await ReadAsync();
+        var target = demo.GetProperty("acknowledged").GetInt32() + Rows;
+        await UntilAsync("the demo checks new rows", async () => (demo = await ReadAsync()).GetProperty("checked").GetInt32() >= target);
+        Assert.Equal(0, demo.GetProperty("lost").GetInt32());
+        return demo;
+    }
 
     /// <summary>Every attempt has new keys, because a failed one may have been applied.</summary>
     private Task WriteAsync(MilvusClient client) =>
