@@ -38,6 +38,17 @@ public sealed class DocumentTests
     }
 
     [Fact]
+    public void Every_page_of_the_manual_is_in_an_index()
+    {
+        var pages = Repository.Files("docs", ".md");
+        var listed = from index in pages
+                     where Path.GetFileName(index) == "README.md"
+                     from link in new Markdown(Repository.Read(index)).Links
+                     select $"{index[..^"README.md".Length]}{link.Target}";
+        Repository.None(pages.Except(listed.Append("docs/README.md")), "Not linked from docs/README.md or the README.md of their folder:");
+    }
+
+    [Fact]
     public void Source_files_that_pages_name_are_there()
     {
         var sources = Repository.Sources("src", "tests", "samples", "benchmarks", "course").Select(file => $"/{file}").ToList();

@@ -87,17 +87,8 @@ public sealed partial class CompatibilityTests(RestServer server) : IClassFixtur
     }
 
     [Fact]
-    public void Documentation_is_generated_from_the_table()
-    {
-        var path = Repository.PathOf("docs/compatibility.md");
-        var expected = File.ReadAllText(path).Split(CompatibilityPage.Marker)[0] + CompatibilityPage.Marker + CompatibilityPage.Render();
-        if (Environment.GetEnvironmentVariable("MINIMILVUS_WRITE_DOCS") == "1")
-        {
-            File.WriteAllText(path, expected);
-        }
-
-        Assert.Equal(expected, File.ReadAllText(path));
-    }
+    public void Documentation_is_generated_from_the_table() =>
+        GeneratedPage.AssertCurrent("docs/compatibility.md", CompatibilityPage.Marker, CompatibilityPage.Render());
 
     [GeneratedRegex("""(?:parameters|given)\.(?:Text|Flag|Integer|Number)\("([^"]+)"[,)]""")]
     private static partial Regex ParameterRead();
