@@ -21,4 +21,6 @@ internal abstract record Chapter(int Number, string Title, Link[] Shown)
     public abstract List<Step> Schedule(int seed);
 
     public abstract Simulation CreateWorld(RunOptions options);
+
+    public virtual Simulation Run(RunOptions options, List<Step> schedule) => CreateWorld(options).Run(schedule);
 }

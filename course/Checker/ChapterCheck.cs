@@ -85,7 +85,7 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
     private Simulation Play(List<Step> schedule, int seed, bool isTraced)
     {
         _runs++;
-        return chapter.CreateWorld(new(parts, _progress, seed == 0, isTraced)).Run(schedule);
+        return chapter.Run(new(parts, _progress, seed == 0, isTraced), schedule);
     }
 
     /// <summary>Elapsed time is not enough: on a busy machine, the thread may not have been given a processor.</summary>

@@ -71,18 +71,17 @@ internal sealed class Client(World world, ServerWatch watch)
         await server.FlushAsync();
         world.Trace.Add("client", "flush is done");
 
-        // Outside the story, a message that is left out is reported when a checkpoint passes it, which names the cause better.
-        var isDue = world.IsStory || world.Ledger.Checkpoint >= buffered;
-        if (isDue && world.Ledger.Truncated < buffered && !watch.Process.MayFail)
+        if (world.Ledger.Truncated >= buffered || watch.Process.MayFail)
         {
-            world.Fail("S3", $"The flush has finished, but the log must still keep t{buffered}. It will grow forever.");
+            return;
         }
 
-        // By now, the story of chapter 7 has only flushed records, all in a closed segment.
-        if (world.IsStory && world.Chapter.Log == LogKind.Bucket && world.Values.Any(v =>
-            v.Key.StartsWith("bucket/", StringComparison.Ordinal) && v.Value?.Contains(Message.Encode(world.Ledger.History)) == true))
+        // Outside the story, a message that is left out is reported when a checkpoint passes it, which names the cause better.
+        var explanation = $"The flush has finished, but the log must still keep t{buffered}. It will grow forever.";
+        world.Deferred ??= new("S3", explanation);
+        if (world.IsStory || world.Ledger.Checkpoint >= buffered)
         {
-            world.Fail("S3", "The segment was deleted, but its records are still in the bucket.");
+            world.Fail("S3", explanation);
         }
     }
 }

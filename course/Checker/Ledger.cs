@@ -7,6 +7,7 @@ internal sealed class Ledger(World world)
 {
     private const int Majority = 2;
     private readonly SortedDictionary<long, Entry> _entries = [];
+    private readonly Dictionary<long, (string Segment, int Index)> _places = [];
     private ServerWatch? _owner;
 
     public IEnumerable<Entry> Entries => _entries.Values;
@@ -104,7 +105,7 @@ internal sealed class Ledger(World world)
             if (state == CellState.Durable && entry.State == CellState.Lost)
             {
                 world.Fail(RuleForLoss(entry), $"{entry.Message} was {(entry.IsAcknowledged ? "acknowledged" : "served to readers")}, "
-                    + $"but {name} did not recover it{(world.IsDamaged ? " and did not report the damage" : "")}.");
+                    + $"but {name} did not recover it{(world.IsDamaged ? " and did not report damage" : "")}.");
             }
             else if (state == CellState.Lost && recovered.Contains(entry.Message))
             {
@@ -151,6 +152,21 @@ internal sealed class Ledger(World world)
         }
     }
 
+    public void Placed(IReadOnlyList<Message> group, string segment, int index)
+    {
+        foreach (var message in group)
+        {
+            _places[message.Timestamp] = (segment, index);
+        }
+    }
+
+    /// <summary>A design may encode its records or rename its log segments, so either the place or the text counts.</summary>
+    public bool Holds(Link store, Message message) =>
+        _places.TryGetValue(message.Timestamp, out var place) && (world[$"{store}/{place.Segment}"] is { } replica
+            ? replica.AsSpan().Count('\n') >= place.Index
+            : world.Values.Any(v => v.Key.StartsWith($"{store}/", StringComparison.Ordinal)
+                && v.Value?.Contains(Message.Encode([message])) == true));
+
     /// <summary>Whether a newer server has already opened the log.</summary>
     private bool IsSuperseded(ServerWatch server) => _owner?.Process.Epoch > server.Process.Epoch;
 
@@ -171,9 +187,7 @@ internal sealed class Ledger(World world)
             return;
         }
 
-        var text = Message.Encode([message]);
-        var copies = world.Values.Where(v => v.Key.StartsWith("Store", StringComparison.Ordinal) && v.Value?.Contains(text) == true)
-            .DistinctBy(v => v.Key.Split('/')[0]).Count();
+        var copies = Enumerable.Range(0, 3).Count(i => Holds(Link.Store1 + i, message));
         if (copies < Majority)
         {
             world.Fail(rule, $"{message} was {verb} while only {copies} of the three stores had it. One failure could lose it.");

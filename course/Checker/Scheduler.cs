@@ -26,14 +26,14 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
 
     public IEnumerable<Event> Pending => _events;
 
-    /// <summary>The events that no pause or slow link holds back.</summary>
-    public IEnumerable<Event> Runnable => _events.Where(e => !e.Server.IsPaused && !(e.Link is { } link && Held.Contains(link)));
+    /// <summary>The events that no pause or slow link holds back, earliest first.</summary>
+    public IEnumerable<Event> Runnable => _events.Where(IsRunnable);
 
     public void Add(int delay, SimulatedServer server, Link? link, InFlight? message, Action run)
     {
         if (progress.IsOwnThread() && !server.IsDead)
         {
-            _events.Add(new(Now + delay, server, link, message, run));
+            _events.Insert(_events.FindLastIndex(e => e.Time <= Now + delay) + 1, new(Now + delay, server, link, message, run));
         }
     }
 
@@ -53,12 +53,14 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
     /// <summary>Runs the earliest event. Returns false if there is none.</summary>
     public bool RunNext()
     {
-        if (Runnable.MinBy(e => e.Time) is not { } next)
+        var index = _events.FindIndex(IsRunnable);
+        if (index < 0)
         {
             return false;
         }
 
-        _events.RemoveAt(_events.FindIndex(e => ReferenceEquals(e, next)));
+        var next = _events[index];
+        _events.RemoveAt(index);
         Now = Math.Max(Now, next.Time);
         Run(next.Run);
         return true;
@@ -84,4 +86,6 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
 
         SetSynchronizationContext(outer);
     }
+
+    private bool IsRunnable(Event e) => !e.Server.IsPaused && !(e.Link is { } link && Held.Contains(link));
 }

@@ -8,7 +8,8 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
     private readonly List<(Message Message, Task Task)> _acknowledgments = [];
     private readonly List<Message> _published = [];
     private int _sent, _durable, _groups;
-    private long _lastTick, _appendStart;
+    private long _lastTick, _appendStart, _handedOff;
+    private Message? _applying;
 
     public SimulatedServer Process => process;
 
@@ -43,7 +44,7 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
 
     public override void Failed(Exception error)
     {
-        var (chapter, text) = (world.Chapter.Number, Errors.Describe(error));
+        var chapter = world.Chapter.Number;
         if (IsDeposed || process.MayFail || (world.IsDamaged && error is InvalidDataException))
         {
             return;
@@ -58,7 +59,7 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
             IOException => (Rules.Availability, $"{process.Name} gave up although it could have continued."),
             _ => (Rules.Exception, "Your code threw an exception."),
         };
-        world.Fail(rule, $"{explanation} {text}");
+        world.Fail(rule, $"{explanation} {Errors.Describe(error)}");
     }
 
     public override void Opened(IReadOnlyList<Message> recovered) => world.Ledger.Opened(this, recovered);
@@ -92,6 +93,8 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
         (_sent, _appendStart) = (_sent + group.Count, world.Scheduler.Now);
     }
 
+    public override void Placed(IReadOnlyList<Message> group, string segment, int index) => world.Ledger.Placed(group, segment, index);
+
     public override void Appended(IReadOnlyList<Message> group, Exception? error)
     {
         Writing = [];
@@ -106,15 +109,20 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
         Require(elapsed <= StoryAppendMsMax || !world.IsStory || world.Chapter.Number != 8, Rules.Cost,
             $"The append took {elapsed} ms. Two log stores would have answered within 10 ms.");
         _durable += group.Count;
+        world.MarkRecordEnd();
         world.Ledger.Durable(this, group);
     }
 
     public void CheckAcknowledgmentOrder()
     {
-        var rest = _acknowledgments.SkipWhile(a => a.Task.IsCompletedSuccessfully).ToList();
-        if (rest.Find(a => a.Task.IsCompletedSuccessfully).Message is { } early)
+        while (_acknowledgments is [{ Task.IsCompletedSuccessfully: true }, ..])
         {
-            world.Fail("W2", $"{early} was acknowledged, but the earlier {rest[0].Message} was not.");
+            _acknowledgments.RemoveAt(0);
+        }
+
+        if (_acknowledgments.Find(a => a.Task.IsCompletedSuccessfully).Message is { } early)
+        {
+            world.Fail("W2", $"{early} was acknowledged, but the earlier {_acknowledgments[0].Message} was not.");
         }
     }
 
@@ -137,16 +145,20 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
         world.Ledger.Published(this, message);
     }
 
-    public override void Reading(Link reader, long after) => Positions[reader] = after;
+    public override void Reading(Link reader, long after) => Positions[reader] = _handedOff = after;
 
     public override void Delivered(Link reader, Message message)
     {
         var expected = NextFor(reader);
         Require(message == expected, "T4", $"The {process.RoleOf(reader)} was given {message}, but "
             + (expected is null ? "it has already seen the whole log." : $"its next message is {expected}."));
-        Positions[reader] = message.Timestamp;
+        (Positions[reader], _applying) = (message.Timestamp, message);
         LastBuffered = reader == Link.DataTail && message.Operation != Operation.Tick ? message.Timestamp : LastBuffered;
     }
+
+    public override void Applied() => _applying = null;
+
+    public override ISegment Created(ISegment segment) => world.Chapter.Number == 5 ? new WatchedSegment(this, segment) : segment;
 
     public override void Searching(IQueryNode node, long at)
     {
@@ -172,6 +184,10 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
         var unflushed = world.Ledger.History.Count(m => m.Operation == Operation.Insert && m.Timestamp > world.Ledger.Checkpoint);
         Require(IsDeposed || node.GrowingRows <= unflushed, "Q8",
             $"After the handoff GrowingRows is {node.GrowingRows}, but the number of rows above the checkpoint is {unflushed}.");
+        _handedOff = world.Ledger.Checkpoint;
+        var live = Ledger.Rows(world.Ledger.History.Where(m => m.Timestamp > _handedOff && m.Timestamp <= Positions[Link.QueryTail])).Count;
+        Require(IsDeposed || node.GrowingRows >= live, "Q8",
+            $"After the handoff GrowingRows is {node.GrowingRows}, but the query node has {live} rows that are in no file.");
     }
 
     private async Task<Server?> StartAsync()
@@ -185,7 +201,11 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
         catch (Exception e)
         {
             world.Trace.Add(process.Name, $"fails to start: {e.Message}");
-            Failed(e);
+            if (!process.MayFailToFlush)
+            {
+                Failed(e);
+            }
+
             return null;
         }
     }
@@ -198,5 +218,27 @@ internal sealed class ServerWatch(World world, SimulatedServer process, Parts pa
         {
             world.Fail(rule, explanation);
         }
+    }
+
+    /// <summary>A segment that takes an insert straight from the log is the growing segment, whatever GrowingRows reports.</summary>
+    private sealed class WatchedSegment(ServerWatch watch, ISegment segment) : ISegment
+    {
+        private Message? _oldest;
+
+        public void Apply(Message message)
+        {
+            if (message.Operation == Operation.Insert)
+            {
+                _oldest ??= message;
+                if (message == watch._applying && _oldest.Timestamp <= watch._handedOff)
+                {
+                    watch.Require(false, "Q8", $"{_oldest} has been handed off, but it is in the growing segment, which takes {message}.");
+                }
+            }
+
+            segment.Apply(message);
+        }
+
+        public IReadOnlyList<Hit> Search(Vector2 query, int limit, long at) => segment.Search(query, limit, at);
     }
 }

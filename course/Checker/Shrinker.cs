@@ -16,7 +16,7 @@ internal static class Shrinker
         return fails(renamed) ? renamed : schedule;
     }
 
-    /// <summary>Each candidate has fewer or smaller steps, or fewer that are cut short, so shrinking ends.</summary>
+    /// <summary>Each candidate has fewer or smaller steps, or fewer that are cut short or jittered, so shrinking ends.</summary>
     private static IEnumerable<List<Step>> Simpler(List<Step> steps)
     {
         for (var length = steps.Count; length > 0; length /= 2)
@@ -32,6 +32,16 @@ internal static class Shrinker
             if (steps[i].Events != Step.UntilQuiet)
             {
                 yield return [.. steps[..i], steps[i] with { Events = Step.UntilQuiet }, .. steps[(i + 1)..]];
+            }
+
+            if (steps[i].Jitter != 0)
+            {
+                yield return [.. steps[..i], steps[i] with { Jitter = 0 }, .. steps[(i + 1)..]];
+            }
+
+            if (steps[i] is { Act: Act.Wait, Variant: > 0 })
+            {
+                yield return [.. steps[..i], steps[i] with { Variant = 0 }, .. steps[(i + 1)..]];
             }
         }
 

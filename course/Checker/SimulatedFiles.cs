@@ -5,6 +5,12 @@ internal sealed class SimulatedFiles : IFileSystem
 {
     private Dictionary<string, Content> _visible = [];
     private Dictionary<string, Content> _durable = [];
+    private bool _isAppendFailing;
+
+    public int Bytes => _visible.Values.Sum(content => content.Cached.Length);
+
+    /// <summary>The last file that was truncated to the length that it already had.</summary>
+    public string? TruncatedIntact { get; private set; }
 
     public byte[]? Read(string file) => _visible.GetValueOrDefault(file)?.Cached.ToArray();
 
@@ -14,14 +20,23 @@ internal sealed class SimulatedFiles : IFileSystem
     public void Append(string file, byte[] bytes)
     {
         _visible.TryAdd(file, new());
-        _visible[file].Cached = [.. _visible[file].Cached, .. bytes];
+        _visible[file].Cached = [.. _visible[file].Cached, .. _isAppendFailing ? bytes[..(bytes.Length / 2)] : bytes];
+    }
+
+    public void AppendHalf(Action append)
+    {
+        _isAppendFailing = true;
+        append();
+        _isAppendFailing = false;
     }
 
     public void Truncate(string file, int length)
     {
         var content = _visible.GetValueOrDefault(file) ?? throw new FileNotFoundException($"{file} does not exist");
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, content.Cached.Length);
+        TruncatedIntact = length == content.Cached.Length ? file : TruncatedIntact;
         content.Cached = content.Cached[..length];
+        content.RecordEnds.RemoveAll(end => end > length);
     }
 
     public void Delete(string file) => _visible.Remove(file);
@@ -31,8 +46,6 @@ internal sealed class SimulatedFiles : IFileSystem
         if (_visible.TryGetValue(file, out var content))
         {
             content.Durable = content.Cached;
-            content.SyncedLengths.RemoveAll(length => length >= content.Durable.Length);
-            content.SyncedLengths.Add(content.Durable.Length);
         }
     }
 
@@ -57,7 +70,15 @@ internal sealed class SimulatedFiles : IFileSystem
             var unsynced = cached.AsSpan().StartsWith(durable) ? cached.Length - durable.Length : 0;
 
             // Losing exactly the last byte is the hardest tear to notice, so it is frequent.
-            var (cut, hole) = (variant % 3 == 0 ? 1 : 1 + (variant / 8 % Math.Max(1, unsynced)), unsynced / 3);
+            var cut = variant % 3 == 0 ? 1 : 1 + (variant / 8 % Math.Max(1, unsynced));
+            var third = unsynced / 3;
+            var (hole, kept) = (variant / 8 % 5) switch
+            {
+                2 => (third, 0),
+                3 => (unsynced - third, third),
+                4 => (unsynced, 0),
+                _ => (third, third),
+            };
             (content.Durable, var loss) = (variant % 4) switch
             {
                 _ when variant % 8 < 4 && !_durable.ContainsKey(name) => ([], $"the file {name}, whose name was not synced"),
@@ -65,7 +86,7 @@ internal sealed class SimulatedFiles : IFileSystem
                 0 => (durable, $"the {unsynced} unsynced bytes of {name}"),
                 1 => (cached, null),
                 2 => (cached[..^cut], $"the last {cut} of the {unsynced} unsynced bytes of {name}"),
-                _ => ([.. cached[..^(2 * hole)], .. new byte[hole], .. cached[^hole..]], $"{hole} bytes amid the unsynced end of {name}"),
+                _ => ([.. cached[..^(hole + kept)], .. new byte[hole], .. cached[^kept..]], $"{hole} bytes in the unsynced end of {name}"),
             };
             content.Cached = content.Durable;
             lost.AddRange(loss is null ? [] : [loss]);
@@ -77,18 +98,40 @@ internal sealed class SimulatedFiles : IFileSystem
         return lost.Count == 0 ? "nothing" : string.Join(" and ", lost);
     }
 
-    /// <summary>Changes a byte that two later syncs have followed, so it cannot be part of a torn tail. Null if there is none.</summary>
+    /// <summary>An append of a record has completed, with however many writes and syncs.</summary>
+    public void MarkRecordEnd()
+    {
+        foreach (var content in _visible.Values.Where(content => content.Durable.Length > content.RecordEnds.LastOrDefault()))
+        {
+            content.RecordEnds.Add(content.Durable.Length);
+        }
+    }
+
+    /// <summary>Changes bytes that a whole record follows, so they cannot be part of a torn tail. Null if there are none.</summary>
     public string? Damage(int variant)
     {
-        if (_visible.FirstOrDefault(file => file.Value.SyncedLengths is [.., > 0, _, _]) is not ({ } name, var content))
+        if (_visible.FirstOrDefault(file => file.Value.RecordEnds.Count > 1) is not ({ } name, var content))
         {
             return null;
         }
 
-        var offset = variant % content.SyncedLengths[^3];
+        // The bytes that delimit a record are few, but damage there is the hardest to notice.
+        var random = new Random(variant);
+        int[] bounds = [0, .. content.RecordEnds[..^1]];
+        int[] offsets = (variant % 4) switch
+        {
+            0 => [random.Next(bounds[^1])],
+            1 => [bounds[^1] - 1],
+            2 => [bounds[random.Next(bounds.Length - 1)]],
+            _ => [.. bounds.Zip(bounds.Skip(1), random.Next)],
+        };
         content.Cached = content.Durable = [.. content.Durable];
-        content.Durable[offset] ^= 1;
-        return $"byte {offset} of {name}";
+        foreach (var offset in offsets)
+        {
+            content.Durable[offset] ^= (byte)(1 << random.Next(8));
+        }
+
+        return $"{(offsets.Length == 1 ? "byte" : "each of the bytes")} {string.Join(", ", offsets)} of {name}";
     }
 
     private sealed class Content
@@ -97,6 +140,6 @@ internal sealed class SimulatedFiles : IFileSystem
 
         public byte[] Durable { get; set; } = [];
 
-        public List<int> SyncedLengths { get; } = [];
+        public List<int> RecordEnds { get; } = [];
     }
 }

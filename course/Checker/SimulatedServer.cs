@@ -5,8 +5,11 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>One server process and its connections. A call is two events, request and reply, so a fault can strike between them.</summary>
 internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFiles files) : IMachine
 {
+    /// <summary>A request to the bucket may fail for good only after this many timeouts.</summary>
+    public const int BucketAttempts = 5;
     private const int TimeoutMs = 200;
-    private readonly HashSet<Link> _failedLinks = [];
+    private readonly Dictionary<Link, long> _lastArrivals = [];
+    private readonly List<Link> _failedLinks = [];
 
     public long Epoch => epoch;
 
@@ -17,13 +20,16 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
     public bool IsDead { get; set; }
 
     /// <summary>Whether it has met a fault that no design could mask.</summary>
-    public bool MayFail => _failedLinks.Contains(Link.Disk) || _failedLinks.Count(link => link is >= Link.Store1 and <= Link.Store3) > 1;
+    public bool MayFail => _failedLinks.Contains(Link.Disk) || _failedLinks.Distinct().Count(IsStore) > 1
+        || _failedLinks.Count(link => link == Link.Bucket) >= BucketAttempts;
 
-    public bool MayFailToFlush => _failedLinks.Contains(Link.DataFiles);
+    public bool MayFailToFlush => _failedLinks.Contains(Link.DataFiles) || _failedLinks.Contains(Link.QueryFiles);
 
     public IFileSystem Files => files;
 
     public IValues Values => world;
+
+    public static bool IsStore(Link link) => link is >= Link.Store1 and <= Link.Store3;
 
     public static string ServiceOf(Link link) => link switch
     {
@@ -48,7 +54,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
     public Task DelayAsync(int milliseconds)
     {
         var timer = new TaskCompletionSource();
-        world.Scheduler.Add(Math.Max(0, milliseconds), this, null, null, timer.SetResult);
+        world.Scheduler.Add(Math.Max(0, milliseconds), this, null, null, InlineWhenEach.Before(timer.Task, timer.SetResult));
         return timer.Task;
     }
 
@@ -62,22 +68,33 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
             >= Link.Store1 and <= Link.Store3 => 2 + (link - Link.Store1),
             _ => 1,
         };
-        world.Scheduler.Add(world.Latency(oneWayMs), this, link, new(role, service, request), Arrive);
+        world.Scheduler.Add(TravelTime(link, oneWayMs), this, link, new(role, service, request), Arrive);
         effect = world.Watch(this, link, request, effect);
         return call.Task;
 
         void Arrive()
         {
             var isSync = request.StartsWith("syncs", StringComparison.Ordinal);
-            var loss = link != Link.Disk || isSync ? world.TakeLoss(link) : null;
-            if (link == Link.Disk && loss is not null)
+            var loss = world.TakeLoss(link, link != Link.Disk || isSync);
+            if (loss == Act.FailDisk)
+            {
+                var isAppend = request.StartsWith("appends", StringComparison.Ordinal);
+                if (isAppend)
+                {
+                    files.AppendHalf(() => effect());
+                }
+
+                Fail(isAppend ? "I/O error after half of the bytes" : "I/O error");
+            }
+            else if (link == Link.Disk && loss is not null)
             {
                 files.DropUnsynced();
                 Fail("the sync fails, and the unsynced bytes are dropped");
             }
             else if (world.StoppedStores.Contains(link) || loss == Act.LoseRequest)
             {
-                Fail(loss is null ? "the store is down" : "the request is lost", new(role, service, request, Delivery.Lost));
+                var how = loss is not null ? "the request is lost" : IsStore(link) ? "the store is down" : "no connection";
+                Fail(how, new(role, service, request, Delivery.Lost));
             }
             else
             {
@@ -117,6 +134,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
 
         void Reply(int delay, string? text, Action complete, bool isFault, InFlight? lost = null)
         {
+            complete = InlineWhenEach.Before(call.Task, complete);
             world.Scheduler.Add(delay, this, link, lost ?? new(service, role, isFault ? "error" : text ?? "done"), complete);
             if (isFault || world.Chapter.Shown.Contains(link))
             {
@@ -124,5 +142,13 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
                 world.Trace.Add(role, text is null ? request : $"{request}: {text}", isFault, arrived);
             }
         }
+    }
+
+    /// <summary>A log store receives one server's requests in order. On the other links, a request can overtake an earlier one.</summary>
+    private int TravelTime(Link link, int usualMs)
+    {
+        var now = world.Scheduler.Now;
+        _lastArrivals[link] = Math.Max(now + world.Latency(usualMs), IsStore(link) ? _lastArrivals.GetValueOrDefault(link) : 0);
+        return (int)(_lastArrivals[link] - now);
     }
 }

@@ -16,9 +16,10 @@ internal abstract class Simulation : IValues
     private const int TimerWaitMs = 100, StepMs = 3_000, HangMs = 30_000;
     private const int WaitEventsMin = 40;
     private readonly Dictionary<string, string?> _values = [];
-    private readonly List<(Link Link, Act Act)> _losses = [];
+    private readonly List<Step> _losses = [];
     private readonly RunOptions _options;
     private uint _jitter;
+    private bool _hasWaited;
 
     protected Simulation(Chapter chapter, RunOptions options)
     {
@@ -67,27 +68,40 @@ internal abstract class Simulation : IValues
     /// <summary>Records the first broken rule. It does not throw, because the learner's code might catch the exception.</summary>
     public void Fail(string rule, string explanation) => Failure ??= new(rule, explanation);
 
-    public Act? TakeLoss(Link link)
+    /// <param name="isLosable">False for a disk call other than a sync, which only <see cref="Act.FailDisk"/> affects.</param>
+    public Act? TakeLoss(Link link, bool isLosable = true)
     {
-        var index = _losses.FindIndex(loss => loss.Link == link);
-        var loss = index < 0 ? (Act?)null : _losses[index].Act;
-        _losses.RemoveRange(Math.Max(0, index), index < 0 ? 0 : 1);
-        return loss;
+        var index = _losses.FindIndex(loss => loss.Link == link && (isLosable || loss.Act == Act.FailDisk));
+        if (index < 0)
+        {
+            return null;
+        }
+
+        var next = _losses[index];
+        if (next.After > 0)
+        {
+            _losses[index] = next with { After = next.After - 1 };
+            return null;
+        }
+
+        _losses.RemoveAt(index);
+        return next.Act;
     }
 
-    /// <summary>How long a message takes. With jitter, one in four takes up to nine times as long as usual.</summary>
+    /// <summary>How long a message takes. With jitter, every second one takes up to nine times as long as usual.</summary>
     public int Latency(int usualMs)
     {
         _jitter ^= _jitter << 13;
         _jitter ^= _jitter >> 17;
         _jitter ^= _jitter << 5;
-        return _jitter % 4 == 1 ? usualMs * (2 + (int)(_jitter / 4 % 8)) : usualMs;
+        return _jitter % 2 == 1 ? usualMs * (2 + (int)(_jitter / 4 % 8)) : usualMs;
     }
 
     public Simulation Run(IEnumerable<Step> schedule)
     {
-        Start();
-        foreach (var step in schedule)
+        var steps = schedule.ToList();
+        Start(isInterrupted: steps is [{ Act: Act.FirstStart }, ..]);
+        foreach (var step in steps)
         {
             Play(step);
         }
@@ -96,10 +110,15 @@ internal abstract class Simulation : IValues
         return this;
     }
 
-    public void Start()
+    public void Start(bool isInterrupted = false)
     {
         _options.Progress.LastException = null;
         Scheduler.Run(Boot);
+        if (isInterrupted)
+        {
+            return;
+        }
+
         Settle();
         if (Failure is null && Chapter.Number > 1)
         {
@@ -114,7 +133,7 @@ internal abstract class Simulation : IValues
             return;
         }
 
-        _jitter = (uint)step.Jitter;
+        SeedJitter(step.Jitter);
         Scheduler.Run(() => Perform(step));
         if (step.Act == Act.Wait)
         {
@@ -127,19 +146,9 @@ internal abstract class Simulation : IValues
     }
 
     /// <summary>Heals every fault and plays the final check.</summary>
-    public void End()
+    public virtual void End()
     {
-        _losses.Clear();
-        Step[] healing =
-        [
-            .. Scheduler.Held.Select(link => new Step(Act.Release, link)), .. StoppedStores.Select(link => new Step(Act.StartStore, link)),
-            new(Act.Resume),
-        ];
-        foreach (var step in healing)
-        {
-            Play(step with { Events = 0 });
-        }
-
+        Heal();
         Settle();
         Trace.Add("checker", "the schedule is over; the final check begins");
         foreach (var step in Ending)
@@ -178,12 +187,28 @@ internal abstract class Simulation : IValues
             case Act.StartStore when StoppedStores.Remove(link):
                 Trace.Fault($"{SimulatedServer.ServiceOf(link)} {(step.Act == Act.StopStore ? "goes down" : "comes back")}");
                 break;
-            case Act.LoseRequest or Act.LoseReply:
-                _losses.Add((link, step.Act));
+            case Act.LoseRequest or Act.LoseReply or Act.FailDisk:
+                _losses.Add(step);
                 break;
             case Act.Wait:
                 Trace.Fault("time passes until every timer has expired");
                 break;
+        }
+    }
+
+    protected void SeedJitter(int seed) => _jitter = (uint)seed;
+
+    protected void Heal()
+    {
+        _losses.Clear();
+        Step[] healing =
+        [
+            .. Scheduler.Held.Select(link => new Step(Act.Release, link)), .. StoppedStores.Select(link => new Step(Act.StartStore, link)),
+            new(Act.Resume),
+        ];
+        foreach (var step in healing)
+        {
+            Play(step with { Events = 0 });
         }
     }
 
@@ -193,7 +218,15 @@ internal abstract class Simulation : IValues
         var start = Scheduler.Now;
         RunWhile(() => Scheduler.Now < start + HangMs
             && (Unfinished is not null || (Scheduler.Now < start + StepMs && Scheduler.Runnable.Any(e => e.Message is not null))));
-        if (Unfinished is { } hang)
+        if (_hasWaited && Unfinished is not null)
+        {
+            // A backoff may have grown very long during the wait.
+            _hasWaited = false;
+            Scheduler.ExpireTimers();
+            Settle();
+            _hasWaited = true;
+        }
+        else if (Unfinished is { } hang)
         {
             var cause = _options.Progress.LastException is { } error && Errors.ReachedLearner(error)
                 ? $" The last exception was: {Errors.Describe(error)}"
@@ -205,6 +238,7 @@ internal abstract class Simulation : IValues
     /// <summary>Runs some events, however far apart, and then jumps to the last timer. Stalled and paused work stays where it is.</summary>
     private void Outlast(int events)
     {
+        _hasWaited = true;
         var left = Math.Max(WaitEventsMin, events);
         RunWhile(() => left-- > 0);
         Scheduler.ExpireTimers();
@@ -212,7 +246,7 @@ internal abstract class Simulation : IValues
         RunWhile(() => Scheduler.Runnable.Any(e => e.Time <= now));
     }
 
-    private void RunWhile(Func<bool> condition)
+    protected void RunWhile(Func<bool> condition)
     {
         while (Failure is null && !Scheduler.IsExhausted && condition() && Scheduler.RunNext())
         {

@@ -12,7 +12,7 @@ internal enum Act
     PowerCut,
     Kill,
 
-    /// <summary>Changes a byte that has long been durable, and restarts the server.</summary>
+    /// <summary>Changes bytes of the records before the last one, and restarts the server.</summary>
     Damage,
     Pause,
     Resume,
@@ -28,6 +28,15 @@ internal enum Act
 
     /// <summary>Lets every timer expire while stalls and pauses continue. The variant is a number of events to run first.</summary>
     Wait,
+
+    /// <summary>Fails a disk call of any kind. An append leaves half of its bytes behind.</summary>
+    FailDisk,
+
+    /// <summary>As the first step, lets the next one interrupt the very first start.</summary>
+    FirstStart,
+
+    /// <summary>The only step of a <see cref="Checking.Drill"/>. The variant is its seed.</summary>
+    Drill,
 }
 
 /// <summary>One step of a schedule: a request or a fault, and how far the system then runs before the next step.</summary>
@@ -45,4 +54,7 @@ internal sealed record Step(Act Act, Link Link = default, string Key = "", int E
 
     /// <summary>In chapters 9 and 10, the vector of the first of them. By default the variant chooses it.</summary>
     public Vector2? Point { get; init; }
+
+    /// <summary>For a loss, the number of requests that get through before it.</summary>
+    public int After { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using MiniMilvus.Course.Replays;
 
 namespace MiniMilvus.Course.Checking;
@@ -6,6 +7,7 @@ namespace MiniMilvus.Course.Checking;
 internal class World(LogChapter chapter, RunOptions options) : Simulation(chapter, options)
 {
     private SimulatedFiles _files = new();
+    private (string? Json, long Epoch) _metadata;
 
     public override LogChapter Chapter => (LogChapter)base.Chapter;
 
@@ -16,9 +18,10 @@ internal class World(LogChapter chapter, RunOptions options) : Simulation(chapte
     /// <summary>Oldest first.</summary>
     public List<ServerWatch> Servers { get; } = [];
 
-    public bool IsDamaged { get; private set; }
+    /// <summary>Reported after the final check, unless a failure that names the cause better comes first.</summary>
+    public Failure? Deferred { get; set; }
 
-    public override bool IsOver => base.IsOver || IsDamaged;
+    public bool IsDamaged { get; private set; }
 
     protected ServerWatch Newest => Servers[^1];
 
@@ -34,11 +37,40 @@ internal class World(LogChapter chapter, RunOptions options) : Simulation(chapte
     public override Func<T> Watch<T>(SimulatedServer server, Link link, string request, Func<T> effect) =>
         Trace.IsEnabled ? Origins.Watch(server, link, request, effect) : effect;
 
+    public void MarkRecordEnd() => _files.MarkRecordEnd();
+
+    public override void End()
+    {
+        base.End();
+        if (Deferred is { } failure)
+        {
+            Fail(failure.Rule, failure.Explanation);
+        }
+    }
+
     protected override void Boot() => StartServer();
 
     protected override string RoleOf(Link link) => Newest.Process.RoleOf(link);
 
-    protected override void AfterEvent() => Newest.CheckAcknowledgmentOrder();
+    protected override void AfterEvent()
+    {
+        Newest.CheckAcknowledgmentOrder();
+        if (Chapter.Number == 1 && _files.TruncatedIntact == FileLog.Name && !Newest.Started.IsCompleted)
+        {
+            Fail("W16", "Recovery truncated a file that has no torn tail. That would cut off whatever another server has just appended.");
+        }
+
+        if (Chapter.Number == 6 && this["metadata/log"] is { } json && json != _metadata.Json)
+        {
+            var epoch = JsonSerializer.Deserialize<LogState>(json)!.Epoch;
+            if (epoch < _metadata.Epoch)
+            {
+                Fail("W9", $"The epoch in the metadata went back from {_metadata.Epoch} to {epoch}.");
+            }
+
+            _metadata = (json, epoch);
+        }
+    }
 
     protected override void Perform(Step step)
     {

@@ -16,7 +16,7 @@ public interface IRecordFile
 {
     /// <summary>
     /// Called first. Returns the records in order, after making them durable. Removes a torn tail, but never truncates an intact file.
-    /// Throws <see cref="InvalidDataException"/> if a record before the tail is damaged.
+    /// Throws <see cref="InvalidDataException"/> and changes nothing if any byte before the last record is damaged.
     /// </summary>
     Task<IReadOnlyList<string>> RecoverAsync();
 
@@ -29,7 +29,7 @@ public interface IRecordFile
 [Chapter(2)]
 public interface IGroupCommit
 {
-    /// <summary>Completes when this message and all earlier ones are durable. A failure also fails all later calls.</summary>
+    /// <summary>Completes when this message and all earlier ones are durable. Any exception also fails all later calls.</summary>
     Task AppendAsync(Message message);
 }
 
@@ -147,7 +147,7 @@ public interface ISegmentStore
 [Chapter(6)]
 public interface IDiskSegments : ISegmentStore;
 
-/// <summary>Segments in object storage. A request that times out must be tried again; five attempts are enough.</summary>
+/// <summary>Segments in object storage. A request that times out gets at least five attempts; then the call may throw.</summary>
 /// <remarks><see cref="Bucket"/>; for the starter, <see cref="IDiskSegments"/>.</remarks>
 [Chapter(7)]
 public interface IObjectSegments : ISegmentStore;

@@ -8,7 +8,7 @@ namespace MiniMilvus.Course;
 /// <param name="Files">Oldest first.</param>
 public sealed record CatalogState(long Epoch, long Checkpoint, ImmutableList<string> Files);
 
-/// <summary>The list of segment files, in the metadata store.</summary>
+/// <summary>The list of segment files, in the metadata store. Calls are atomic, durable and reliable.</summary>
 public sealed class Catalog
 {
     private readonly IMachine _machine;
@@ -46,7 +46,7 @@ public sealed class Catalog
         Stored is var state && state.Epoch <= _epoch ? state : throw new FencedException("a newer server owns it");
 }
 
-/// <summary>Files of messages in object storage. After an <see cref="IOException"/>, a file may or may not be stored.</summary>
+/// <summary>Files of messages in object storage. Any call may throw <see cref="IOException"/>, even if it was carried out.</summary>
 public sealed class SegmentFiles
 {
     private readonly IMachine _machine;

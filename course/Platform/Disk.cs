@@ -2,7 +2,8 @@ namespace MiniMilvus.Course;
 
 /// <summary>
 /// One directory on a disk. As with a real file system, a change is visible at once but durable only after a sync. A power cut may keep
-/// none, all or any part of what was not synced. Any call may throw <see cref="IOException"/>.
+/// none, all or any part of what was not synced. Any call may throw <see cref="IOException"/>. Calls that are in progress at the same
+/// time may be carried out in any order.
 /// </summary>
 public sealed class Disk
 {

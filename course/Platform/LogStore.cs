@@ -3,6 +3,7 @@ namespace MiniMilvus.Course;
 /// <summary>
 /// One of three machines that each hold a replica of the log's segments. Each call is atomic, durable and takes a few milliseconds. A store
 /// that is down times out after 200 ms with an <see cref="IOException"/>, and keeps its data. Stores never talk to each other.
+/// A store receives the requests of one server in the order in which they were sent.
 /// </summary>
 public sealed class LogStore
 {

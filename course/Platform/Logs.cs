@@ -20,6 +20,8 @@ internal interface ILog : IAppender
 
 internal sealed class FileLog(IRecordFile file) : ILog
 {
+    public const string Name = "log";
+
     public async Task<IReadOnlyList<Message>> OpenAsync() => [.. (await file.RecoverAsync()).SelectMany(Message.Decode)];
 
     public Task AppendAsync(IReadOnlyList<Message> group) => file.AppendAsync(Message.Encode(group));
@@ -31,7 +33,7 @@ internal sealed class FileLog(IRecordFile file) : ILog
 /// A log made of segments, so that its beginning can be deleted. Each owner starts a new segment and never appends to an older owner's.
 /// Every change of the metadata is a compare-and-set, which fails once a newer owner has written there.
 /// </summary>
-internal sealed class SegmentedLog(long epoch, ITakeover takeover, ISegmentStore store, LogMetadata metadata) : ILog
+internal sealed class SegmentedLog(long epoch, ITakeover takeover, ISegmentStore store, LogMetadata metadata, Observer observer) : ILog
 {
     private const int RecordsPerSegment = 4;
     private readonly Dictionary<string, long> _lastTimestamps = [];
@@ -63,6 +65,7 @@ internal sealed class SegmentedLog(long epoch, ITakeover takeover, ISegmentStore
         }
 
         _lastTimestamps[_state.Open!] = group[^1].Timestamp;
+        observer.Placed(group, _state.Open!, _length);
         await store.AppendAsync(_state.Open!, _length++, Message.Encode(group));
     }
 

@@ -14,6 +14,8 @@ internal abstract class Observer
 
     public virtual void Appending(IReadOnlyList<Message> group) { }
 
+    public virtual void Placed(IReadOnlyList<Message> group, string segment, int index) { }
+
     public virtual void Appended(IReadOnlyList<Message> group, Exception? error) { }
 
     public virtual void Ticking(long timestamp) { }
@@ -23,6 +25,11 @@ internal abstract class Observer
     public virtual void Reading(Link reader, long after) { }
 
     public virtual void Delivered(Link reader, Message message) { }
+
+    public virtual void Applied() { }
+
+    /// <summary>Returns what the query node gets in place of this new segment.</summary>
+    public virtual ISegment Created(ISegment segment) => segment;
 
     public virtual void Searching(IQueryNode node, long at) { }
 

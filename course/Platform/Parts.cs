@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 
 namespace MiniMilvus.Course;
@@ -13,6 +14,7 @@ internal sealed class Parts(IReadOnlyList<Type> learner, Func<int, bool> isLearn
 #else
     public static readonly IReadOnlyList<Type> Solution = In("MiniMilvus.Course.Solution");
 #endif
+    private readonly ConcurrentDictionary<Type, ConstructorInfo> _constructors = [];
 
     public IReadOnlyList<Type> Learner => learner;
 
@@ -22,18 +24,18 @@ internal sealed class Parts(IReadOnlyList<Type> learner, Func<int, bool> isLearn
     /// <param name="offered">What the constructor may ask for.</param>
     public T Create<T>(params object[] offered)
     {
-        var types = (isLearners(ChapterOf(typeof(T))!.Value) ? learner : Solution)
-            .Where(type => type.IsAssignableTo(typeof(T)) && !type.IsAbstract).ToList();
-        if (types is not [var found] || found.GetConstructors() is not [var constructor])
-        {
-            throw new InvalidOperationException($"expected one class with one public constructor that implements {typeof(T).Name}");
-        }
-
+        var constructor = _constructors.GetOrAdd(typeof(T), Find);
         var arguments = constructor.GetParameters().Select(parameter => offered.FirstOrDefault(parameter.ParameterType.IsInstanceOfType)
             ?? throw new InvalidOperationException(
-                $"{found.Name} asks for a {parameter.ParameterType.Name}, which is not available to it; see Contracts/Chapters.cs"));
+                $"{constructor.DeclaringType!.Name} asks for a {parameter.ParameterType.Name}, which is not available to it; see Contracts"));
         return (T)constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, [.. arguments], null);
     }
+
+    private ConstructorInfo Find(Type contract) =>
+        (isLearners(ChapterOf(contract)!.Value) ? learner : Solution).Where(t => t.IsAssignableTo(contract) && !t.IsAbstract).ToList()
+            is [var found] && found.GetConstructors() is [var constructor]
+            ? constructor
+            : throw new InvalidOperationException($"expected one class with one public constructor that implements {contract.Name}");
 
     private static int? ChapterOf(Type contract) => contract.GetCustomAttribute<ChapterAttribute>()?.Number;
 

@@ -36,7 +36,8 @@ internal sealed class Server : IAppender, IGroupCommit
         _safeTime = Create<ISafeTime>();
         _proxy = Create<IProxy>(_safeTime, new SendSignal(SendSignal), new SearchAt(SearchAt));
         _queryNode = Create<IQueryNode>(
-            new SegmentFiles(machine, Link.QueryFiles), new Catalog(machine, Link.QueryCatalog, epoch, observer), () => Create<ISegment>());
+            new SegmentFiles(machine, Link.QueryFiles), new Catalog(machine, Link.QueryCatalog, epoch, observer),
+            () => observer.Created(Create<ISegment>()));
         _dataNode = Create<IDataNode>(new SegmentFiles(machine, Link.DataFiles), _catalog, new TruncateLog(TruncateAsync));
     }
 
@@ -92,22 +93,25 @@ internal sealed class Server : IAppender, IGroupCommit
         _buffer.Publish(group);
     }
 
+    public static ISegmentStore CreateStore(IMachine machine, Parts parts, LogKind kind) => kind switch
+    {
+        LogKind.Disk => parts.Create<IDiskSegments>(
+            new Disk(machine), (string name) => parts.Create<IRecordFile>(new Disk(machine), name, machine), machine),
+        LogKind.Bucket => parts.Create<IObjectSegments>(new Bucket(machine), CreateStore(machine, parts, LogKind.Disk), machine),
+        _ => parts.Create<IQuorumSegments>(
+            new LogStore[] { new(machine, Link.Store1), new(machine, Link.Store2), new(machine, Link.Store3) },
+            CreateStore(machine, parts, LogKind.Bucket), machine),
+    };
+
     private ILog CreateLog(LogKind kind, long epoch)
     {
-        var (disk, metadata) = (new Disk(_machine), new LogMetadata(_machine));
-        Func<string, IRecordFile> file = name => Create<IRecordFile>(disk, name);
-        return kind == LogKind.File ? new FileLog(file("log")) : Segmented(StoreOf(kind));
-
-        ILog Segmented(ISegmentStore store) => new SegmentedLog(epoch, Create<ITakeover>(metadata, store), store, metadata);
-
-        ISegmentStore StoreOf(LogKind of) => of switch
+        if (kind == LogKind.File)
         {
-            LogKind.Disk => Create<IDiskSegments>(disk, file),
-            LogKind.Bucket => Create<IObjectSegments>(new Bucket(_machine), StoreOf(LogKind.Disk)),
-            _ => Create<IQuorumSegments>(
-                new LogStore[] { new(_machine, Link.Store1), new(_machine, Link.Store2), new(_machine, Link.Store3) },
-                StoreOf(LogKind.Bucket)),
-        };
+            return new FileLog(Create<IRecordFile>(new Disk(_machine), FileLog.Name));
+        }
+
+        var (store, metadata) = (CreateStore(_machine, _parts, kind), new LogMetadata(_machine));
+        return new SegmentedLog(epoch, Create<ITakeover>(metadata, store), store, metadata, _observer);
     }
 
     private void Follow(Tail tail, Link link, long after, Action<Message> apply, Action<long> reached)
@@ -121,6 +125,7 @@ internal sealed class Server : IAppender, IGroupCommit
                 apply(message);
             }
 
+            _observer.Applied();
             reached(message.Timestamp);
         }));
     }

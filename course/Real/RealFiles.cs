@@ -45,7 +45,7 @@ internal sealed class RealFiles(string folder) : IFileSystem, IValues
         if (File.Exists(PathOf(file)))
         {
             using var handle = File.OpenHandle(PathOf(file), FileMode.Open, FileAccess.Write);
-            RandomAccess.FlushToDisk(handle);
+            Flush(handle, PathOf(file));
         }
     }
 
@@ -58,7 +58,22 @@ internal sealed class RealFiles(string folder) : IFileSystem, IValues
             using var handle = descriptor >= 0
                 ? new SafeFileHandle(descriptor, ownsHandle: true)
                 : throw new IOException($"cannot open {folder}: {Marshal.GetLastPInvokeErrorMessage()}");
-            RandomAccess.FlushToDisk(handle);
+            Flush(handle, folder);
+        }
+    }
+
+    /// <summary>RandomAccess.FlushToDisk is not used, because it ignores errors such as EIO.</summary>
+    private static void Flush(SafeFileHandle handle, string path)
+    {
+        // On macOS, fsync leaves the data in the drive's cache.
+        const int Interrupted = 4, FullSync = 51;
+        while (OperatingSystem.IsWindows() ? !FlushFileBuffers(handle)
+            : (OperatingSystem.IsMacOS() ? Control(handle, FullSync) : FSync(handle)) != 0)
+        {
+            if (OperatingSystem.IsWindows() || Marshal.GetLastPInvokeError() != Interrupted)
+            {
+                throw new IOException($"cannot sync {path}: {Marshal.GetLastPInvokeErrorMessage()}");
+            }
         }
     }
 
@@ -68,4 +83,13 @@ internal sealed class RealFiles(string folder) : IFileSystem, IValues
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     private static extern int Open(byte[] path, int flags);
+
+    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    private static extern int FSync(SafeFileHandle file);
+
+    [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static extern int Control(SafeFileHandle file, int command);
+
+    [DllImport("kernel32", SetLastError = true)]
+    private static extern bool FlushFileBuffers(SafeFileHandle file);
 }

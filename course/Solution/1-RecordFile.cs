@@ -19,6 +19,12 @@ internal sealed class RecordFile(Disk disk, string name) : IRecordFile
             throw new InvalidDataException($"{name}: record {intact.Count} is damaged");
         }
 
+        // A damaged newline joins two records into one bad line. If that line is the last, it only looks like a torn tail.
+        if (lines.Skip(intact.Count).Any(EndsWithRecord))
+        {
+            throw new InvalidDataException($"{name}: the end of a record is damaged");
+        }
+
         var length = intact.Sum(line => line.Length + 1);
         if (bytes.Length == 0)
         {
@@ -44,4 +50,7 @@ internal sealed class RecordFile(Disk disk, string name) : IRecordFile
     }
 
     private static bool IsIntact(string line) => line.Length >= 9 && line[..9] == $"{Checksum.Of(line[9..])} ";
+
+    private static bool EndsWithRecord(string line) =>
+        Enumerable.Range(1, line.Length).Any(start => line.AsSpan(start).IndexOf(' ') == 8 && IsIntact(line[start..]));
 }

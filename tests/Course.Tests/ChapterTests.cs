@@ -92,7 +92,7 @@ public sealed class ChapterTests : IDisposable
     [Fact]
     public void Static_state_that_would_survive_a_crash_is_rejected() => Assert.Contains(
         "static field s_count",
-        Learner.Check(1, Learner.Compile(Learner.Edit(1, "private static bool", "static int s_count; static bool"))).Failure?.Explanation);
+        Learner.Check(1, Learner.Compile(Learner.Edit(1, "bool IsIntact", "int s_count; static bool IsIntact"))).Failure?.Explanation);
 
     [Fact]
     public void Exception_that_nobody_awaits_is_named_as_the_cause_of_the_hang() => Assert.Contains(

@@ -1,0 +1,24 @@
+using MiniMilvus.Course.Checking;
+
+namespace MiniMilvus.Course.Tests;
+
+internal static class Runs
+{
+    public static string TestFolder { get; } = Path.Combine(Learner.CourseFolder, "..", "tests", "Course.Tests");
+
+    /// <summary>Plays seeds one by one as they are enumerated, without the watchdog, shrinking or tracing.</summary>
+    public static IEnumerable<(int Seed, Failure Failure)> Failures(int number, IReadOnlyList<Type> types, IEnumerable<int> seeds)
+    {
+        var (chapter, parts) = (Chapter.Get(number), new Parts(types, n => n == number));
+        var progress = new Progress { ThreadId = Environment.CurrentManagedThreadId };
+        return from seed in seeds
+               let failure = chapter.Run(new(parts, progress, IsStory: seed == 0, IsTraced: false), chapter.Schedule(seed)).Failure
+               where failure is not null
+               select (seed, failure);
+    }
+}
+
+public sealed class LongTheoryAttribute : TheoryAttribute
+{
+    public LongTheoryAttribute() => Skip = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? null : "Set MINIMILVUS_LONG=1.";
+}
