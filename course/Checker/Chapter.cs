@@ -10,6 +10,7 @@ internal abstract record Chapter(int Number, string Title, Link[] Shown)
         .. LogChapter.Chapters,
         new HnswChapter(),
         new FreshChapter(),
+        new ShardChapter(),
     ];
 
     /// <summary>A check runs the seeds from 0 to this one.</summary>

@@ -13,6 +13,10 @@ internal static class Rules
     public const string Graph = "graph";
     public const string Background = "background";
     public const string Rebuild = "rebuild";
+    public const string Cut = "cut";
+    public const string CatchUp = "catch-up";
+    public const string Lease = "lease";
+    public const string Load = "load";
     public const string Exception = "exception";
     public const string OwnWork = "own-work";
     public const string Loop = "loop";
@@ -53,6 +57,10 @@ internal static class Rules
         [Graph] = "the graph is well formed",
         [Background] = "the graph is built behind the log, in short slices, until it has caught up",
         [Rebuild] = "a graph that exists is not built again",
+        [Cut] = "a search sees all shards as of one timestamp",
+        [CatchUp] = "a replica catches up from the files and the log",
+        [Lease] = "a reader holds the log back while it has a lease, and no longer",
+        [Load] = "replicas share the searches, and get no needless requests",
         [Exception] = "your code throws only when it should",
         [OwnWork] = "your code uses neither the solution nor the checker's internals",
         [Loop] = "your code returns or awaits",

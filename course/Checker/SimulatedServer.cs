@@ -38,6 +38,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
         Link.Bucket or Link.QueryFiles or Link.DataFiles => "bucket",
         Link.Signal => "sequencer",
         Link.QueryTail or Link.DataTail => "log",
+        _ when ShardNetwork.Has(link) => ShardNetwork.Ends(link).To,
         _ => $"store {link - Link.Store1 + 1}",
     };
 

@@ -37,6 +37,9 @@ internal enum Act
 
     /// <summary>The only step of a <see cref="Checking.Drill"/>. The variant is its seed.</summary>
     Drill,
+
+    /// <summary>Lets time pass with every timer punctual (chapter 12). The variant is a number of milliseconds.</summary>
+    Sleep,
 }
 
 /// <summary>One step of a schedule: a request or a fault, and how far the system then runs before the next step.</summary>

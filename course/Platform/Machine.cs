@@ -16,6 +16,20 @@ internal enum Link
     DataTail,
     DataFiles,
     DataCatalog,
+
+    // Chapter 12: shards 0 and 1, query nodes A and B. ShardNetwork names the ends of each link.
+    Shard0,
+    Shard1,
+    Sync0,
+    Sync1,
+    NodeA,
+    NodeB,
+    TailA0,
+    TailA1,
+    TailB0,
+    TailB1,
+    FilesA,
+    FilesB,
 }
 
 /// <summary>Everything outside the server's process. The checker simulates it; <c>run</c> uses a real folder.</summary>

@@ -4,11 +4,16 @@ namespace MiniMilvus.Course;
 public sealed class Tail
 {
     private const int BatchMax = 3;
-    private readonly IMachine _machine;
-    private readonly Link _link;
-    private readonly TailBuffer _buffer;
+    private readonly Func<long, Task<IReadOnlyList<Message>>> _read;
 
-    internal Tail(IMachine machine, Link link, TailBuffer buffer) => (_machine, _link, _buffer) = (machine, link, buffer);
+    internal Tail(Func<long, Task<IReadOnlyList<Message>>> read) => _read = read;
+
+    internal Tail(IMachine machine, Link link, TailBuffer buffer) => _read = async after =>
+    {
+        await buffer.WaitAsync(after);
+        return await machine.CallAsync(
+            link, $"reads the log after t{after}", () => buffer.After(after).Take(BatchMax).ToList(), batch => string.Join(", ", batch));
+    };
 
     /// <summary>The position that the reader last asked for. It needs nothing at or below it.</summary>
     internal long Position { get; private set; }
@@ -17,13 +22,7 @@ public sealed class Tail
     /// Waits until the log has messages with a timestamp above <paramref name="after"/>, and returns the first few in order. Throws
     /// <see cref="IOException"/> if the request or the reply is lost.
     /// </summary>
-    public async Task<IReadOnlyList<Message>> ReadAsync(long after)
-    {
-        Position = after;
-        await _buffer.WaitAsync(after);
-        return await _machine.CallAsync(
-            _link, $"reads the log after t{after}", () => _buffer.After(after).Take(BatchMax).ToList(), batch => string.Join(", ", batch));
-    }
+    public Task<IReadOnlyList<Message>> ReadAsync(long after) => _read(Position = after);
 }
 
 /// <summary>The durable messages and the ticks that the server holds in memory for its readers.</summary>

@@ -1,0 +1,95 @@
+namespace MiniMilvus.Course.Checking;
+
+/// <summary>Runs the learner's router, and checks its results and the requests that it sends.</summary>
+internal sealed class ProxyWatch
+{
+    public const int SearchesToSpread = 8;
+    private const int PatienceMs = 100;
+    private readonly ShardWorld _world;
+    private readonly IRouter _router;
+    private readonly HashSet<int> _askedNodes = [];
+
+    /// <summary>For each shard, the timestamps of the requests since the proxy was last idle.</summary>
+    private readonly List<long>[] _asked = [[], []];
+    private long _busySince, _seen;
+    private int _searchesSinceIdle, _answered;
+
+    public ProxyWatch(ShardWorld world)
+    {
+        _world = world;
+        Process = world.NewProcess("proxy");
+        _router = world.Parts.Create<IRouter>(world.Shards.ConvertAll<IShard>(owner => new Connection(this, owner)), Process);
+    }
+
+    public SimulatedServer Process { get; }
+
+    public int Unanswered { get; private set; }
+
+    /// <summary>When it last sent a signal or a request.</summary>
+    public long LastSent { get; private set; }
+
+    public async Task SearchAsync(int limit)
+    {
+        if (Unanswered++ == 0)
+        {
+            (_busySince, _searchesSinceIdle) = (_world.Scheduler.Now, 0);
+            Array.ForEach(_asked, timestamps => timestamps.Clear());
+        }
+
+        _searchesSinceIdle++;
+        var known = Math.Max(_seen, _world.Acknowledged.Max);
+        _world.Trace.Add("client", limit == SearchRules.AllRows ? "sends search" : $"sends search with limit {limit}");
+        var hits = await _router.SearchAsync(SearchRules.Query, limit);
+        Unanswered--;
+        _world.Trace.Add("client", $"search returns {SearchRules.Show(hits)}");
+        _seen = Math.Max(_seen, ShardRules.Check(_world, hits, limit, known, _asked));
+        if (++_answered == SearchesToSpread && !_world.HasHadFault && _askedNodes.Count == 1)
+        {
+            _world.Fail(Rules.Load, $"Both query nodes are healthy, but one of them served all {SearchesToSpread} searches.");
+        }
+    }
+
+    private Task<IReadOnlyList<Hit>> AskAsync(int node, ShardOwner shard, Vector2 query, int limit, long at)
+    {
+        _askedNodes.Add(node);
+        _asked[shard.Index].Add(at);
+        shard.Wanted = Math.Max(shard.Wanted, at);
+        var replica = _world.Nodes[node][shard.Index];
+        var answer = CallAsync(replica.Process, Link.NodeA + node, $"asks for shard {shard.Index} as of t{at}",
+            () => replica.SearchAsync(query, limit, at, isShown: true));
+        if (_asked[shard.Index].Count > _searchesSinceIdle && !_world.HasHadFault && _world.Scheduler.Now - _busySince < PatienceMs)
+        {
+            _world.Fail(Rules.Load, $"Nothing has failed, but one search asked twice for shard {shard.Index} within {PatienceMs} ms.");
+        }
+
+        return answer;
+    }
+
+    private void Signal(ShardOwner shard) => _ = CallAsync(shard.Process, Link.Shard0 + shard.Index, $"signals shard {shard.Index}", () =>
+    {
+        _world.Watch(shard.Sequencer.SignalAsync);
+        return new TaskCompletionSource<bool>().Task; // A signal has no reply.
+    });
+
+    private Task<long> EndAsync(ShardOwner shard) => CallAsync(shard.Process, Link.Shard0 + shard.Index, "asks where the log ends", () =>
+    {
+        _world.Trace.Add(shard.Process.Name, $"tells the proxy that its log ends at t{shard.End}");
+        return Task.FromResult(shard.End);
+    });
+
+    private Task<T> CallAsync<T>(SimulatedServer callee, Link link, string request, Func<Task<T>> serve)
+    {
+        LastSent = _world.Scheduler.Now;
+        return _world.Network.CallAsync(Process, callee, link, request, serve);
+    }
+
+    private sealed class Connection(ProxyWatch proxy, ShardOwner shard) : IShard
+    {
+        public IReadOnlyList<SearchReplica> Replicas { get; } =
+            [.. Enumerable.Range(0, 2).Select(n => new SearchReplica((query, limit, at) => proxy.AskAsync(n, shard, query, limit, at)))];
+
+        public void Signal() => proxy.Signal(shard);
+
+        public Task<long> EndAsync() => proxy.EndAsync(shard);
+    }
+}
