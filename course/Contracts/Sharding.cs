@@ -12,7 +12,7 @@ public interface IRouter
 /// <summary>The copy of one shard in the memory of one query node.</summary>
 /// <remarks>
 /// <see cref="FollowLog"/>, <see cref="ISafeTime"/>, the shard's <see cref="Catalog"/>, and a <c>Func&lt;IQueryNode&gt;</c> that creates an
-/// empty instance of your class from chapter 5. Reading the catalog and a handoff may throw <see cref="IOException"/>.
+/// empty instance of your class from chapter 5. Its handoff may throw <see cref="IOException"/> if a download fails.
 /// </remarks>
 [Chapter(12)]
 public interface IReplica

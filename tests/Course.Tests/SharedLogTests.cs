@@ -68,17 +68,21 @@ public sealed class SharedLogTests
     public void Mistake_is_caught_with_its_rule(string mistake)
     {
         var (rule, edits) = s_mistakes[mistake];
-        var result = Learner.Check(12, Learner.Compile(Learner.Edit(12, edits)));
-        Assert.True(result.Failure?.Rule == rule, $"expected {rule}, found {Learner.Describe(result)}");
+        var failure = FirstFailure(new(Learner.Compile(Learner.Edit(12, edits)), n => n == 12), Chapter.Get(12).Seeds);
+        Assert.True(failure?.Rule == rule, $"expected {rule}, found {failure}");
     }
 
-    [Fact]
-    public void Solution_passes_on_another_design_of_the_earlier_chapters()
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Both_designs_pass_on_both_designs_of_the_earlier_chapters(bool isOther, bool isEarlierOther)
     {
         var other = typeof(SharedLogTests).Assembly.GetTypes()
             .Where(type => type.Namespace == typeof(OtherDesign.PeriodicTicks).Namespace && !type.IsNested).ToList();
-        var result = new ChapterCheck(Chapter.Get(12), new Parts(other, n => n <= 5)) { StepTimeMax = TimeSpan.FromSeconds(30) }.Run(null);
-        Assert.True(result.Failure is null, Learner.Describe(result));
+        var seeds = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 2_000 : 20;
+        Assert.Null(FirstFailure(new(other, n => (n <= 5 && isEarlierOther) || (n == 12 && isOther)), seeds));
     }
 
     [Fact]
@@ -92,5 +96,16 @@ public sealed class SharedLogTests
 
         static IEnumerable<Block> RowsOfB(ReplayStep step) => step.Panels!.Single(panel => panel.Title == "node B").Strips
             .Where(strip => strip.Kind == StripKind.Sealed).SelectMany(strip => strip.Blocks);
+    }
+
+    /// <summary>A check without the shrinking, which would take most of the time.</summary>
+    private static Failure? FirstFailure(Parts parts, int seeds)
+    {
+        var (chapter, progress) = (Chapter.Get(12), new Progress { ThreadId = Environment.CurrentManagedThreadId });
+        var failures = from seed in Enumerable.Range(0, seeds + 1)
+                       let failure = chapter.CreateWorld(new(parts, progress, seed == 0, false)).Run(chapter.Schedule(seed)).Failure
+                       where failure is not null
+                       select failure with { Explanation = $"seed {seed}: {failure.Explanation}" };
+        return failures.FirstOrDefault();
     }
 }

@@ -9,7 +9,7 @@ internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.Ge
     /// <summary>Long enough for every lease to expire.</summary>
     public static Step Sleep { get; } = new(Act.Sleep, Variant: (2 * IRetention.LeaseMs) + 100);
 
-    public override int Seeds => 200;
+    public override int Seeds => 80;
 
     public override Simulation CreateWorld(RunOptions options) => new ShardWorld(this, options);
 
@@ -21,8 +21,9 @@ internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.Ge
             : [.. Enumerable.Repeat(s_search, seed % 20 == 10 ? ProxyWatch.SearchesToSpread : 0)];
         for (var phrases = seed == 0 ? 0 : random.Next(2, 6); phrases > 0; phrases--)
         {
+            // The seed chooses the last phrase, so that a short range of seeds has every one.
             var isHurried = random.Next(2) == 0;
-            steps.AddRange(Phrase(random).Select(step => isHurried && random.Next(2) == 0
+            steps.AddRange(Phrase(phrases == 1 ? seed : random.Next(), random).Select(step => isHurried && random.Next(2) == 0
                 ? step with { Events = random.Next(12), Jitter = random.Next() }
                 : step));
         }
@@ -30,13 +31,13 @@ internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.Ge
         return [.. steps.Select((step, i) => step.Act is Act.Insert or Act.Search ? step with { Variant = i } : step)];
     }
 
-    private static Step[] Phrase(Random random)
+    private static Step[] Phrase(int number, Random random)
     {
         var (shard, n) = (random.Next(2), random.Next(2));
         var (signal, node, tail, files) = (Link.Shard0 + shard, Link.NodeA + n, ShardNetwork.Tail(n, shard), Link.FilesA + n);
         Step insert = Insert(shard), delete = insert with { Act = Act.Delete }, another = Insert(shard), elsewhere = Insert(1 - shard);
         Step kill = new(Act.Kill, node), pause = new(Act.Pause, node), resume = new(Act.Resume, node);
-        return random.Next(21) switch
+        return (number % 21) switch
         {
             0 => [insert, another, Insert(shard), elsewhere, s_search, s_search],
             1 => [insert, s_flush, delete, s_search],

@@ -21,11 +21,12 @@ internal sealed class ShardNetwork(Simulation world)
         Link.Shard0 or Link.Shard1 => ("proxy", ShardName(link - Link.Shard0)),
         Link.Sync0 or Link.Sync1 => (ShardName(link - Link.Sync0), "disk"),
         Link.NodeA or Link.NodeB => ("proxy", NodeName(link - Link.NodeA)),
-        Link.FilesA or Link.FilesB => (NodeName(link - Link.FilesA), "bucket"),
+        Link.FilesA or Link.FilesB => (NodeName(link - Link.FilesA), "storage"),
         _ => (NodeName((link - Link.TailA0) / 2), ShardName((link - Link.TailA0) % 2)),
     };
 
-    public Task<T> CallAsync<T>(SimulatedServer caller, SimulatedServer callee, Link link, string request, Func<Task<T>> serve)
+    public Task<T> CallAsync<T>(
+        SimulatedServer caller, SimulatedServer callee, Link link, string request, Func<Task<T>> serve, bool isReliable = false)
     {
         var call = new TaskCompletionSource<T>();
         var (from, to) = Ends(link);
@@ -42,7 +43,7 @@ internal sealed class ShardNetwork(Simulation world)
 
         async Task ArriveAsync()
         {
-            var loss = world.TakeLoss(link);
+            var loss = isReliable ? null : world.TakeLoss(link);
             if (loss == Act.LoseRequest)
             {
                 Lose(new(from, to, request, Delivery.Lost), "the request is lost");
@@ -102,7 +103,8 @@ internal sealed class ShardStorage(ShardWorld world, SimulatedServer process, in
         }
 
         request = $"{request} of shard {shard}";
-        var result = await world.Network.CallAsync(process, process, via.Value, request, () => Task.FromResult(effect()));
+        var result = await world.Network.CallAsync(
+            process, process, via.Value, request, () => Task.FromResult(effect()), isReliable: link == Link.QueryCatalog);
         if (result is IReadOnlyList<Message> { Count: > 0 } file)
         {
             Downloads[file[^1].Timestamp] = file;

@@ -28,10 +28,11 @@ internal static class ShardRules
             .Where(cut => AreSame(hits, Rows(world.Shards[0].Messages, cut.First).Concat(Rows(world.Shards[1].Messages, cut.Second))
                 .OrderBy(hit => hit.Distance).Take(limit))).ToList();
         var hasRows = moments.Select(at => Rows(log, at))
-            .Any(rows => hits.Count >= Math.Min(limit, rows.Count) && hits.All(hit => rows.Exists(row => row.Timestamp == hit.Timestamp)));
+            .Where(rows => hits.Count >= rows.Count || (limit < SearchRules.AllRows && hits.Count > 0))
+            .Any(rows => hits.All(hit => rows.Exists(row => row.Timestamp == hit.Timestamp)));
         var (rule, reason) = cuts.Count > 0 && cuts.TrueForAll(cut => cut.First != cut.Second)
             ? (Rules.Cut, $"This is shard 0 as of t{cuts[^1].First} with shard 1 as of t{cuts[^1].Second}.")
-            : hasRows ? (Rules.Nearest, "These rows exist, but their choice or order is wrong.")
+            : hasRows ? (Rules.Nearest, "These rows exist, but their number, choice or order is wrong.")
             : ("Q1", $"t{known} was acknowledged or seen before the search began.");
         var results = moments.Select(at => $"{SearchRules.Show(Rows(log, at).Take(limit))} as of t{at}");
         world.Fail(rule, $"{reason} The result should be {string.Join(" or ", results)}.");

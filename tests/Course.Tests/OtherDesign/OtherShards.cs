@@ -52,10 +52,10 @@ internal sealed class IncrementalReplica(Catalog catalog, Func<IQueryNode> newNo
 
                 Reach(message.Timestamp);
             }));
-            var state = await Task.WhenAny(catalog.ReadAsync());
-            if (state.IsCompletedSuccessfully && (await Task.WhenAny(HandOffAsync())).IsCompletedSuccessfully)
+            var state = await catalog.ReadAsync();
+            if ((await Task.WhenAny(HandOffAsync())).IsCompletedSuccessfully)
             {
-                Reach((await state).Checkpoint);
+                Reach(state.Checkpoint);
             }
         }
     }
