@@ -67,7 +67,7 @@ internal sealed class ProxyWatch
 
     private void Signal(ShardOwner shard) => _ = CallAsync(shard.Process, Link.Shard0 + shard.Index, $"signals shard {shard.Index}", () =>
     {
-        _world.Watch(shard.Sequencer.SignalAsync);
+        _world.Spawn(shard.Sequencer.SignalAsync);
         return new TaskCompletionSource<bool>().Task; // A signal has no reply.
     });
 

@@ -29,7 +29,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
         _replica = world.Parts.Create<IReplica>(
             new Catalog(NewStorage(), Link.QueryCatalog, 1, shard), new Func<IQueryNode>(NewNode), new FollowLog(FollowAsync),
             world.Parts.Create<ISafeTime>(process), process);
-        world.Watch(_replica.RunAsync);
+        world.Spawn(_replica.RunAsync);
         if (shard.End > 0)
         {
             Probe(shard.End);
@@ -37,7 +37,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
     }
 
     /// <summary>Searches as of a write, as another proxy might. The router alone would hide a stuck replica by failing over.</summary>
-    public void Probe(long at) => world.Watch(async () =>
+    public void Probe(long at) => world.Spawn(async () =>
     {
         _probes.Add(at);
         await SearchAsync(SearchRules.Query, SearchRules.AllRows, at, isShown: false);
@@ -47,7 +47,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
     public async Task<IReadOnlyList<Hit>> SearchAsync(Vector2 query, int limit, long at, bool isShown)
     {
         var search = Task.FromResult<IReadOnlyList<Hit>>([]);
-        world.Watch(() => search = _replica.SearchAsync(query, limit, at));
+        world.Spawn(() => search = _replica.SearchAsync(query, limit, at));
         var hits = await search;
         var expected = ShardRules.Nearest(shard.Messages, query, limit, at);
         var isRight = ShardRules.AreSame(expected, hits);
@@ -66,7 +66,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
     }
 
     public void HandOff() => world.Scheduler.Add(1, process, null, new(shard.Process.Name, process.Name, "flushed"), () =>
-        world.Watch(async () =>
+        world.Spawn(async () =>
         {
             try
             {
@@ -100,13 +100,14 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
     {
         var ended = new TaskCompletionSource();
         Position = after;
-        world.Watch(() => world.Parts.Create<ITailer>(new Tail(ReadAsync), process).RunAsync(after, message =>
+        world.Spawn(() => world.Parts.Create<ITailer>(new Tail(ReadAsync), process).RunAsync(after, message =>
         {
             var isShown = message.Operation != Operation.Tick || Position < shard.Wanted;
             Position = message.Timestamp;
             if (isShown)
             {
-                world.Trace.Add(process.Name, $"receives {message} from shard {shard.Index}");
+                var from = shard.Process.Name;
+                world.Trace.Add(process.Name, $"receives {message} from {from}", arrived: new(from, process.Name, $"{message}"));
             }
 
             apply(message);

@@ -54,7 +54,7 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
     public SimulatedServer NewProcess(string name) => new(this, 1, new()) { Name = name };
 
     /// <summary>Starts work that must not throw.</summary>
-    public void Watch(Func<Task> work) => _ = WatchAsync(work);
+    public void Spawn(Func<Task> work) => _ = SpawnAsync(work);
 
     public void Threw(Exception error) => Fail(
         error switch { LogTruncatedException => Rules.CatchUp, IOException => Rules.Availability, _ => Rules.Exception },
@@ -78,13 +78,13 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
         switch (step.Act)
         {
             case Act.Insert or Act.Delete:
-                Watch(() => WriteAsync(step));
+                Spawn(() => WriteAsync(step));
                 break;
             case Act.Search:
-                Watch(() => Proxy!.SearchAsync(step.Variant % 3 == 1 ? 2 : SearchRules.AllRows));
+                Spawn(() => Proxy!.SearchAsync(step.Variant % 3 == 1 ? 2 : SearchRules.AllRows));
                 break;
             case Act.Flush:
-                Shards.ForEach(shard => Watch(() => FlushAsync(shard)));
+                Shards.ForEach(shard => Spawn(() => FlushAsync(shard)));
                 break;
             case Act.Kill or Act.Pause or Act.Resume when step.Link is Link.NodeA or Link.NodeB:
                 ChangeNode(step.Link - Link.NodeA, step.Act);
@@ -179,7 +179,7 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
         }
     }
 
-    private async Task WatchAsync(Func<Task> work)
+    private async Task SpawnAsync(Func<Task> work)
     {
         try
         {
