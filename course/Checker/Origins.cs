@@ -70,5 +70,6 @@ internal sealed class Origins(World world)
     }
 
     private List<Message>? Verbatim(string data) => world.Ledger.Entries.Select(entry => entry.Message)
-        .Where(message => data.Contains(Message.Encode([message]), StringComparison.Ordinal)).ToList() is { Count: > 0 } found ? found : null;
+        .Where(message => data.Contains(Message.Encode([message]), StringComparison.Ordinal)).ToList()
+        is { Count: > 0 } found ? found : null;
 }

@@ -21,18 +21,13 @@ internal sealed partial class StorageDrawing(World world)
     public bool IsDurable(Message message) => _copies.Where(copy => copy.Message == message && copy.IsSynced).ToList()
         is [{ Place: Link.Disk or Link.Bucket }] or { Count: > 1 };
 
-    public Panel Disk(string title, SimulatedFiles disk) => new(title,
+    /// <summary>Fences are left out until chapter 6 introduces them.</summary>
+    public Panel Disk(string title, SimulatedFiles disk, bool isSyncedOnly = false) => new(title,
     [
-        .. disk.Snapshot().OrderBy(file => file.Name, StringComparer.Ordinal).Select(file =>
-        {
-            var strip = world.Origins.IsFence(file.Name) ? new(file.Name, [s_fence]) : LogSegment(file.Name, Records(disk, file));
-            string?[] notes =
-            [
-                strip.Status, file.IsNameDurable ? null : "name not synced",
-                file.Cached.AsSpan().StartsWith(file.Durable) ? null : "truncation not synced",
-            ];
-            return strip with { Status = string.Join(", ", notes.OfType<string>()) };
-        }),
+        .. disk.Snapshot().Where(file => file.IsNameDurable || !isSyncedOnly)
+            .Where(file => world.Chapter.Number >= 6 || !world.Origins.IsFence(file.Name))
+            .OrderBy(file => file.Name, StringComparer.Ordinal)
+            .Select(file => File(disk, isSyncedOnly ? file with { Cached = file.Durable } : file)),
     ]);
 
     public Panel Bucket() => new("bucket",
@@ -74,10 +69,12 @@ internal sealed partial class StorageDrawing(World world)
     {
         var logSegments = (_log?.Closed ?? []).Select(closed => closed.Name).Append(_log?.Open).OfType<string>()
             .Select(name => new Block(name, BlockState.Durable) { Detail = LogSegment(name, []).Status });
-        List<Strip> strips = [new("log segments", [.. logSegments]) { Status = $"owner: epoch {_log?.Epoch ?? 0}" }];
+        var owner = world.Chapter.Number < 6 ? null : $"owned by epoch {_log?.Epoch ?? 0}";
+        List<Strip> strips = [new("log segments", [.. logSegments]) { Status = owner }];
         if (world.Chapter.Shown.Contains(Link.DataCatalog) || Catalog.Files.Count > 0)
         {
-            var files = Catalog.Files.Select(file => new Block(file, world[$"files/{file}"] is null ? BlockState.Missing : BlockState.Durable));
+            var files = Catalog.Files
+                .Select(file => new Block(file, world[$"files/{file}"] is null ? BlockState.Missing : BlockState.Durable));
             strips.Add(new("catalog", [.. files]) { Status = $"checkpoint t{Catalog.Checkpoint}" });
         }
 
@@ -90,6 +87,17 @@ internal sealed partial class StorageDrawing(World world)
         [var first, _, .., var last] => $"{first} … {last}",
         _ => string.Join(", ", messages),
     };
+
+    private Strip File(SimulatedFiles disk, FileSnapshot file)
+    {
+        var strip = LogSegment(file.Name, world.Origins.IsFence(file.Name) ? [s_fence] : Records(disk, file));
+        string?[] notes =
+        [
+            strip.Status, file.IsNameDurable ? null : "name not synced",
+            file.Cached.AsSpan().StartsWith(file.Durable) ? null : "truncation not synced",
+        ];
+        return strip with { Name = $"file {file.Name}", Status = string.Join(", ", notes.OfType<string>()) };
+    }
 
     /// <summary>Splits a file where its appends began. A record is torn if its bytes differ from those that were appended.</summary>
     private IEnumerable<Block> Records(SimulatedFiles disk, FileSnapshot file)

@@ -53,12 +53,17 @@ internal sealed class WorldDrawing(World world)
 
     private IEnumerable<Panel> Storage()
     {
-        if (world.Chapter.SharesDisk)
+        var files = (SimulatedFiles)_newest.Process.Files;
+        if (world.Chapter.Number == 1)
+        {
+            yield return _storage.Disk("page cache", files) with { Status = "what a read returns" };
+            yield return _storage.Disk("disk", files, isSyncedOnly: true) with { Status = "what is sure to survive a power cut" };
+        }
+        else if (world.Chapter.SharesDisk)
         {
             var syncs = world.Origins.Requests.SkipWhile(request => !request.Text.StartsWith("appends", StringComparison.Ordinal))
                 .Count(request => request.Text == "syncs log");
-            var disk = _storage.Disk("disk", (SimulatedFiles)_newest.Process.Files);
-            yield return disk with { Status = world.Chapter.Number == 2 ? $"syncs so far: {syncs}" : null };
+            yield return _storage.Disk("disk", files) with { Status = world.Chapter.Number == 2 ? $"syncs so far: {syncs}" : null };
         }
 
         var ownDisks = world.Servers.Select(server => server.Process).Where(process => !world.Chapter.SharesDisk && !process.IsDead)
@@ -141,7 +146,8 @@ internal sealed class WorldDrawing(World world)
 
     private IEnumerable<NodeState> States()
     {
-        foreach (var server in world.Servers)
+        // A dead server gives its place to its successor.
+        foreach (var server in world.Servers.Where(server => !server.Process.IsDead || server == _newest))
         {
             var status = server.HasLogFailed || server.Started is { IsCompletedSuccessfully: true, Result: null } ? "failed"
                 : server.IsDeposed ? "deposed"

@@ -35,7 +35,7 @@ globalThis.Renderer = (() => {
     lock: 'M3.5 7.5h9v6.5h-9zM5.5 7.5V5a2.5 2.5 0 0 1 5 0v2.5',
   };
   const icon = name => shape('svg', 'icon', { viewBox: '0 0 16 16', 'aria-hidden': true }, shape('path', '', { d: icons[name] }));
-  const isStorage = node => /^(disk|bucket|metadata|catalog|store|log)\b/.test(node);
+  const isStorage = node => /^(disk|page cache|bucket|metadata|catalog|store|log)\b/.test(node);
   const healthOf = state => (state?.isPaused && 'paused') || (state?.isDown && 'down');
   const iconOf = (node, state) => icon(healthOf(state) || (node === 'client' ? 'client' : isStorage(node) ? 'storage' : 'process'));
 
@@ -65,6 +65,9 @@ globalThis.Renderer = (() => {
 
   // Nodes and messages
 
+  const nodesOf = step => [...step.states.map(state => state.node), ...step.inFlight.flatMap(({ from, to }) => [from, to])];
+  const familyOf = node => node.split(/[ -]/)[0];
+
   /** Messages on the same route share one arrow. */
   const arrowsOf = step => [...Map.groupBy(step.inFlight, message => [message.from, message.to, message.delivery].join()).values()]
     .map(group => ({ ...group[0], text: group[0].text + (group.length > 1 ? ` and ${group.length - 1} more` : '') }));
@@ -77,8 +80,8 @@ globalThis.Renderer = (() => {
   }
 
   /** Each node has two grid columns, so an arrow runs from the middle of one node to the middle of another. */
-  function drawMessage({ from, to, text, delivery }, nodes) {
-    const [start, end] = [from, to].map(node => 2 * nodes.indexOf(node) + 2);
+  function drawMessage({ from, to, text, delivery }, columns) {
+    const [start, end] = [from, to].map(node => 2 * columns.findIndex(column => column.includes(node)) + 2);
     const mark = { lost: 'down', stalled: 'paused' }[delivery];
     const arrow = element('div', ['arrow', delivery, start > end && 'left'],
       [element('span', '', mark ? `${delivery}: ${text}` : text), element('div', 'track', element('i', '', mark && icon(mark)))],
@@ -86,12 +89,27 @@ globalThis.Renderer = (() => {
     return element('li', '', [who(from), arrow, who(to)], { '--of': colorOf(from) });
   }
 
-  /** Every node of the run has a fixed place, so the picture does not move between steps. */
-  function drawNetwork(step, steps, nodes) {
-    return region(['network', nodes.length > 7 && 'crowded'], 'Nodes and messages', [
-      element('ul', 'nodes', nodes.map(node => drawNode(node, step, steps))),
-      element('ul', 'messages', arrowsOf(step).map(message => drawMessage(message, nodes))),
-    ], { '--nodes': nodes.length, '--rows': Math.min(4, most(steps, other => arrowsOf(other).length)) });
+  /** Every node has a fixed column, so the picture does not move. "server B" reuses that of "server A" if they never appear together. */
+  function columnsOf(nodes, present) {
+    const columns = [];
+    for (const node of nodes) {
+      const isFree = other => !isStorage(node) && familyOf(other) === familyOf(node)
+        && present.findLastIndex(names => names.includes(other)) < present.findIndex(names => names.includes(node));
+      const column = columns.find(others => others.every(isFree));
+      if (column) column.push(node);
+      else columns.push([node]);
+    }
+
+    return columns;
+  }
+
+  function drawNetwork(steps, index, nodes) {
+    const [step, present] = [steps[index], steps.map(nodesOf)];
+    const [columns, seen] = [columnsOf(nodes, present), new Set(present.slice(0, index + 1).flat())];
+    return region(['network', columns.length > 7 && 'crowded'], 'Nodes and messages', [
+      element('ul', 'nodes', columns.map(column => drawNode(column.findLast(node => seen.has(node)) ?? column[0], step, steps))),
+      element('ul', 'messages', arrowsOf(step).map(message => drawMessage(message, columns))),
+    ], { '--nodes': columns.length, '--rows': Math.min(4, most(steps, other => arrowsOf(other).length)) });
   }
 
   // The log
@@ -131,6 +149,7 @@ globalThis.Renderer = (() => {
     const lanes = nodes.filter(node => steps.some(other => stateOf(node, other)?.at));
     const tapes = element('div', 'tapes', logs.map(log => element('div', 'tape', [
       element('div', 'name', log, { 'grid-area': '1 / 1' }),
+      !cellsOf(step, log).length && element('p', 'empty', 'empty', { 'grid-area': '1 / 2' }),
       cellsOf(step, log).map((cell, index) => drawCell(cell, index + 2, before)),
       lanes.map((node, index) => drawLane(node, index + 2, cellsOf(step, log), step)),
     ])), { '--cells': most(logs, log => most(steps, other => cellsOf(other, log).length)) });
@@ -174,7 +193,8 @@ globalThis.Renderer = (() => {
     const used = step.panels.flatMap(panel => panel.strips).flatMap(strip => strip.blocks).map(block => block.state);
     return element('div', 'panels', [
       step.panels.map(panel => drawPanel(panel, step, before, steps)),
-      legend(blockMeanings, used, name => element('span', ['block', name])),
+      steps.some(other => other.panels?.some(panel => panel.strips.length))
+        && legend(blockMeanings, used, name => element('span', ['block', name])),
     ]);
   }
 
@@ -182,9 +202,9 @@ globalThis.Renderer = (() => {
 
   const pointMeanings = {
     indexed: 'in the graph', tail: 'not indexed', tombstone: 'deleted', entry: 'entry point', query: 'query',
-    visited: 'distance computed', result: 'returned', missed: 'nearer, but missed',
+    visited: 'distance computed', route: 'route to the nearest', result: 'returned', missed: 'nearer, but missed',
   };
-  const mapSize = 400, mapMargin = 18, labeledPointsMax = 40;
+  const mapSize = 400, mapMargin = 18, labeledPointsMax = 50;
 
   function symbol(kind, [x, y], r) {
     const cross = (dx, dy) => `M${x - dx} ${y - dy}L${x + dx} ${y + dy}M${x - dy} ${y + dx}L${x + dy} ${y - dx}`;
@@ -192,6 +212,7 @@ globalThis.Renderer = (() => {
     switch (kind) {
       case 'tombstone': return shape('path', kind, { d: cross(r, r) });
       case 'query': return shape('path', kind, { d: cross(r + 5, 0) });
+      case 'route': return shape('path', kind, { d: `M${x - 2 * r} ${y}h${4 * r}` });
       case 'tail': return shape('rect', kind, square(2 * r));
       case 'entry': return shape('rect', kind, { ...square(2 * r + 6), transform: `rotate(45 ${x} ${y})` });
       default: return shape('circle', kind, { cx: x, cy: y, r: kind === 'indexed' ? r : r + 3 });
@@ -207,20 +228,36 @@ globalThis.Renderer = (() => {
     return ({ x, y }) => [mapSize / 2 + (x - (left + right) / 2) * scale, mapSize / 2 - (y - (low + high) / 2) * scale];
   }
 
+  /** The hops that led to the nearest point found so far. */
+  function routeOf(visits, points, query) {
+    const distance = visit => Math.hypot(points[visit.point].x - query.x, points[visit.point].y - query.y);
+    const route = [];
+    let target = visits.toSorted((a, b) => distance(a) - distance(b))[0]?.point;
+    for (const { from, point } of visits.toReversed()) {
+      if (point !== target || from === undefined) continue;
+      route.push([from, point]);
+      target = from;
+    }
+
+    return route;
+  }
+
   /** Returns the figure, and a function that shows the first visits of the search on it. Links to absent points are skipped. */
-  function drawLayer({ points, entry, search }, old, layer, project) {
+  function drawLayer({ points, entry, search }, old, layer, top, project) {
     const at = points.map(project);
     const members = [...points.keys()].filter(id => layer === 0 || points[id].links.length > layer);
     const r = Math.max(1.8, Math.min(5, 42 / Math.sqrt(members.length))) * (layer ? 1.5 : 1);
     const mark = (kind, id) => at[id] && symbol(kind, at[id], r);
-    const lines = (classes, pairs) => shape('path', classes, { d: pairs.map(([a, b]) => at[a] && at[b] && `M${at[a]}L${at[b]}`).join('') });
+    const lines = (classes, pairs) =>
+      shape('path', classes, { d: pairs.map(([a, b]) => at[a] && at[b] && `M${at[a]}L${at[b]}`).join('') });
     const links = members.flatMap(id => (points[id].links[layer] ?? []).map(other => [id, other]));
     const added = links.filter(([a, b]) => old && !old.points[a]?.links[layer]?.includes(b));
     const kindOf = point => point.isDeleted ? 'tombstone' : point.links.length ? 'indexed' : 'tail';
     const label = id => shape('text', '', { x: at[id][0], y: at[id][1] - r - 4 }, points[id].label);
     const [below, above] = [shape('g'), shape('g')];
     const count = members.filter(id => points[id].links.length).length;
-    const caption = `layer ${layer}: ${count} ${count === 1 ? 'row' : 'rows'}`;
+    const highest = layer === top ? most(points, point => point.links.length - 1) : layer;
+    const caption = `layer${highest > layer ? `s ${layer}–` : ' '}${highest}: ${count} ${count === 1 ? 'row' : 'rows'}`;
     const figure = element('figure', '', [element('figcaption', '', caption),
       shape('svg', '', { viewBox: `0 0 ${mapSize} ${mapSize}`, role: 'img', 'aria-label': caption }, [
         lines('links', links), !search && lines('links added', added), below, members.map(id => mark(kindOf(points[id]), id)),
@@ -229,16 +266,15 @@ globalThis.Renderer = (() => {
       ])]);
 
     function show(shown) {
-      const visits = search.visits.slice(0, shown).filter(visit => visit.layer === layer);
-      const expanded = new Set(visits.map(visit => visit.from));
-      const hops = visits.map(visit => [visit.from, visit.point]);
+      const visits = search.visits.slice(0, shown).filter(visit => Math.min(visit.layer, top) === layer && at[visit.point]);
       const isDone = shown === search.visits.length;
       below.replaceChildren(...flat([
-        visits.map(visit => mark('visited', visit.point)), lines('hops', hops), lines('hops taken', hops.filter(([, to]) => expanded.has(to))),
+        visits.map(visit => mark('visited', visit.point)), lines('hops', visits.map(visit => [visit.from, visit.point])),
+        lines('route', routeOf(visits, points, search)),
       ]));
       above.replaceChildren(...flat(isDone
         ? layer === 0 && [search.results.map(id => mark('result', id)), search.missed?.map(id => mark('missed', id))]
-        : search.visits[shown - 1]?.layer === layer && mark('current', visits.at(-1).point)));
+        : visits.includes(search.visits[shown - 1]) && mark('current', visits.at(-1).point)));
     }
 
     return { figure, show };
@@ -268,12 +304,16 @@ globalThis.Renderer = (() => {
 
   function drawGraph(graph, old, graphs) {
     const project = projection(graphs);
-    const height = Math.max(1, most(graph.points, point => point.links.length));
-    const layers = Array.from({ length: height }, (_, layer) => drawLayer(graph, old, layer, project));
+
+    // The layers that hold only one point share a figure.
+    const [tallest = 0, second = 0] = graph.points.map(point => point.links.length).sort((a, b) => b - a);
+    const top = Math.max(0, Math.min(tallest - 1, second));
+    const layers = Array.from({ length: top + 1 }, (_, layer) => drawLayer(graph, old, layer, top, project));
     const [base, ...upper] = layers.map(layer => layer.figure);
     const used = [
       ...Object.keys(pointMeanings).filter(kind => base.querySelector(`.${kind}`)),
-      ...(graph.search ? ['visited', 'result', graph.search.missed?.length && 'missed'] : []),
+      ...(graph.search ? ['visited', 'result'] : []), graph.search?.missed?.length && 'missed',
+      graph.search?.visits.some(visit => 'from' in visit) && 'route',
     ];
     return element('div', 'graph', [
       element('div', 'layers', [upper.length && element('div', 'upper', upper.reverse()), base]),
@@ -284,8 +324,8 @@ globalThis.Renderer = (() => {
 
   // Views
 
-  const drawVerdict = ({ rule, ruleText, explanation }) =>
-    element('div', 'verdict', [element('b', '', `Rule ${rule} is broken: ${ruleText}`), element('p', '', explanation)]);
+  const drawVerdict = ({ rule, ruleText, explanation }) => element('div', 'verdict',
+    [element('b', '', `Rule ${/\d/.test(rule) ? rule : `“${rule}”`} is broken: ${ruleText}`), element('p', '', explanation)]);
 
   const drawNotes = ({ output, note }) => (output || note) && element('div', 'notes', [
     output && region('output', 'Output', output),
@@ -305,15 +345,15 @@ globalThis.Renderer = (() => {
         return;
       }
 
-      const nodes = unique(flat([
-        declared, steps.map(other => [other.states.map(state => state.node), other.inFlight.map(({ from, to }) => [from, to])]),
-      ])).sort((a, b) => isStorage(a) - isStorage(b) || (b === 'client') - (a === 'client'));
+      const nodes = [...Map.groupBy(unique(flat([declared, steps.map(nodesOf)])), familyOf).values()].flat()
+        .sort((a, b) => isStorage(a) - isStorage(b) || (b === 'client') - (a === 'client'));
       caption.replaceChildren(...flat([
         element('p', ['now', step.isFault && 'fault'], [who(step.node), ' ', step.text, faultTag(step)], { '--of': colorOf(step.node) }),
         index >= verdict?.step && drawVerdict(verdict),
       ]));
       scene.replaceChildren(...flat([
-        nodes.length && drawNetwork(step, steps, nodes), step.panels?.length && drawPanels(step, before, steps),
+        steps.some(other => nodesOf(other).length > 1) && drawNetwork(steps, index, nodes),
+        step.panels?.length && drawPanels(step, before, steps),
         drawLog(step, before, steps, nodes), drawNotes(step),
       ]));
       const latest = [...scene.querySelectorAll('.slot'), ...scene.querySelectorAll('.slot.changed')].at(-1);

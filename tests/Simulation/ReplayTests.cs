@@ -66,7 +66,7 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
     public void Stores_show_the_entries_on_their_own_disks()
     {
         var steps = Save("Exercises/9-two-stores-of-three.golden").Steps;
-        Assert.Contains(new InFlight("writer-1", "store-0", "append (dropped)"), steps.Single(s => s.Text == "append b").InFlight);
+        Assert.Contains(new InFlight("writer-1", "store-0", "append", Delivery.Lost), steps.Single(s => s.Text == "append b").InFlight);
         var cut = steps.Single(s => s.Text == "kill writer");
         Assert.Equal(("0/0", "0/1", "0/1"), (At(cut, "store-0"), At(cut, "store-1"), At(cut, "store-2")));
         Assert.Equal(CellState.Pending, steps.Single(s => s.Text == "start store-2").Log.Single(c => c.Text == "c").State);
@@ -145,6 +145,36 @@ public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(
             [shown[1], shown[2], shown[1], shown[3], shown[3], shown[2], shown[0]],
             WebUtility.HtmlDecode(Regex.Match(page, "<title>(.*?)</title>").Groups[1].Value).Split('|'));
+    }
+
+    [ChromiumFact]
+    public async Task Page_draws_panels_and_walks_through_a_search_and_text_stays_text()
+    {
+        const string Text = "</script><img>{{renderer.js}}";
+        GraphPoint[] points = [new(Text, 0, 0, [[1, 99], []]), new("b", 5, 5, [[0]], IsDeleted: true), new("c", 9, 9, [])];
+        var graph = new GraphDrawing(points) { Entry = 0, Search = new(8, 8, [new(0, Layer: 1), new(1, From: 0), new(2)], [2]) };
+        Strip strip = new(Text, [new(Text, BlockState.Torn) { Detail = Text }]) { Status = Text };
+        NodeState[] nodes = [new(Text, Text, null, IsDown: false) { IsPaused = true }, new("dead", "", null, IsDown: true)];
+        var step = new ReplayStep(Text, Text, [], nodes, [new(Text, "dead", Text, Delivery.Lost)])
+        {
+            Panels = [new(Text, [strip]) { Status = Text, Graph = graph }],
+        };
+        const string Driver = """
+            <script>
+            const count = (...selectors) => selectors.map(selector => document.querySelectorAll(selector).length).join(' ');
+            function walk(value) {
+              Object.assign(document.querySelector('.walk input'), { value }).dispatchEvent(new Event('input'));
+              return count('figure .visited', 'figure .result');
+            }
+            document.title = [count('img'), count('.strip .torn', '.nodes .paused', '.nodes .down', '.arrow.lost'),
+              count('figure', 'figure .tombstone', 'figure .tail'), walk(1), walk(3)].join('|');
+            </script>
+            """;
+        File.WriteAllText(Page, new Replay(Text, [], [step], new(0, Text, Text, Text)).ToHtml() + Driver);
+
+        var page = await Chromium.LoadAsync(new Uri(Page).AbsoluteUri, Path.Combine(_folder.Path, "profile"));
+
+        Assert.Equal("0|1 1 1 1|2 1 1|1 0|3 1", Regex.Match(page, "<title>(.*?)</title>").Groups[1].Value);
     }
 
     private static string? At(ReplayStep step, string node) => step.States.Single(s => s.Node == node).At;

@@ -121,7 +121,7 @@ internal sealed class GoldenState(SimWorld world, GoldenLog log, GoldenProbes pr
             : process.IsPaused ? (isNewest ? "paused" : "paused, deposed")
             : isNewest ? $"term {term}" : "deposed";
         var known = entries.Where(e => e.Message.Term.Value == term || (e.Message.Term.Value < term && e.State == CellState.Durable));
-        return StateOf(OwnerOf(term), status, process.IsDead, known);
+        return StateOf(OwnerOf(term), status, process.IsDead, known) with { IsPaused = process.IsPaused && !process.IsDead };
     }
 
     private ReaderProgress? Progress(string role, PChannel channel) =>

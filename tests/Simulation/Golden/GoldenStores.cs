@@ -78,7 +78,7 @@ internal sealed class GoldenStores
         _requests.Clear();
         var output = await StepAsync(step, words);
         var requests = _requests.GroupBy(r => (r.From, r.To)).Select(g => new InFlight(
-            g.Key.From, g.Key.To, string.Join(", ", g.Select(r => r.Text).Distinct()) + Fate(g.Key.From, g.Key.To))).ToList();
+            g.Key.From, g.Key.To, string.Join(", ", g.Select(r => r.Text).Distinct()), Fate(g.Key.From, g.Key.To))).ToList();
         var node = words switch
         {
             ["open", .., var term] => $"writer-{term}",
@@ -99,8 +99,8 @@ internal sealed class GoldenStores
         return output;
     }
 
-    private string Fate(string writer, string store) =>
-        _stores.IsCutOff(writer, store) ? " (dropped)" : Find(store).Process is null ? " (no reply)" : "";
+    private Delivery Fate(string writer, string store) =>
+        _stores.IsCutOff(writer, store) || Find(store).Process is null ? Delivery.Lost : Delivery.Moving;
 
     /// <summary>The log consists of the entries on any store's disk. The metadata says where each finished log segment ends.</summary>
     private async Task<ReplayState> CaptureAsync()
