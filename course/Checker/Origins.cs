@@ -13,8 +13,11 @@ internal sealed record FileAppend(int Offset, string Bytes, IReadOnlyList<Messag
 /// </summary>
 internal sealed class Origins(World world)
 {
+    /// <summary>More than fit into a trace. Only an endless loop sends so many.</summary>
+    private const int RequestsMax = 4_000;
     private readonly Dictionary<(SimulatedFiles Disk, string File), List<FileAppend>> _appends = [];
     private readonly Dictionary<string, IReadOnlyList<Message>> _values = [];
+    private readonly HashSet<string> _recordFiles = [WithoutDigits("log-1.1")];
 
     public List<(SimulatedServer Server, Link Link, string Text)> Requests { get; } = [];
 
@@ -25,15 +28,13 @@ internal sealed class Origins(World world)
     public List<FileAppend> Appends(SimulatedFiles disk, string file) => _appends.GetValueOrDefault((disk, file), []);
 
     /// <summary>A fence is a file that is not named like a log segment, nor like any file that has held records.</summary>
-    public bool IsFence(string file) => world.Chapter.Log != LogKind.File && !_appends
-        .Where(other => other.Value.Exists(append => append.Messages.Count > 0)).Select(other => other.Key.File).Append("log-1.1")
-        .Any(name => name.Where(c => !char.IsDigit(c)).SequenceEqual(file.Where(c => !char.IsDigit(c))));
+    public bool IsFence(string file) => world.Chapter.Log != LogKind.File && !_recordFiles.Contains(WithoutDigits(file));
 
     /// <summary>Wraps the effect of a request so that it records what it stores.</summary>
     public Func<T> Watch<T>(SimulatedServer server, Link link, string request, Func<T> effect)
     {
         var (disk, group) = ((SimulatedFiles)server.Files, world.Servers.Find(watch => watch.Process == server)?.Writing ?? []);
-        return () =>
+        return Requests.Count > RequestsMax ? effect : () =>
         {
             var lengths = disk.Snapshot().ToDictionary(file => file.Name, file => file.Cached.Length);
             var result = effect();
@@ -53,20 +54,29 @@ internal sealed class Origins(World world)
         };
     }
 
+    private static string WithoutDigits(string name) => string.Concat(name.Where(c => !char.IsDigit(c)));
+
     private void Appended(SimulatedFiles disk, FileSnapshot file, int offset, IReadOnlyList<Message> group)
     {
         var appends = _appends[(disk, file.Name)] = Appends(disk, file.Name);
         var bytes = Encoding.Latin1.GetString(file.Cached.AsSpan(offset));
-
-        // One record may be written in several pieces.
-        if (appends is [.., var last] && last.Offset + last.Bytes.Length == offset && group.Count > 0 && last.Messages.SequenceEqual(group))
+        var copied = _appends.Values.SelectMany(earlier => earlier).Where(append => bytes.Contains(append.Bytes, StringComparison.Ordinal));
+        var messages = Verbatim(bytes) ?? (group.Count > 0 ? group : [.. copied.SelectMany(append => append.Messages).Distinct()]);
+        if (messages.Count > 0)
         {
-            appends[^1] = last with { Bytes = last.Bytes + bytes };
-            return;
+            _recordFiles.Add(WithoutDigits(file.Name));
         }
 
-        var copied = _appends.Values.SelectMany(earlier => earlier).Where(append => bytes.Contains(append.Bytes, StringComparison.Ordinal));
-        appends.Add(new(offset, bytes, Verbatim(bytes) ?? (group.Count > 0 ? group : [.. copied.SelectMany(a => a.Messages).Distinct()])));
+        // One record may be written in several pieces.
+        if (appends is [.., var last] && last.Offset + last.Bytes.Length == offset && last.Messages.SequenceEqual(messages)
+            && last.Bytes != bytes)
+        {
+            appends[^1] = last with { Bytes = last.Bytes + bytes };
+        }
+        else
+        {
+            appends.Add(new(offset, bytes, messages));
+        }
     }
 
     private List<Message>? Verbatim(string data) => world.Ledger.Entries.Select(entry => entry.Message)

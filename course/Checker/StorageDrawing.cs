@@ -108,7 +108,8 @@ internal sealed partial class StorageDrawing(World world)
         {
             // After a truncation, several appends have begun at the same offset.
             var append = appends.Where(a => a.Offset == start).Reverse()
-                .MaxBy(a => a.Bytes.Zip(cached.Skip(start)).Count(pair => pair.First == pair.Second)) ?? new(start, cached[start..], []);
+                .MaxBy(a => a.Bytes.Where((c, i) => start + i < cached.Length && cached[start + i] == c).Count())
+                ?? new(start, cached[start..], []);
             var length = append.Bytes.Length;
             end = Math.Min(cached.Length, start + length);
             if (cached[start..end] == append.Bytes)

@@ -6,9 +6,11 @@ namespace MiniMilvus.Course.Checking;
 /// <param name="isEnabled">Only the run that is shown is traced; a seed replays it.</param>
 internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
 {
-    private const int StepsMax = 2_000;
+    /// <summary>Bounds for code that writes in an endless loop.</summary>
+    private const int StepsMax = 2_000, BlocksMax = 200_000;
     private const string FaultNode = "fault";
     private readonly List<ReplayStep> _steps = [];
+    private int _blocks;
 
     public bool IsEnabled => isEnabled;
 
@@ -23,7 +25,8 @@ internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
         var isRepeat = _steps.Count > 1 && _steps.TakeLast(2).All(step => step.Text == text);
         if (isEnabled && world.Failure is null && !isRepeat && !IsHousekeeping(text) && _steps.Count < StepsMax)
         {
-            var step = world.Draw(node, text);
+            var step = _blocks < BlocksMax ? world.Draw(node, text) : new(node, text, [], [], []) { Note = "There is too much to draw." };
+            _blocks += step.Panels?.SelectMany(panel => panel.Strips).Sum(strip => 1 + strip.Blocks.Count) ?? 0;
             var messages = arrived is null ? step.InFlight : [arrived with { Delivery = Delivery.Arrived }, .. step.InFlight];
             _steps.Add(step with { IsFault = isFault, InFlight = messages });
         }
