@@ -33,11 +33,12 @@ internal sealed partial class FreshWorld(Chapter chapter, RunOptions options) : 
             new(Indexer, $"{Plural(TailRows, "row")} behind", null, IsDown: false) { IsPaused = _indexer.IsPaused },
         ];
         Block[] rows = [.. Some(Graph.Count, BlockState.Memory, "in the graph"), .. Some(TailRows, BlockState.Pending, "unindexed tail")];
+        var graph = DrawGraph(row => _deletedAt[row] <= (_drawnAt ?? LastTimestamp));
         return new(node, text, [], nodes, [])
         {
             Panels =
             [
-                new(QueryNode, [new("growing segment", rows, StripKind.Growing)]) { Graph = DrawGraph(row => !Exists(row, _drawnAt ?? LastTimestamp)) },
+                new(QueryNode, [new("growing segment", rows, StripKind.Growing)]) { Graph = graph },
                 new("bucket", [new("saved graph", Some(_saved.Rows, BlockState.Durable, null))]),
             ],
         };

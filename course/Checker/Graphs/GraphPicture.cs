@@ -8,10 +8,8 @@ internal static class GraphPicture
     /// <param name="rows">One for each node, followed by the unindexed tail.</param>
     public static GraphDrawing Draw(Graph graph, IReadOnlyList<(string Label, Vector2 Vector, bool IsDeleted)> rows)
     {
-        return new([.. rows.Select((row, i) => new GraphPoint(row.Label, Round(row.Vector.X), Round(row.Vector.Y), Links(i), row.IsDeleted))])
-        {
-            Entry = IsDrawn(graph.Entry, 0) ? graph.Entry : null,
-        };
+        var points = rows.Select((row, i) => new GraphPoint(row.Label, Round(row.Vector.X), Round(row.Vector.Y), Links(i), row.IsDeleted));
+        return new([.. points]) { Entry = IsDrawn(graph.Entry, 0) ? graph.Entry : null };
 
         List<List<int>> Links(int node) => node >= graph.Count ? []
             : [.. Enumerable.Range(0, graph.LevelOf(node) + 1).Select(layer => graph.Links(node, layer).FindAll(to => IsDrawn(to, layer)))];

@@ -21,10 +21,7 @@ internal sealed record HnswChapter() : Chapter(9, "An HNSW graph", [])
         }
 
         var shape = (Shape)(seed / 2 % HnswWorld.ShapeCount);
-        return
-        [
-            Insert(1000, shape), .. Enumerable.Range(0, kinds).Select(kind => Search(kind, kind < 4 ? IndexWorld.Sample : 1)),
-        ];
+        return [Insert(1000, shape), .. HnswWorld.Searches.Select((s, kind) => Search(kind, s.Budget is null ? 1 : IndexWorld.Sample))];
 
         Step Insert(int count, Shape of = Shape.Uniform) =>
             new(Act.Insert, Variant: (random.Next(1_000_000) * HnswWorld.ShapeCount) + (int)of) { Count = count };

@@ -11,23 +11,28 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
     public const int ShapeCount = (int)Shape.Grid + 1;
 
     /// <summary>The filter rejects the <c>Hole</c> nearest nodes, and accepts one in <c>OneIn</c> of the others.</summary>
-    public static readonly (int Limit, int Hole, int OneIn, int Budget)[] Searches =
+    public static readonly (int Limit, int Hole, int OneIn, int? Budget)[] Searches =
     [
-        (5, 0, 1, 200), (1, 0, 1, 200), (50, 0, 1, 400), (10, 40, 1, 400), (10, 0, 50, int.MaxValue), (int.MaxValue, 0, 2, int.MaxValue),
+        (5, 0, 1, 200), (1, 0, 1, 200), (50, 0, 1, 400), (10, 40, 1, 400), (10, 0, 50, null), (int.MaxValue, 0, 2, null),
     ];
 
     /// <summary>The distances that an average insert may compute from its own vector, and in all.</summary>
     private const int InsertSearchBudget = 300, InsertBudget = 1500;
+
+    /// <summary>Even a good graph sometimes misses a whole cluster.</summary>
+    private const double ClusteredRecallMin = 0.75;
+    private double _recallMin = RecallMin;
     private IGraphIndex? _index;
 
     protected override Failure? Unfinished => null;
 
     protected override IEnumerable<Step> Ending => [new(Act.Kill), new(Act.Insert), new(Act.Search) { Count = Sample }];
 
-    public override ReplayStep Draw(string node, string text) => new(node, text, [], [new(QueryNode, Plural(Rows.Count, "row"), null, false)], [])
-    {
-        Panels = [new(QueryNode, []) { Graph = DrawGraph(_ => false) }],
-    };
+    public override ReplayStep Draw(string node, string text) =>
+        new(node, text, [], [new(QueryNode, Plural(Rows.Count, "row"), null, IsDown: false)], [])
+        {
+            Panels = [new(QueryNode, []) { Graph = DrawGraph(_ => false) }],
+        };
 
     protected override string NameOf(int row) => $"{row}";
 
@@ -70,10 +75,12 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
         var shape = step.Count == 1 ? Shape.Uniform : (Shape)(step.Variant % ShapeCount);
         var vectors = Shapes.Create(shape, step.Count, random);
         vectors[0] = step.Point ?? vectors[0];
-        var (before, own) = (Space.Computations, 0L);
+        _recallMin = shape == Shape.Clusters ? ClusteredRecallMin : _recallMin;
+        var (before, own, count) = (Space.Computations, 0L, 0);
         Space.Computing = (a, b) => own += a == Rows[^1] || b == Rows[^1] ? 1 : 0;
         foreach (var vector in vectors)
         {
+            count++;
             Rows.Add(Space.Add(vector));
             _index!.Insert(Rows[^1]);
             if (Graph.Count != Rows.Count || Graph.VectorOf(Graph.Count - 1) != Rows[^1])
@@ -83,14 +90,20 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
                     + $"{Plural(Graph.Count, "node")}.");
                 return;
             }
+
+            // Far beyond the budget, the remaining inserts would take so long that they would look like an endless loop.
+            if (Space.Computations - before > 2L * InsertBudget * Math.Max(Sample, step.Count))
+            {
+                break;
+            }
         }
 
         Space.Computing = null;
-        var cost = (Space.Computations - before) / step.Count;
+        var cost = (Space.Computations - before) / count;
         var where = shape switch { Shape.Clusters => " in clusters", Shape.Drift => " along a curve", Shape.Grid => " on a grid", _ => "" };
         Trace.Add(QueryNode, step.Count == 1
             ? $"inserts row {Rows.Count - 1} with level {Graph.LevelOf(Rows.Count - 1)}: {Plural(cost, "distance")}"
-            : $"inserts {step.Count} rows{where}: {Plural(cost, "distance")} each");
+            : $"inserts {count} rows{where}: {Plural(cost, "distance")} each");
 
         // Without an entry point there is no graph yet. The cost of a search shows better why one is needed.
         if (Graph.Entry != -1)
@@ -98,9 +111,9 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
             CheckGraph();
         }
 
-        if (step.Count >= Sample && (own / step.Count > InsertSearchBudget || cost > InsertBudget))
+        if (step.Count >= Sample && (own / count > InsertSearchBudget || cost > InsertBudget))
         {
-            Fail(Rules.Distances, $"An average insert computed {cost} distances, {own / step.Count} of them from the new vector. "
+            Fail(Rules.Distances, $"An average insert computed {cost} distances, {own / count} of them from the new vector. "
                 + $"The budgets are {InsertBudget} and {InsertSearchBudget}.");
         }
     }
@@ -136,11 +149,11 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
             Show(probes.MaxBy(probe => probe.Cost)!, "the most expensive of them", new(
                 Rules.Distances, $"An average search of these {Rows.Count} rows computed {cost} distances. The budget is {budget}."));
         }
-        else if (probes.Count >= Sample && recall < RecallMin)
+        else if (probes.Count >= Sample && recall < _recallMin)
         {
             var worst = probes.MinBy(probe => probe.Recall)!;
             Show(worst, "the worst of them", new(Rules.Recall, $"The searches found {Percent(recall)} of the nearest rows, and should "
-                + $"find {Percent(RecallMin)}. The worst one missed {List(worst.Missed)}."));
+                + $"find {Percent(_recallMin)}. The worst one missed {List(worst.Missed)}."));
         }
         else if (Rows.Count > budget)
         {
