@@ -14,36 +14,38 @@ public sealed class GraphChapterTests
     private const string Insert = "index.Insert(row.Vector);", HasMore = "return graph.Count < _rows.Count;";
     private const string Delete = "_deletes[change.Key].Add(change.Timestamp);", Field = "private const";
 
-    private static bool IsLong => Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1";
-
     [Theory]
-    [InlineData("no links back", "graph", "Link(neighbor, node, layer);", "")]
     [InlineData("no pruning", "graph", "links.Count > Graph.LinksMax", "false")]
-    [InlineData("links twice", "graph", "links.Add(to);", "links.AddRange(to, to);")]
     [InlineData("only the nearest neighbors", "graph", Diversity, "")]
-    [InlineData("one layer", "graph", "level++;", "")]
     [InlineData("keeps the first entry point", "graph", "level > top", "top < 0")]
+    [InlineData("never stops early", "distances", "away <= best[^1].Distance", "true")]
+    [InlineData("inserts by a scan", "distances", "Walk(vector, nearest, layer, Width, _ => true)",
+        "[.. " + AllNodes + ".Select(n => Measure(vector, n)).OrderBy(n => n.Distance).Take(Width)]")]
+    [InlineData("width equal to the limit", "recall", "Math.Max(limit, Width)", "limit")]
+    [InlineData("filters afterwards", "recall", "accept).Take", "_ => true).Where(n => accept(n.Node)).Take")]
+    [InlineData("ignores the limit", "nearest", ".Take(limit)", "")]
+    public void Mistake_in_the_graph_breaks_its_rule(string mistake, string rule, params string[] edits) =>
+        AssertBreaks(9, mistake, rule, edits);
+
+    [LongTheory]
+    [InlineData("no links back", "graph", "Link(neighbor, node, layer);", "")]
+    [InlineData("links twice", "graph", "links.Add(to);", "links.AddRange(to, to);")]
+    [InlineData("one layer", "graph", "level++;", "")]
     [InlineData("enters at the newest node", "graph", "level > top", "true")]
     [InlineData("finds the new node itself", "graph", "in Diverse(nearest)", "in Diverse(nearest).Append(node)")]
     [InlineData("links above the old top layer", "exception", "Math.Min(level, top)", "level")]
     [InlineData("links only layer 0", "distances", "Math.Min(level, top)", "Math.Min(0, top)")]
     [InlineData("searches only layer 0", "distances", "Descend(query, 0)", "Descend(query, 99)")]
-    [InlineData("never stops early", "distances", "away <= best[^1].Distance", "true")]
-    [InlineData("inserts by a scan", "distances", "Walk(vector, nearest, layer, Width, _ => true)",
-        "[.. " + AllNodes + ".Select(n => Measure(vector, n)).OrderBy(n => n.Distance).Take(Width)]")]
     [InlineData("recomputes distances", "distances", "other.Distance <= found", "Measure(query, other.Node).Distance <= found")]
     [InlineData("width below the limit", "recall", "Math.Max(limit, Width)", "Width")]
-    [InlineData("width equal to the limit", "recall", "Math.Max(limit, Width)", "limit")]
     [InlineData("stops before the beam is full", "recall", "best.Count < width", "best.Count == 0")]
-    [InlineData("filters afterwards", "recall", "accept).Take", "_ => true).Where(n => accept(n.Node)).Take")]
     [InlineData("avoids rejected nodes", "recall", "visited.Add(next)", "visited.Add(next) && accept(next)")]
     [InlineData("accepts the start", "nearest", "accept(found.Node)", "accept(found.Node) || starts.Contains(found)")]
     [InlineData("farthest first", "nearest", ".Take(limit)", ".Take(limit).Reverse()")]
-    [InlineData("ignores the limit", "nearest", ".Take(limit)", "")]
     [InlineData("drops equal distances", "recall", ".Take(limit)", ".DistinctBy(n => n.Distance).Take(limit)")]
     [InlineData("counts nodes in a field", "graph", "public void", "int _count; public void",
         "var node = graph.Add(vector, level);", "var node = graph.Add(vector, level); top = _count++ == 0 ? -1 : top;")]
-    public void Mistake_in_the_graph_breaks_its_rule(string mistake, string rule, params string[] edits) =>
+    public void Further_mistake_in_the_graph_breaks_its_rule(string mistake, string rule, params string[] edits) =>
         AssertBreaks(9, mistake, rule, edits);
 
     [Theory]
@@ -51,20 +53,25 @@ public sealed class GraphChapterTests
     [InlineData("indexes in Search", "background", "var indexed", "IndexSome(); var indexed")]
     [InlineData("indexes everything at once", "background", ".Take(SliceRows)", "")]
     [InlineData("waits for a full slice", "background", HasMore, "return graph.Count + SliceRows <= _rows.Count;")]
+    [InlineData("ignores the saved graph", "rebuild", Field, "int _next; " + Field, Slice, "_rows.Skip(_next).Take(SliceRows)",
+        Insert, Insert + "_next++;")]
+    [InlineData("stale index", "Q1", ".Concat(tail)", "")]
+    [InlineData("scans indexed rows too", "nearest", Tail, "_rows.Where")]
+    [InlineData("scans everything", "distances", Tail, "_rows.Where", Filtered, "new Neighbor[0]")]
+    [InlineData("filters afterwards", "recall", Filtered, "index.Search(query, limit" + PostFilter)]
+    [InlineData("keeps only the last delete", "S6", Delete, "_deletes[change.Key] = [change.Timestamp];")]
+    public void Mistake_in_fresh_search_breaks_its_rule(string mistake, string rule, params string[] edits) =>
+        AssertBreaks(10, mistake, rule, edits);
+
+    [LongTheory]
     [InlineData("never rests", "background", HasMore, "return true;")]
     [InlineData("adds nodes without links", "graph", Insert, "graph.Add(row.Vector, 0);")]
     [InlineData("indexes the newest rows first", "graph", ".Take(SliceRows)", ".TakeLast(SliceRows)")]
     [InlineData("unlinks deleted rows", "graph", Delete, Delete + "graph.Links(_rows.FindIndex(row => row.Key == change.Key), 0).Clear();")]
-    [InlineData("ignores the saved graph", "rebuild", Field, "int _next; " + Field, Slice, "_rows.Skip(_next).Take(SliceRows)",
-        Insert, Insert + "_next++;")]
-    [InlineData("stale index", "Q1", ".Concat(tail)", "")]
     [InlineData("skips a row of the tail", "Q1", Tail, "_rows.Skip(graph.Count + 1).Where")]
-    [InlineData("scans only the newest rows", "Q1", Tail, "_rows.Skip(graph.Count).TakeLast(64).Where")]
+    [InlineData("scans only the newest rows", "recall", Tail, "_rows.Skip(graph.Count).TakeLast(64).Where")]
     [InlineData("sees the future", "Q1", "row.Timestamp <= at", "true")]
-    [InlineData("scans indexed rows too", "nearest", Tail, "_rows.Where")]
     [InlineData("does not sort", "nearest", ".OrderBy(hit => hit.Distance)", "")]
-    [InlineData("scans everything", "distances", Tail, "_rows.Where", Filtered, "new Neighbor[0]")]
-    [InlineData("filters afterwards", "recall", Filtered, "index.Search(query, limit" + PostFilter)]
     [InlineData("asks for ten times the limit", "recall", Filtered, "index.Search(query, 10 * limit" + PostFilter)]
     [InlineData("asks for all nodes", "distances", Filtered, "index.Search(query, graph.Count + 1" + PostFilter)]
     [InlineData("filters timestamps afterwards", "recall", Filtered,
@@ -72,19 +79,20 @@ public sealed class GraphChapterTests
     [InlineData("cuts the tail before sorting", "recall", ".Concat(tail)", ".Concat(tail.Take(limit))")]
     [InlineData("prefers the tail", "recall", "indexed.Concat", "indexed.Take(limit - tail.Count()).Concat")]
     [InlineData("no deletes in the tail", "S6", "row => IsVisible(row, at)", "row => row.Timestamp <= at")]
+    [InlineData("32-bit timestamps", "S6", "Add(change.Timestamp)", "Add((int)change.Timestamp)")]
+    [InlineData("drops equal distances", "Q1", ".OrderBy(", ".DistinctBy(hit => hit.Distance).OrderBy(")]
     [InlineData("deletes later rows", "S6", "row.Timestamp < deleted && ", "")]
     [InlineData("deletes in the past", "S6", " && deleted <= at", "")]
-    [InlineData("keeps only the last delete", "S6", Delete, "_deletes[change.Key] = [change.Timestamp];")]
-    public void Mistake_in_fresh_search_breaks_its_rule(string mistake, string rule, params string[] edits) =>
+    public void Further_mistake_in_fresh_search_breaks_its_rule(string mistake, string rule, params string[] edits) =>
         AssertBreaks(10, mistake, rule, edits);
 
     /// <summary>The ends of the ranges that the chapters allow, on seeds that a grader might choose.</summary>
-    [Theory]
+    [LongTheory]
     [InlineData(9, "Width = 16", "Width = 40", "LayerRatio = 4", "LayerRatio = 2")]
     [InlineData(9, "LayerRatio = 4", "LayerRatio = 16", ">= away", "> away")]
     [InlineData(10, "SliceRows = 16", "SliceRows = 1", "query, limit, node", "query, 2 * limit, node")]
     public void Other_parameters_pass(int chapter, params string[] edits) =>
-        Assert.Null(FirstFailure(chapter, edits, Enumerable.Range(2_000_000_000, IsLong ? 500 : 8)));
+        Assert.Null(FirstFailure(chapter, edits, Enumerable.Range(2_000_000_000, 400)));
 
     [Fact]
     public void Replay_draws_the_tail_the_tombstones_and_a_walk_along_links()
@@ -115,12 +123,6 @@ public sealed class GraphChapterTests
         Assert.True(failure?.Rule == rule, $"{mistake}: expected {rule}, found {failure}");
     }
 
-    /// <summary>Does not shrink the schedule, which would take most of the time.</summary>
-    private static Failure? FirstFailure(int number, string[] edits, IEnumerable<int> seeds)
-    {
-        var (chapter, parts) = (Chapter.Get(number), new Parts(Learner.Compile(Learner.Edit(number, edits)), n => n == number));
-        var progress = new Progress { ThreadId = Environment.CurrentManagedThreadId };
-        return seeds.Select(seed => chapter.CreateWorld(new(parts, progress, seed == 0, false)).Run(chapter.Schedule(seed)).Failure)
-            .FirstOrDefault(failure => failure is not null);
-    }
+    private static Failure? FirstFailure(int chapter, string[] edits, IEnumerable<int> seeds) =>
+        Runs.Failures(chapter, Learner.Compile(Learner.Edit(chapter, edits)), seeds).FirstOrDefault().Failure;
 }

@@ -3,9 +3,12 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>Chapter 10. Most seeds write a few keys many times. Every twentieth has enough rows to tell a graph from a scan.</summary>
 internal sealed record FreshChapter() : Chapter(10, "Fresh search", [])
 {
-    private static readonly Step s_pause = new(Act.Pause), s_resume = new(Act.Resume), s_save = new(Act.Flush), s_kill = new(Act.Kill);
+    private static readonly Step s_pause = new(Act.Pause), s_resume = new(Act.Resume), s_save = new(Act.Flush);
     private static readonly Act[] s_acts =
-        [Act.Insert, Act.Insert, Act.Insert, Act.Insert, Act.Delete, Act.Delete, Act.Search, Act.Pause, Act.Resume, Act.Flush, Act.Kill];
+    [
+        Act.Insert, Act.Insert, Act.Insert, Act.Insert, Act.Delete, Act.Delete, Act.Search, Act.Pause, Act.Resume, Act.Flush, Act.Kill,
+        Act.TakeOver,
+    ];
 
     public override int Seeds => 100;
 
@@ -39,7 +42,8 @@ internal sealed record FreshChapter() : Chapter(10, "Fresh search", [])
         [
             .. random.GetItems(s_acts, random.Next(4, 20)).Select(act => Many(act, act == Act.Insert && random.Next(12) == 0 ? 17 : 1) with
             {
-                Key = $"{(char)('a' + random.Next(3))}",
+                Key = $"{"abA"[random.Next(3)]}",
+                Point = random.Next(6) == 0 ? spot : null,
                 Events = random.Next(2) == 0 ? random.Next(2) : Step.UntilQuiet,
             }),
         ];

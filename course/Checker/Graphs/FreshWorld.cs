@@ -3,8 +3,9 @@ using MiniMilvus.Course.Replays;
 namespace MiniMilvus.Course.Checking;
 
 /// <summary>
-/// Chapter 10: one growing segment behind a log that never fails. Each slice of indexing is an event, a pause stops the indexer, and a
-/// flush saves the graph. The segment receives this world as its index, so that every insert into the graph is seen.
+/// Chapter 10: one growing segment behind a log that never fails. Each slice of indexing is an event, a pause stops the indexer, a flush
+/// saves the graph, and a takeover moves the timestamps beyond 32 bits. The growing segment receives this world as its index, so that every
+/// insert into the graph is seen.
 /// </summary>
 internal sealed partial class FreshWorld(Chapter chapter, RunOptions options) : IndexWorld(chapter, options), IGraphIndex
 {
@@ -111,6 +112,9 @@ internal sealed partial class FreshWorld(Chapter chapter, RunOptions options) : 
             case Act.Pause or Act.Resume when _indexer.IsPaused != (step.Act == Act.Pause):
                 _indexer.IsPaused = step.Act == Act.Pause;
                 Trace.Fault(_indexer.IsPaused ? "the indexer gets no more processor time" : "the indexer resumes");
+                break;
+            case Act.TakeOver:
+                Trace.Fault($"the oracle jumps to t{LastTimestamp += 5_000_000_000}");
                 break;
             case Act.Flush:
                 _saved = (Graph.Save(), Graph.Count);

@@ -17,7 +17,8 @@ internal sealed record HnswChapter() : Chapter(9, "An HNSW graph", [])
 
         if (seed % 2 == 0)
         {
-            return [.. Enumerable.Range(0, 20).SelectMany(_ => new[] { Search(random.Next(kinds)), Insert(1) })];
+            var steps = Enumerable.Range(0, 20).SelectMany(_ => new[] { Search(random.Next(kinds)), Insert(1) });
+            return [.. steps, new(Act.TakeOver)];
         }
 
         var shape = (Shape)(seed / 2 % HnswWorld.ShapeCount);

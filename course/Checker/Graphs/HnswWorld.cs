@@ -4,7 +4,7 @@ namespace MiniMilvus.Course.Checking;
 
 /// <summary>
 /// Chapter 9: one graph, without a log. The variant of a step seeds its vectors. Its remainder chooses the <see cref="Shape"/> of several
-/// inserts, or one of the <see cref="Searches"/>.
+/// inserts, or one of the <see cref="Searches"/>. A takeover replaces the graph by the example of the chapter.
 /// </summary>
 internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorld(chapter, options)
 {
@@ -49,6 +49,9 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
                 break;
             case Act.Search:
                 Search(step, random);
+                break;
+            case Act.TakeOver:
+                SearchExample();
                 break;
             case Act.Kill or Act.PowerCut:
                 Graph = Graph.Load(Graph.Save(), Rows);
@@ -159,6 +162,20 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
         {
             CheckGraph();
         }
+    }
+
+    /// <summary>In a plane, local minima are too rare to show in the average recall. The chapter's first drawing has one.</summary>
+    private void SearchExample()
+    {
+        Vector2[] nodes = [new(1, 2), new(4, 1), new(4, 4), new(8, 2), new(9, 4), new(11, 2), new(14, 2)];
+        Rows.Clear();
+        Rows.AddRange(nodes.Select(Space.Add));
+        Graph = Graph.Load("0;1 2/3;0 3;0 3;1 2 4/0 6;3 5;4 6;5/3", Rows);
+        Trace.Add(QueryNode, "loads the graph of the chapter's first drawing, with A to G as nodes 0 to 6");
+        _index = Open(0);
+        var probe = Observe(new(10, 2), [5], query => _index.Search(query, 1, _ => true));
+        Show(probe, "searches with limit 1", CheckForm(probe, 1)
+            ?? (probe.Rows is [5] ? null : new(Rules.Recall, "The nearest node is 5. A search must get past the local minimum, node 3.")));
     }
 
     private Failure? CheckFilter(Probe probe, int limit, Func<int, bool> accept)
