@@ -10,6 +10,7 @@ internal abstract record Chapter(int Number, string Title, Link[] Shown)
         .. LogChapter.Chapters,
         new HnswChapter(),
         new FreshChapter(),
+        new LifecycleChapter(),
         new ShardChapter(),
     ];
 

@@ -13,6 +13,8 @@ internal static class Rules
     public const string Graph = "graph";
     public const string Background = "background";
     public const string Rebuild = "rebuild";
+    public const string Index = "index";
+    public const string Compaction = "compaction";
     public const string Cut = "cut";
     public const string CatchUp = "catch-up";
     public const string Lease = "lease";
@@ -44,11 +46,15 @@ internal static class Rules
         ["S4"] = "a checkpoint never passes a message that is not in a file",
         ["S6"] = "a delete removes the older rows of its key, from its timestamp on",
         ["S7"] = "a checkpoint never passes a delete that is not in a file",
+        ["S8"] = "no compaction or other commit loses a delete",
         ["Q1"] = "a search sees every write up to its timestamp, and none after it",
         ["Q2"] = "a search sees each row once, growing or sealed",
         ["Q3"] = "a sealed segment has all its deletes",
         ["Q6"] = "a search finishes even if nobody writes",
+        ["Q7"] = "no compaction or other commit loses a row",
         ["Q8"] = "flushed rows leave the growing segment",
+        ["F3"] = "a file stays for as long as it is needed",
+        ["F4"] = "a file that is not needed gets deleted",
         [Cost] = "an append is as cheap as this chapter allows",
         [Availability] = "a fault that can be masked does not fail a request",
         [Nearest] = "a search returns the nearest rows first, up to its limit",
@@ -57,6 +63,8 @@ internal static class Rules
         [Graph] = "the graph is well formed",
         [Background] = "the graph is built behind the log, in short slices, until it has caught up",
         [Rebuild] = "a graph that exists is not built again",
+        [Index] = "a sealed segment gets the graph of its rows, and searches use it",
+        [Compaction] = "deleted rows and small sealed segments do not pile up",
         [Cut] = "a search sees all shards as of one timestamp",
         [CatchUp] = "a replica catches up from the files and the log",
         [Lease] = "a reader holds the log back while it has a lease, and no longer",

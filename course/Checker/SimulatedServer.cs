@@ -34,8 +34,8 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
     public static string ServiceOf(Link link) => link switch
     {
         Link.Disk => "disk",
-        Link.Metadata or Link.QueryCatalog or Link.DataCatalog => "metadata",
-        Link.Bucket or Link.QueryFiles or Link.DataFiles => "bucket",
+        Link.Metadata or Link.QueryCatalog or Link.DataCatalog or Link.Commit => "metadata",
+        Link.Bucket or Link.QueryFiles or Link.DataFiles or Link.IndexFiles or Link.Garbage => "bucket",
         Link.Signal => "sequencer",
         Link.QueryTail or Link.DataTail => "log",
         _ when ShardNetwork.Has(link) => ShardNetwork.Ends(link).To,
@@ -46,7 +46,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
     {
         Link.Signal => "proxy",
         Link.QueryTail or Link.QueryFiles or Link.QueryCatalog => "query node",
-        Link.DataTail or Link.DataFiles or Link.DataCatalog => "data node",
+        Link.DataTail or Link.DataFiles or Link.DataCatalog or Link.IndexFiles or Link.Commit or Link.Garbage => "data node",
         _ => Name,
     };
 
@@ -65,7 +65,7 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
         var (role, service) = (RoleOf(link), ServiceOf(link));
         var oneWayMs = link switch
         {
-            Link.Bucket or Link.QueryFiles or Link.DataFiles => 50,
+            Link.Bucket or Link.QueryFiles or Link.DataFiles or Link.IndexFiles or Link.Garbage => 50,
             >= Link.Store1 and <= Link.Store3 => 2 + (link - Link.Store1),
             _ => 1,
         };

@@ -40,6 +40,13 @@ internal enum Act
 
     /// <summary>Lets time pass with every timer punctual (chapter 12). The variant is a number of milliseconds.</summary>
     Sleep,
+    BuildIndexes,
+    Compact,
+    Collect,
+    HandOff,
+
+    /// <summary>Adds many small seals to the final check of chapter 11, to measure write amplification.</summary>
+    Workload,
 }
 
 /// <summary>One step of a schedule: a request or a fault, and how far the system then runs before the next step.</summary>
@@ -52,10 +59,10 @@ internal sealed record Step(Act Act, Link Link = default, string Key = "", int E
     /// <summary>Seeds the latencies of the messages that are sent during this step. With 0 they are constant.</summary>
     public int Jitter { get; init; }
 
-    /// <summary>In chapters 9 and 10, how many inserts, deletes or searches the step stands for.</summary>
+    /// <summary>In chapters 9 to 11, how many inserts, deletes or searches the step stands for.</summary>
     public int Count { get; init; } = 1;
 
-    /// <summary>In chapters 9 and 10, the vector of the first of them. By default the variant chooses it.</summary>
+    /// <summary>In chapters 9 to 11, the vector of the first of them. By default the variant chooses it.</summary>
     public Vector2? Point { get; init; }
 
     /// <summary>For a loss, the number of requests that get through before it.</summary>

@@ -14,6 +14,9 @@ internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
 
     public bool IsEnabled => isEnabled;
 
+    /// <summary>Set while a world runs many steps that it then sums up in one.</summary>
+    public bool IsMuted { get; set; }
+
     public void Clear() => _steps.Clear();
 
     public void Fault(string text) => Add(FaultNode, text, isFault: true);
@@ -23,7 +26,7 @@ internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
     {
         progress.LastStep = text;
         var isRepeat = _steps.Count > 1 && _steps.TakeLast(2).All(step => step.Text == text);
-        if (isEnabled && world.Failure is null && !isRepeat && !IsHousekeeping(text) && _steps.Count < StepsMax)
+        if (isEnabled && !IsMuted && world.Failure is null && !isRepeat && !IsHousekeeping(text) && _steps.Count < StepsMax)
         {
             var step = _blocks < BlocksMax ? world.Draw(node, text) : new(node, text, [], [], []) { Note = "There is too much to draw." };
             _blocks += step.Panels?.SelectMany(panel => panel.Strips).Sum(strip => 1 + strip.Blocks.Count) ?? 0;

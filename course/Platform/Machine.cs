@@ -16,6 +16,9 @@ internal enum Link
     DataTail,
     DataFiles,
     DataCatalog,
+    IndexFiles,
+    Commit,
+    Garbage,
 
     // Chapter 12: shards 0 and 1, query nodes A and B. ShardNetwork names the ends of each link.
     Shard0,
