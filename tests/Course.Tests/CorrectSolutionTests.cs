@@ -49,6 +49,7 @@ public sealed class CorrectSolutionTests
 
     [LongTheory]
     [MemberData(nameof(Chapters))]
+    [InlineData(11)]
     public void Both_solutions_pass_other_seeds(int chapter)
     {
         var other = typeof(OtherDesign.FramedFile);

@@ -1,3 +1,5 @@
+using MiniMilvus.Course.Checking;
+
 namespace MiniMilvus.Course.Tests;
 
 /// <summary>Plausible mistakes in chapter 11, as edits of its solution. Without MINIMILVUS_LONG=1, the first of each rule runs.</summary>
@@ -64,6 +66,8 @@ public sealed class LifecycleMistakeTests
             [Job, $"try {{ {Job} }} catch (IOException) {{ foreach (var f in uploads) await storage.DeleteAsync(f); throw; }}"]),
         ("deletes the inputs before the commit", "F3", ["var replaced =", "await storage.DeleteAsync(inputs[0].RowFile); var replaced ="]),
         ("reuses names after a restart", "F3", ["storage.NewFileName(\"rows\")", "$\"rows-{++_n}\"", "private const", "int _n; const"]),
+        ("names an index after its rows", "F3",
+            ["storage.NewFileName(\"index\")", "uploads.Count > 0 ? storage.NewFileName(\"index\") : $\"index-of-t{rows[0].Timestamp}\""]),
         ("protects the files of a failed job forever", "F4", ["_uploads.Remove(uploads);", "", Job, Job + "_uploads.Remove(uploads);"]),
         ("never collects", "F4", ["await storage.DeleteAsync(file);", ""]),
         ("collects only what it remembers", "F4",
@@ -71,6 +75,7 @@ public sealed class LifecycleMistakeTests
                 "_uploads.Remove(uploads);", "_uploads.Remove(uploads); _ended.AddRange(uploads);"]),
         ("never compacts", "compaction", [Kept, "all"]),
         ("never merges small files", "compaction", [Kept, "healthy"]),
+        ("merges only two files", "compaction", ["Take(SegmentsMax - 1)", "SkipLast(2)"]),
         ("leaves an empty output", "compaction", ["rows.Count == 0 ? null", "false ? null"]),
         ("lists every delete everywhere", "compaction", [".OfType<Change>().Distinct()", ".OfType<Change>().Union(known)"]),
         ("always compacts", "rebuild", [Kept, "[]"]),
@@ -93,6 +98,7 @@ public sealed class LifecycleMistakeTests
         ("commits an output without an index", "index", ["await BuildIndexAsync(rows, uploads), []", "null, []"]),
         ("misses an index that arrives later", "index", ["old?.Entry.IndexFile == entry.IndexFile", "old is not null"]),
         ("asks each graph for all of its rows", "index", [Search, "segment.Search(query, 1000, at)"]),
+        ("trades recall for distances", "index", [Search, "segment.Search(query, limit is > 5 and < 50 ? 5 : limit, at)"]),
         ("never indexes the growing segment", "index", ["_growing.IndexSome()", "false"]),
         ("drops the old rows before the download", "Q2", [Download, "_sealed = [];" + Download]),
         ("applies the log below the checkpoint", "Q2", ["return; // The manifest", "//"]),
@@ -122,6 +128,18 @@ public sealed class LifecycleMistakeTests
         var (_, rule, edits) = s_mistakes.Single(m => m.Mistake == mistake);
         var result = Learner.Check(11, Learner.Compile(Learner.Edit(11, edits)));
         Assert.True(result.Failure?.Rule == rule && result.Replay!.Steps.Count <= 80, $"expected {rule}, found {Learner.Describe(result)}");
+    }
+
+    /// <summary>Seeds 0 and 4 are the story and the workload, which have the budgets.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)]
+    public void Budgets_hold_for_another_graph(int seed)
+    {
+        var other = typeof(OtherDesign.LazyQueryNode);
+        var parts = new Parts([.. other.Assembly.GetTypes().Where(type => type.Namespace == other.Namespace && !type.IsNested)], _ => true);
+        var options = new RunOptions(parts, new() { ThreadId = Environment.CurrentManagedThreadId }, IsStory: seed == 0, IsTraced: false);
+        Assert.Null(Chapter.Get(11).Run(options, Chapter.Get(11).Schedule(seed)).Failure);
     }
 
     [Fact]

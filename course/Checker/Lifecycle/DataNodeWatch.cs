@@ -9,7 +9,7 @@ internal sealed class DataNodeWatch(LifecycleWorld world) : NodeWatch(world, "da
     private readonly Dictionary<long, Build> _builds = [];
     private ILifecycleDataNode _node = null!;
     private long _applied;
-    private int _jobs, _buildJobs;
+    private int _jobs, _buildJobs, _seals;
 
     public int RowsIndexed { get; private set; }
 
@@ -68,6 +68,7 @@ internal sealed class DataNodeWatch(LifecycleWorld world) : NodeWatch(world, "da
     private async Task SealAsync()
     {
         var applied = _applied;
+        _seals++;
         if (await RunAsync(Act.Flush, _node.SealAsync))
         {
             State.SealedUpTo = Math.Max(State.SealedUpTo, applied);
@@ -88,12 +89,13 @@ internal sealed class DataNodeWatch(LifecycleWorld world) : NodeWatch(world, "da
     private async Task CompactAsync()
     {
         var (checkpoint, due) = (State.Manifest.Checkpoint, State.Segments.Where(s => s.IsWasteful).Select(s => s.Entry.RowFile).ToList());
+        var (seals, isAlone) = (_seals, !Running.Contains(Act.Flush));
         if (!await RunAsync(Act.Compact, _node.CompactAsync))
         {
             return;
         }
 
-        var isAlone = checkpoint == State.Manifest.Checkpoint;
+        isAlone &= seals == _seals;
         if (State.Segments.FirstOrDefault(s => s.IsWasteful && (isAlone || due.Contains(s.Entry.RowFile))) is { } left)
         {
             Expect(Rules.Compaction, $"After the compaction, {left.Live.Count} of the {left.Rows.Count} rows of {left.Entry.RowFile} are "

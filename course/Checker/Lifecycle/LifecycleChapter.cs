@@ -4,7 +4,7 @@ namespace MiniMilvus.Course.Checking;
 internal sealed record LifecycleChapter()
     : Chapter(11, "The segment lifecycle", [Link.QueryTail, Link.QueryFiles, Link.QueryCatalog, .. DataLinks])
 {
-    /// <summary>A job of the solution has at most 14 requests and replies in the schedules that interrupt it at each of them.</summary>
+    /// <summary>More than the requests and replies of any job of the solution, in the schedules that crash at each of them.</summary>
     private const int JobEvents = 16;
     private static readonly Step s_insert = new(Act.Insert), s_delete = new(Act.Delete), s_search = new(Act.Search), s_kill = new(Act.Kill);
     private static readonly Step s_seal = new(Act.Flush), s_index = new(Act.BuildIndexes), s_compact = new(Act.Compact);
@@ -20,7 +20,7 @@ internal sealed record LifecycleChapter()
 
     /// <summary>Two states that call for a compaction. Row a is live in both.</summary>
     private static readonly Step[] s_mostlyDeleted = [.. Inserts("abcde"), s_seal, .. Deletes("cde"), s_seal];
-    private static readonly Step[] s_fragmented = [.. "bc de fg h a".Split(' ').SelectMany(keys => Inserts(keys).Append(s_seal))];
+    private static readonly Step[] s_fragmented = Sealed("bc de fg h a");
 
     /// <summary>Seeds 1 and up: the races that chance would rarely find, and a crash at every step.</summary>
     private static readonly Step[][] s_directed =
@@ -31,7 +31,9 @@ internal sealed record LifecycleChapter()
         [new(Act.Workload)],
         [.. Inserts("a"), .. Slow(Link.DataFiles, [s_seal, .. Inserts("b")])],
         Slow(Link.QueryTail, [.. Inserts("a"), s_seal, s_handOff]),
-        [.. Inserts("x"), s_seal, .. s_fragmented, s_compact, .. Deletes("bdx"), .. s_fragmented],
+        Sealed("a b c d e f g h i"),
+        [.. Sealed("abbcccc dee gbfff"), .. Deletes("cf"), s_seal, s_compact, .. Deletes("be")],
+        [.. Sealed("a bc def ghi j"), s_compact, .. Sealed("klm")],
         [.. Inserts("aab"), s_seal, .. Deletes("aa"), s_seal, .. Deletes("ab")],
         [.. s_mostlyDeleted, .. Slow(Link.IndexFiles, [s_compact, .. Deletes("a"), .. Inserts("a"), s_seal, s_collect, s_wait])],
         [.. s_fragmented, .. Slow(Link.IndexFiles, [s_compact, .. Deletes("ah"), s_seal, s_collect, s_wait])],
@@ -50,13 +52,14 @@ internal sealed record LifecycleChapter()
            }
            select (Step[])[.. s_mostlyDeleted, .. Inserts("f"), .. schedule],
 
-        // The collector is overtaken by a commit at each of its steps, and runs between an upload and its reply.
+        // A commit or a retry overtakes the collector at each of its steps, and the collector runs between an upload and its reply.
         .. from events in Enumerable.Range(0, 6)
            from schedule in new Step[][]
            {
                [new(Act.Hold, Link.Commit), s_seal, s_collect with { Events = events }, .. Slow(Link.DataCatalog, Release(Link.Commit))],
                [s_seal with { Events = events }, .. Slow(Link.DataFiles, s_collect)],
                [s_seal, s_index with { Events = events }, .. Slow(Link.IndexFiles, s_collect)],
+               [s_seal, new(Act.LoseRequest, Link.Commit), s_index, s_collect with { Events = events }, .. Slow(Link.Garbage, s_index)],
            }
            select (Step[])[.. Inserts("a"), .. schedule],
         .. from job in Enumerable.Range(0, Jobs.Length)
@@ -119,6 +122,9 @@ internal sealed record LifecycleChapter()
     private static Step[] Inserts(string keys) => [.. keys.Select(key => new Step(Act.Insert, Key: $"{key}"))];
 
     private static Step[] Deletes(string keys) => [.. keys.Select(key => new Step(Act.Delete, Key: $"{key}"))];
+
+    /// <summary>One sealed segment for each word.</summary>
+    private static Step[] Sealed(string words) => [.. words.Split(' ').SelectMany(keys => Inserts(keys).Append(s_seal))];
 
     private static Step Release(Link link) => new(Act.Release, link);
 

@@ -6,7 +6,7 @@ namespace MiniMilvus.Course.Checking;
 internal sealed class LifecycleWorld(Chapter chapter, RunOptions options) : Simulation(chapter, options)
 {
     private const int WorkloadRows = 300, WorkloadRounds = 16, RowsPerRound = 4, AmplificationMax = 3;
-    private readonly Random _random = new(11);
+    private readonly Random _random = new(11), _levels = new(9);
     private int _epoch, _bulkInserts, _bulkDeletes;
     private bool _hasWorkload;
     private Act _previous;
@@ -36,7 +36,7 @@ internal sealed class LifecycleWorld(Chapter chapter, RunOptions options) : Simu
     public IIndexedSegment Open(Graph graph)
     {
         Distance distance = Space.Distance;
-        return Parts.Create<IIndexedSegment>(graph, Parts.Create<IGraphIndex>(graph, distance, _random, Process), distance, Process);
+        return Parts.Create<IIndexedSegment>(graph, Parts.Create<IGraphIndex>(graph, distance, _levels, Process), distance, Process);
     }
 
     public override ReplayStep Draw(string node, string text) => new LifecycleDrawing(this).Draw(node, text);

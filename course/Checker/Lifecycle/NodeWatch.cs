@@ -59,7 +59,7 @@ internal abstract class NodeWatch(LifecycleWorld world, string role, Link files,
 
     protected virtual Manifest ReadManifest() => State.Manifest;
 
-    protected virtual void Downloaded(string file) { }
+    protected virtual void Downloading(string file) { }
 
     protected T Create<T>(params object[] offered) =>
         world.Parts.Create<T>([.. offered, this, _process, new OpenSegment(graph => new WatchedSegment(world, this, graph))]);
@@ -111,9 +111,9 @@ internal abstract class NodeWatch(LifecycleWorld world, string role, Link files,
 
     private async Task<T> GetAsync<T>(string file)
     {
+        Downloading(file);
         var content = await CallAsync(
             files, $"downloads {file}", () => State.Files.GetValueOrDefault(file) ?? throw new FileNotFoundException($"no file {file}"));
-        Downloaded(file);
         return content is T found ? found : throw new InvalidDataException($"{file} is the other kind of file");
     }
 

@@ -134,12 +134,12 @@ internal sealed class QueryNodeWatch(LifecycleWorld world) : NodeWatch(world, Ro
         return State.Manifest;
     }
 
-    protected override void Downloaded(string file)
+    protected override void Downloading(string file)
     {
         if (_loaded.Segments.Select(old => old.Entry).Any(old => (old.RowFile == file || old.IndexFile == file)
             && _read.Segments.Any(now => (now.Entry.RowFile, now.Entry.IndexFile) == (old.RowFile, old.IndexFile))))
         {
-            World.Fail(Rules.Rebuild, $"The query node already serves {file}. Each handoff would download the whole database.");
+            World.Fail(Rules.Rebuild, $"The query node downloads {file}, which it already serves. A handoff should load only what is new.");
         }
     }
 
@@ -233,8 +233,11 @@ internal sealed class QueryNodeWatch(LifecycleWorld world) : NodeWatch(world, Ro
     private void CheckResult(int limit, long at)
     {
         Served.Clear();
-        var (found, expected) = (_node.Search(_probe, limit, at), Nearest(State.RowsAt(at), _probe, limit));
-        if (found.SequenceEqual(expected))
+        var (found, expected) = (_node.Search(_probe, limit, at), Nearest(State.RowsAt(at), _probe, int.MaxValue));
+
+        // Rows at equal distances may come in any order.
+        if (found.SequenceEqual(expected.Take(limit)) || (found.Intersect(expected).Count() == found.Count
+            && found.Select(hit => hit.Distance).SequenceEqual(expected.Take(limit).Select(hit => hit.Distance))))
         {
             return;
         }
