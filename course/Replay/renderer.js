@@ -72,11 +72,12 @@ globalThis.Renderer = (() => {
   const arrowsOf = step => [...Map.groupBy(step.inFlight, message => [message.from, message.to, message.delivery].join()).values()]
     .map(group => ({ ...group[0], text: group[0].text + (group.length > 1 ? ` and ${group.length - 1} more` : '') }));
 
-  function drawNode(node, step, steps) {
+  function drawNode(node, step, steps, seen) {
     const state = stateOf(node, step);
     const isAbsent = !state && step.node !== node && !isStorage(node) && steps.some(other => stateOf(node, other));
+    const absence = seen.has(node) ? 'gone' : 'not started';
     return element('li', [step.node === node && 'acting', healthOf(state), isAbsent && 'absent'],
-      [element('b', '', [iconOf(node, state), node]), small(state?.status)], { '--of': colorOf(node) });
+      [element('b', '', [iconOf(node, state), node]), small(isAbsent ? absence : state?.status)], { '--of': colorOf(node) });
   }
 
   /** Each node has two grid columns, so an arrow runs from the middle of one node to the middle of another. */
@@ -107,7 +108,7 @@ globalThis.Renderer = (() => {
     const [step, present] = [steps[index], steps.map(nodesOf)];
     const [columns, seen] = [columnsOf(nodes, present), new Set(present.slice(0, index + 1).flat())];
     return region(['network', columns.length > 7 && 'crowded'], 'Nodes and messages', [
-      element('ul', 'nodes', columns.map(column => drawNode(column.findLast(node => seen.has(node)) ?? column[0], step, steps))),
+      element('ul', 'nodes', columns.map(column => drawNode(column.findLast(node => seen.has(node)) ?? column[0], step, steps, seen))),
       element('ul', 'messages', arrowsOf(step).map(message => drawMessage(message, columns))),
     ], { '--nodes': columns.length, '--rows': Math.min(4, most(steps, other => arrowsOf(other).length)) });
   }
@@ -131,15 +132,22 @@ globalThis.Renderer = (() => {
   }
 
   /** A line under the cells that the node has, which ends in a marker at its position. */
-  function drawLane(node, row, cells, step) {
+  function drawLane(node, row, cells, columns, step) {
     const state = stateOf(node, step);
     const end = cells.findLastIndex(cell => state?.has?.includes(cell.id) ?? cell.id === state?.at);
     const has = (cell, index) => state.has?.includes(cell.id) ?? (cell.state !== 'lost' || index === end);
     const faded = (!state || state.isDown) && 'faded';
-    const place = column => ({ 'grid-area': `${row} / ${column}`, '--of': colorOf(node) });
+    const place = (after, last) => ({ 'grid-area': `${row} / ${after + 1} / auto / ${last + 1}`, '--of': colorOf(node) });
     const line = cells.slice(0, end + 1).map((cell, index) =>
-      has(cell, index) && element('div', ['lane', index === end && 'at', faded], [], place(index + 2)));
-    return [element('div', ['name', faded], node, place(1)), line];
+      has(cell, index) && element('div', ['lane', index === end && 'at', faded], [], place(columns[index - 1] ?? 1, columns[index])));
+    return [element('div', ['name', faded], node, place(0, 1)), line];
+  }
+
+  /** The grid column of each cell. If all cells are named after timestamps, the logs share one time axis. */
+  function cellColumns(cells, step) {
+    const timeOf = cell => Number(/\bt(\d+)$/.exec(cell.id)?.[1]);
+    const times = unique(step.log.map(timeOf)).sort((a, b) => a - b);
+    return cells.map((cell, index) => 2 + (times.includes(NaN) ? index : times.indexOf(timeOf(cell))));
   }
 
   function drawLog(step, before, steps, nodes) {
@@ -147,12 +155,15 @@ globalThis.Renderer = (() => {
     const cellsOf = (of, log) => of.log.filter(cell => logOf(cell) === log);
     const logs = unique(all.map(logOf)).sort();
     const lanes = nodes.filter(node => steps.some(other => stateOf(node, other)?.at));
-    const tapes = element('div', 'tapes', logs.map(log => element('div', 'tape', [
-      element('div', 'name', log, { 'grid-area': '1 / 1' }),
-      !cellsOf(step, log).length && element('p', 'empty', 'empty', { 'grid-area': '1 / 2' }),
-      cellsOf(step, log).map((cell, index) => drawCell(cell, index + 2, before)),
-      lanes.map((node, index) => drawLane(node, index + 2, cellsOf(step, log), step)),
-    ])), { '--cells': most(logs, log => most(steps, other => cellsOf(other, log).length)) });
+    const tapes = element('div', 'tapes', logs.map(log => {
+      const cells = cellsOf(step, log), columns = cellColumns(cells, step);
+      return element('div', 'tape', [
+        element('div', 'name', log, { 'grid-area': '1 / 1' }),
+        !cells.length && element('p', 'empty', 'empty', { 'grid-area': '1 / 2' }),
+        cells.map((cell, index) => drawCell(cell, columns[index], before)),
+        lanes.map((node, index) => drawLane(node, index + 2, cells, columns, step)),
+      ]);
+    }), { '--cells': most(logs, log => most([step, steps.at(-1)], of => Math.max(2, ...cellColumns(cellsOf(of, log), of)))) - 1 });
     const used = step.log.flatMap(cell => [cell.kind, cell.state, cell.isAcknowledged && 'ack']);
     return all.length && region(['log', all.some(cell => cell.text.length > 14) && 'tall'], 'Log',
       [tapes, legend(cellMeanings, used, name => element('span', [name !== 'ack' && 'cell', name]))]);
@@ -204,7 +215,7 @@ globalThis.Renderer = (() => {
     indexed: 'in the graph', tail: 'not indexed', tombstone: 'deleted', entry: 'entry point', query: 'query',
     visited: 'distance computed', route: 'route to the nearest', result: 'returned', missed: 'nearer, but missed',
   };
-  const mapSize = 400, mapMargin = 18, labeledPointsMax = 50;
+  const mapSize = 400, mapMargin = 18, labeledPointsMax = 20;
 
   function symbol(kind, [x, y], r) {
     const cross = (dx, dy) => `M${x - dx} ${y - dy}L${x + dx} ${y + dy}M${x - dy} ${y + dx}L${x + dy} ${y - dx}`;
@@ -228,11 +239,24 @@ globalThis.Renderer = (() => {
     return ({ x, y }) => [mapSize / 2 + (x - (left + right) / 2) * scale, mapSize / 2 - (y - (low + high) / 2) * scale];
   }
 
+  /** A label goes above or below its point. It is left out if it would cover another of these labels or points. */
+  function drawLabels(ids, points, at) {
+    const taken = ids.map(id => ({ x: at[id][0], y: at[id][1], half: 6 }));
+    return ids.map(id => {
+      const half = 4 * points[id].label.length;
+      const x = Math.max(half, Math.min(mapSize - half, at[id][0]));
+      const y = [at[id][1] - 15, at[id][1] + 15].find(row => row > 6 && row < mapSize - 6
+        && taken.every(other => Math.abs(other.y - row) > 13 || Math.abs(other.x - x) > half + other.half));
+      if (y) taken.push({ x, y, half });
+      return y && shape('text', '', { x, y: y + 4 }, points[id].label);
+    });
+  }
+
   /** The hops that led to the nearest point found so far. */
   function routeOf(visits, points, query) {
     const distance = visit => Math.hypot(points[visit.point].x - query.x, points[visit.point].y - query.y);
     const route = [];
-    let target = visits.toSorted((a, b) => distance(a) - distance(b))[0]?.point;
+    let target = visits.filter(visit => 'from' in visit).sort((a, b) => distance(a) - distance(b))[0]?.point;
     for (const { from, point } of visits.toReversed()) {
       if (point !== target || from === undefined) continue;
       route.push([from, point]);
@@ -253,7 +277,7 @@ globalThis.Renderer = (() => {
     const links = members.flatMap(id => (points[id].links[layer] ?? []).map(other => [id, other]));
     const added = links.filter(([a, b]) => old && !old.points[a]?.links[layer]?.includes(b));
     const kindOf = point => point.isDeleted ? 'tombstone' : point.links.length ? 'indexed' : 'tail';
-    const label = id => shape('text', '', { x: at[id][0], y: at[id][1] - r - 4 }, points[id].label);
+    const isSparse = layer === 0 && members.length <= labeledPointsMax;
     const [below, above] = [shape('g'), shape('g')];
     const count = members.filter(id => points[id].links.length).length;
     const highest = layer === top ? most(points, point => point.links.length - 1) : layer;
@@ -261,7 +285,7 @@ globalThis.Renderer = (() => {
     const figure = element('figure', '', [element('figcaption', '', caption),
       shape('svg', '', { viewBox: `0 0 ${mapSize} ${mapSize}`, role: 'img', 'aria-label': caption }, [
         lines('links', links), !search && lines('links added', added), below, members.map(id => mark(kindOf(points[id]), id)),
-        members.includes(entry) && mark('entry', entry), layer === 0 && members.length <= labeledPointsMax && members.map(label),
+        members.includes(entry) && mark('entry', entry), isSparse && drawLabels(members, points, at),
         above, search && symbol('query', project(search), layer ? 14 : 4),
       ])]);
 
@@ -272,9 +296,12 @@ globalThis.Renderer = (() => {
         visits.map(visit => mark('visited', visit.point)), lines('hops', visits.map(visit => [visit.from, visit.point])),
         lines('route', routeOf(visits, points, search)),
       ]));
-      above.replaceChildren(...flat(isDone
-        ? layer === 0 && [search.results.map(id => mark('result', id)), search.missed?.map(id => mark('missed', id))]
-        : visits.includes(search.visits[shown - 1]) && mark('current', visits.at(-1).point)));
+      const { results, missed = [] } = search;
+      const outcome = () => layer === 0 && [
+        results.map(id => mark('result', id)), missed.map(id => mark('missed', id)),
+        !isSparse && drawLabels([...missed, ...results].filter(id => at[id]), points, at),
+      ];
+      above.replaceChildren(...flat(isDone ? outcome() : visits.includes(search.visits[shown - 1]) && mark('current', visits.at(-1).point)));
     }
 
     return { figure, show };
