@@ -35,7 +35,7 @@ globalThis.Renderer = (() => {
     lock: 'M3.5 7.5h9v6.5h-9zM5.5 7.5V5a2.5 2.5 0 0 1 5 0v2.5',
   };
   const icon = name => shape('svg', 'icon', { viewBox: '0 0 16 16', 'aria-hidden': true }, shape('path', '', { d: icons[name] }));
-  const isStorage = node => /^(disk|page cache|bucket|metadata|catalog|store|log)\b/.test(node);
+  const isStorage = node => /^(disk|page cache|bucket|metadata|catalog|store|storage|log)\b/.test(node);
   const healthOf = state => (state?.isPaused && 'paused') || (state?.isDown && 'down');
   const iconOf = (node, state) => icon(healthOf(state) || (node === 'client' ? 'client' : isStorage(node) ? 'storage' : 'process'));
 
@@ -192,8 +192,9 @@ globalThis.Renderer = (() => {
     const strips = panel.strips.map(strip => drawStrip(strip, block =>
       before && !old?.strips.some(other => other.name === strip.name && other.blocks.some(was => same(was, block)))));
     const graphs = flat(steps.map(other => namesake(other)?.graph));
+    const isCompact = step.panels.length > 2 && !panel.graph?.search;
     const status = panel.status ?? (healthOf(state) && state.status);
-    return region(['panel', healthOf(state), panel.graph && 'wide'], panel.title, [
+    return region(['panel', healthOf(state), panel.graph && 'wide', isCompact && 'compact'], panel.title, [
       element('h2', '', [element('b', '', [iconOf(panel.title, state), panel.title]), small(status)]),
       element('div', 'strips', strips.length || panel.graph ? strips : element('p', 'empty', 'empty')),
       panel.graph && drawGraph(panel.graph, old?.graph, graphs),
@@ -213,7 +214,7 @@ globalThis.Renderer = (() => {
 
   const pointMeanings = {
     indexed: 'in the graph', tail: 'not indexed', tombstone: 'deleted', entry: 'entry point', query: 'query',
-    visited: 'distance computed', route: 'route to the nearest', result: 'returned', missed: 'nearer, but missed',
+    visited: 'distance computed', route: 'route', result: 'returned', missed: 'nearer, but missed',
   };
   const mapSize = 400, mapMargin = 18, labeledPointsMax = 20;
 
@@ -301,7 +302,8 @@ globalThis.Renderer = (() => {
         results.map(id => mark('result', id)), missed.map(id => mark('missed', id)),
         !isSparse && drawLabels([...missed, ...results].filter(id => at[id]), points, at),
       ];
-      above.replaceChildren(...flat(isDone ? outcome() : visits.includes(search.visits[shown - 1]) && mark('current', visits.at(-1).point)));
+      const latest = search.visits[shown - 1];
+      above.replaceChildren(...flat(isDone ? outcome() : visits.includes(latest) && mark('current', latest.point)));
     }
 
     return { figure, show };

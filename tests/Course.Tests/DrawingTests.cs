@@ -78,7 +78,7 @@ public sealed class DrawingTests
         var seeds = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 300 : 8;
         foreach (var seed in Enumerable.Range(1, seeds))
         {
-            var schedule = Chapter.Get(chapter).Schedule(seed).TakeWhile(step => step.Act != Act.Damage);
+            var schedule = Chapter.Get(chapter).Schedule(seed).TakeWhile(step => step.Act is not (Act.Damage or Act.Drill));
             var cells = Play(chapter, chapter == 5 ? Parts.Solution : s_opaque, [.. schedule]).SelectMany(step => step.Log);
             Assert.False(cells.Any(cell => cell is { IsAcknowledged: true, State: CellState.Pending or CellState.Lost }), $"seed {seed}");
         }

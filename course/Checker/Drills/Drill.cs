@@ -19,7 +19,8 @@ internal abstract class Drill(Chapter chapter, RunOptions options) : Simulation(
 
     protected override IEnumerable<Step> Ending => [];
 
-    public override ReplayStep Draw(string node, string text) => new(node, text, [], [], []);
+    public override ReplayStep Draw(string node, string text) =>
+        new(node, text, [], [], [.. Trace.InFlight()]) { Panels = DrillDrawing.Of(this, Files) };
 
     protected abstract void Exercise();
 
