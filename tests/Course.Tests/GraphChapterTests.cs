@@ -17,6 +17,8 @@ public sealed class GraphChapterTests
     [Theory]
     [InlineData("no pruning", "graph", "links.Count > Graph.LinksMax", "false")]
     [InlineData("only the nearest neighbors", "graph", Diversity, "")]
+    [InlineData("prunes the longest link", "graph", "links.RemoveAll(link => !kept.Contains(link));",
+        "links.Remove(links.MaxBy(link => Measure(graph.VectorOf(from), link).Distance));")]
     [InlineData("keeps the first entry point", "graph", "level > top", "top < 0")]
     [InlineData("never stops early", "distances", "away <= best[^1].Distance", "true")]
     [InlineData("inserts by a scan", "distances", "Walk(vector, nearest, layer, Width, _ => true)",
@@ -80,7 +82,7 @@ public sealed class GraphChapterTests
     [InlineData("prefers the tail", "recall", "indexed.Concat", "indexed.Take(limit - tail.Count()).Concat")]
     [InlineData("no deletes in the tail", "S6", "row => IsVisible(row, at)", "row => row.Timestamp <= at")]
     [InlineData("32-bit timestamps", "S6", "Add(change.Timestamp)", "Add((int)change.Timestamp)")]
-    [InlineData("drops equal distances", "Q1", ".OrderBy(", ".DistinctBy(hit => hit.Distance).OrderBy(")]
+    [InlineData("drops equal distances", "nearest", ".OrderBy(", ".DistinctBy(hit => hit.Distance).OrderBy(")]
     [InlineData("deletes later rows", "S6", "row.Timestamp < deleted && ", "")]
     [InlineData("deletes in the past", "S6", " && deleted <= at", "")]
     public void Further_mistake_in_fresh_search_breaks_its_rule(string mistake, string rule, params string[] edits) =>

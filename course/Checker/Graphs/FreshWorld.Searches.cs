@@ -82,6 +82,11 @@ internal sealed partial class FreshWorld
             return new(Rules.Recall, isShort ? $"The result has only {actual.Rows.Count} of {limit} rows. {text}" : text);
         }
 
+        if (actual.Found.Exists(near => near.Distance == Away(actual.Query, missing)))
+        {
+            return new(Rules.Nearest, $"{text} Another row has the same distance, but both count.");
+        }
+
         return _log.FindLast(change => change.Operation == Operation.Delete && change.Key == _inserts[missing].Key) is { } delete
             ? new("S6", $"{text} The delete at t{delete.Timestamp} does not change that.")
             : new("Q1", text);

@@ -3,16 +3,19 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>Chapter 9. Odd seeds build one large graph. Even seeds search a small one after each insert.</summary>
 internal sealed record HnswChapter() : Chapter(9, "An HNSW graph", [])
 {
+    /// <summary>With this seed, the solution's graph of the story has only four layers to draw.</summary>
+    private const int FewLayers = 35;
+
     public override int Seeds => 16;
 
     public override Simulation CreateWorld(RunOptions options) => new HnswWorld(this, options);
 
     public override List<Step> Schedule(int seed)
     {
-        var (random, kinds) = (new Random(seed), HnswWorld.Searches.Length);
+        var (random, kinds) = (new Random(seed == 0 ? FewLayers : seed), HnswWorld.Searches.Length);
         if (seed == 0)
         {
-            return [Insert(6), Insert(34), Search(0), Insert(360), Search(0, IndexWorld.Sample)];
+            return [Insert(6), Insert(34), Search(0), Insert(360), Search(0, IndexWorld.Sample), Search(0)];
         }
 
         if (seed % 2 == 0)

@@ -4,7 +4,7 @@ namespace MiniMilvus.Course.Checking;
 
 /// <summary>
 /// Chapter 9: one graph, without a log. The variant of a step seeds its vectors. Its remainder chooses the <see cref="Shape"/> of several
-/// inserts, or one of the <see cref="Searches"/>. A takeover replaces the graph by the example of the chapter.
+/// inserts, or one of the <see cref="Searches"/>. A takeover replaces the graph by two fixed examples.
 /// </summary>
 internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorld(chapter, options)
 {
@@ -51,6 +51,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
                 Search(step, random);
                 break;
             case Act.TakeOver:
+                PruneExample();
                 SearchExample();
                 break;
             case Act.Kill or Act.PowerCut:
@@ -168,14 +169,31 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
     private void SearchExample()
     {
         Vector2[] nodes = [new(1, 2), new(4, 1), new(4, 4), new(8, 2), new(9, 4), new(11, 2), new(14, 2)];
-        Rows.Clear();
-        Rows.AddRange(nodes.Select(Space.Add));
-        Graph = Graph.Load("0;1 2/3;0 3;0 3;1 2 4/0 6;3 5;4 6;5/3", Rows);
-        Trace.Add(QueryNode, "loads the graph of the chapter's first drawing, with A to G as nodes 0 to 6");
-        _index = Open(0);
-        var probe = Observe(new(10, 2), [5], query => _index.Search(query, 1, _ => true));
+        Load(nodes, "0;1 2/3;0 3;0 3;1 2 4/0 6;3 5;4 6;5/3", "the graph of the chapter's first drawing, with A to G as nodes 0 to 6");
+        var probe = Observe(new(10, 2), [5], query => _index!.Search(query, 1, _ => true));
         Show(probe, "searches with limit 1", CheckForm(probe, 1)
             ?? (probe.Rows is [5] ? null : new(Rules.Recall, "The nearest node is 5. A search must get past the local minimum, node 3.")));
+    }
+
+    /// <summary>Pruning is rare too. Node 0 is the only way to the distant node 12, and to node 1, which starts a chain.</summary>
+    private void PruneExample()
+    {
+        Vector2[] nodes = [new(50, 50), .. Enumerable.Range(0, 11).Select(i => new Vector2(75 + (1.5f * i), 50 + (1.5f * i))), new(0, 20)];
+        Load(nodes, "0;12 11 10 9 8 7 6 5 4 3 2 1;2;3;4;5;6;7;8;9;10;11;0;0", "a graph in which node 0 has no free link");
+        Insert(new(Act.Insert) { Point = new(42, 68) }, new(0));
+        if (Failure is null && Enumerable.Range(0, Rows.Count).Except(GraphRules.Reach(Graph, [0])).ToList() is [_, ..] lost)
+        {
+            Fail(Rules.Graph, $"No links lead from node 0 to {List(lost)}. Pruning should keep its diverse neighbors: 13, 1 and 12.");
+        }
+    }
+
+    private void Load(Vector2[] nodes, string saved, string text)
+    {
+        Rows.Clear();
+        Rows.AddRange(nodes.Select(Space.Add));
+        Graph = Graph.Load(saved, Rows);
+        Trace.Add(QueryNode, $"loads {text}");
+        _index = Open(0);
     }
 
     private Failure? CheckFilter(Probe probe, int limit, Func<int, bool> accept)
