@@ -2,7 +2,7 @@ using MiniMilvus.Course.Checking;
 
 namespace MiniMilvus.Course.Tests;
 
-/// <summary>Plausible mistakes in chapter 11, as edits of its solution. Without MINIMILVUS_LONG=1, the first of each rule runs.</summary>
+/// <summary>Plausible mistakes in chapter 11, as edits of its solution.</summary>
 public sealed class LifecycleMistakeTests
 {
     private const string Trim = "_buffer.RemoveAll(change => change.Timestamp <= checkpoint);", Truncate = "await truncateLog(checkpoint);";
@@ -115,15 +115,27 @@ public sealed class LifecycleMistakeTests
         ("fails on a rejected commit", "availability", ["// Another job", "throw new IOException(); //"]),
     ];
 
-    public static TheoryData<string> Mistakes =>
-    [
-        .. s_mistakes.DistinctBy(m => Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? m.Mistake : m.Rule)
-            .Select(m => m.Mistake),
-    ];
+    public static TheoryData<string> Mistakes => [.. s_mistakes.Select(m => m.Mistake)];
 
     [Theory]
+    [InlineData("seals again after a lost commit reply")]
+    [InlineData("loses a delete during a compaction")]
+    [InlineData("reads the manifest before the running jobs")]
+    [InlineData("never collects")]
+    [InlineData("never compacts")]
+    [InlineData("always compacts")]
+    [InlineData("builds graphs at the handoff")]
+    [InlineData("scans instead of loading the index")]
+    public void Central_mistake_is_caught(string mistake)
+    {
+        var (_, rule, edits) = s_mistakes.Single(m => m.Mistake == mistake);
+        var failures = Runs.Failures(11, Learner.Compile(Learner.Edit(11, edits)), Enumerable.Range(0, Chapter.Get(11).Seeds + 1));
+        Assert.Equal(rule, failures.FirstOrDefault().Failure?.Rule);
+    }
+
+    [LongTheory]
     [MemberData(nameof(Mistakes))]
-    public void Mistake_is_caught_with_its_rule(string mistake)
+    public void Mistake_is_caught_with_its_rule_and_a_short_trace(string mistake)
     {
         var (_, rule, edits) = s_mistakes.Single(m => m.Mistake == mistake);
         var result = Learner.Check(11, Learner.Compile(Learner.Edit(11, edits)));
