@@ -14,7 +14,11 @@ internal sealed class WorldDrawing(World world)
     {
         // The panels come first, because they find the copies that decide the state of each cell.
         var panels = Memory().Concat(Storage()).ToList();
-        return new(node, text, [.. world.Ledger.Entries.Select(CellOf)], [.. States()], [.. world.Trace.InFlight()]) { Panels = panels };
+
+        // Ticks exist only in a server's memory, and a signal has no reply.
+        var entries = world.Ledger.Entries.Where(e => e.Message.Operation != Operation.Tick || !e.Server.Process.IsDead);
+        var messages = world.Trace.InFlight().Where(message => message.From != SimulatedServer.ServiceOf(Link.Signal));
+        return new(node, text, [.. entries.Select(CellOf)], [.. States()], [.. messages]) { Panels = panels };
     }
 
     private static Block[] Blocks(IEnumerable<Message> messages, BlockState state) => [.. messages.Select(m => new Block($"{m}", state))];

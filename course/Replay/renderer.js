@@ -374,7 +374,8 @@ globalThis.Renderer = (() => {
         return;
       }
 
-      const nodes = [...Map.groupBy(unique(flat([declared, steps.map(nodesOf)])), familyOf).values()].flat()
+      const nodes = [...Map.groupBy(unique(flat([declared, steps.map(nodesOf)])), familyOf).values()]
+        .flatMap(family => family.sort(new Intl.Collator('en', { numeric: true }).compare))
         .sort((a, b) => isStorage(a) - isStorage(b) || (b === 'client') - (a === 'client'));
       caption.replaceChildren(...flat([
         element('p', ['now', step.isFault && 'fault'], [who(step.node), ' ', step.text, faultTag(step)], { '--of': colorOf(step.node) }),

@@ -19,8 +19,7 @@ internal abstract class Drill(Chapter chapter, RunOptions options) : Simulation(
 
     protected override IEnumerable<Step> Ending => [];
 
-    public override ReplayStep Draw(string node, string text) =>
-        new(node, text, [], [], [.. Trace.InFlight()]) { Panels = DrillDrawing.Of(this, Files) };
+    public override ReplayStep Draw(string node, string text) => DrillDrawing.Of(this, Files, node, text);
 
     protected abstract void Exercise();
 

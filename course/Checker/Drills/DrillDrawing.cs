@@ -6,7 +6,7 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>A drill stores arbitrary records and no messages, so its drawing shows sizes and raw values.</summary>
 internal static class DrillDrawing
 {
-    public static IReadOnlyList<Panel> Of(Simulation drill, SimulatedFiles disk)
+    public static ReplayStep Of(Simulation drill, SimulatedFiles disk, string node, string text)
     {
         var services =
             from item in drill.Values.OrderBy(item => item.Key, StringComparer.Ordinal)
@@ -14,7 +14,9 @@ internal static class DrillDrawing
             let path = item.Key.Split('/', 2)
             group new Strip(path[1], [.. Blocks(item.Key, item.Value!)]) by path[0] into strips
             select new Panel(Enum.TryParse<Link>(strips.Key, out var store) ? SimulatedServer.ServiceOf(store) : strips.Key, [.. strips]);
-        return [.. services.Prepend(new("disk", [.. disk.Snapshot().Select(File)])).Where(panel => panel.Strips.Count > 0)];
+        var panels = services.Prepend(new("disk", [.. disk.Snapshot().Select(File)])).Where(panel => panel.Strips.Count > 0);
+        var down = drill.StoppedStores.Select(link => new NodeState(SimulatedServer.ServiceOf(link), "down", null, IsDown: true));
+        return new(node, text, [], [.. down], [.. drill.Trace.InFlight()]) { Panels = [.. panels] };
     }
 
     private static IEnumerable<Block> Blocks(string key, string value) =>
