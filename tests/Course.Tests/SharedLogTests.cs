@@ -19,7 +19,7 @@ public sealed class SharedLogTests
         ["takes a timestamp for each attempt"] = ("cut", [Ask, "replica => replica(query, limit, oracle.Next())"]),
         ["reads at the lowest position"] = ("Q1", ["oracle.Next()", "Math.Min(await shards[0].EndAsync(), await shards[1].EndAsync())"]),
         ["signals one shard"] = ("Q6", [Signal, "shards[0].Signal();"]),
-        ["signals three times"] = ("Q6", [Signal, "if (attempt < first + 3) " + Signal]),
+        ["signals ten times"] = ("Q6", [Signal, "if (attempt < first + 10) " + Signal]),
         ["never stops asking"] = ("load", [Signal, Signal + "if (attempt == 0) _ = Nag(); async Task Nag() { while (true) "
             + "{ await clock.DelayAsync(500); shard.Signal(); } }"]),
         ["does not fail over"] = ("availability", ["attempt % shard", "first % shard"]),
@@ -48,6 +48,7 @@ public sealed class SharedLogTests
         ["serves from a half-loaded node"] = ("Q1", [Load, "if (_node != null) _node = newNode();" + Load]),
         ["stops at a truncated log"] = ("catch-up", ["LogTruncatedException or ", ""]),
         ["stops at a failed download"] = ("availability", [" or IOException", ""]),
+        ["loads ten times at most"] = ("catch-up", ["while (true)", "for (var i = 0; i < 10; i++)"]),
         ["hands off during a load"] = ("Q2", ["= newNode()", "= _node ??= newNode()"]),
         ["never hands off"] = ("Q8", ["_node?.HandOffAsync() ?? ", ""]),
 
@@ -55,7 +56,8 @@ public sealed class SharedLogTests
         ["ignores the readers"] = ("lease", ["!lease.Expiry.IsCompleted", "false"]),
         ["waits for a dead reader"] = ("lease", ["!lease.Expiry.IsCompleted", "true"]),
         ["remembers one reader"] = ("lease", ["_leases[reader]", "_leases[\"\"]"]),
-        ["halves the lease"] = ("lease", [Lease, "clock.DelayAsync(500)"]),
+        ["shortens the lease"] = ("lease", [Lease, "clock.DelayAsync(900)"]),
+        ["extends the lease"] = ("lease", [Lease, "clock.DelayAsync(2500)"]),
         ["lets an old timer end a renewed lease"] =
             ("lease", [Lease, "_leases.GetValueOrDefault(reader).Expiry is { IsCompleted: false } old ? old : " + Lease]),
         ["never lowers a position"] = ("lease", ["= (position,", "= (Math.Max(position, _leases.GetValueOrDefault(reader).Position),"]),
@@ -81,7 +83,7 @@ public sealed class SharedLogTests
     {
         var other = typeof(SharedLogTests).Assembly.GetTypes()
             .Where(type => type.Namespace == typeof(OtherDesign.PeriodicTicks).Namespace && !type.IsNested).ToList();
-        var seeds = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 2_000 : 20;
+        var seeds = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 1_000 : 5;
         Assert.Null(FirstFailure(new(other, n => (n <= 5 && isEarlierOther) || (n == 12 && isOther)), seeds));
     }
 

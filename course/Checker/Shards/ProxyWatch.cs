@@ -28,6 +28,9 @@ internal sealed class ProxyWatch
     /// <summary>When it last sent a signal or a request.</summary>
     public long LastSent { get; private set; }
 
+    /// <summary>For each shard, the timestamp of the latest request of the current or last searches.</summary>
+    public IEnumerable<long?> Cut => _asked.Select(timestamps => timestamps.Count == 0 ? (long?)null : timestamps[^1]);
+
     public async Task SearchAsync(int limit)
     {
         if (Unanswered++ == 0)

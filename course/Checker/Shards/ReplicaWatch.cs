@@ -19,7 +19,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
     public SegmentsWatch? Segments { get; private set; }
 
     public bool IsHealthy => process is { IsDead: false, IsPaused: false }
-        && !world.Scheduler.Held.Overlaps([Link.NodeA + node, Link.FilesA + node, ShardNetwork.Tail(node, shard.Index)]);
+        && world.AreWorking(Link.NodeA + node, Link.FilesA + node, ShardNetwork.Tail(node, shard.Index));
 
     public Failure? Unfinished => _probes.Count == 0 ? null
         : new(Rules.CatchUp, $"No fault is left, but {process.Name} never answers for shard {shard.Index} as of t{_probes[0]}.");
@@ -86,7 +86,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
         {
             // A delayed search arrives in the middle of the reload, for a timestamp that was safe before.
             _hasFallenBehind = false;
-            world.Scheduler.Post(_ => Probe(Position), null);
+            world.Scheduler.Post(_ => Probe(Math.Max(1, Position)), null);
         }
 
         var storage = NewStorage();

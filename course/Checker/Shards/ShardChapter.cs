@@ -4,7 +4,7 @@ namespace MiniMilvus.Course.Checking;
 internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.GetValues<Link>().Where(ShardNetwork.Has)])
 {
     private static readonly Step s_search = new(Act.Search), s_flush = new(Act.Flush), s_wait = new(Act.Wait);
-    private static readonly Step s_nap = new(Act.Sleep, Variant: IRetention.LeaseMs * 6 / 10);
+    private static readonly Step s_nap = new(Act.Sleep, Variant: IRetention.LeaseMs - 50);
 
     /// <summary>Long enough for every lease to expire.</summary>
     public static Step Sleep { get; } = new(Act.Sleep, Variant: (2 * IRetention.LeaseMs) + 100);
@@ -46,20 +46,20 @@ internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.Ge
             2 => [insert, .. Slow(signal, s_search, elsewhere, delete)],
             3 => Slow(Link.Sync0 + shard, insert, elsewhere, s_search, s_wait with { Variant = 400 }),
             4 => Slow(node, s_search, insert, elsewhere, s_flush, Sleep),
-            5 => [.. Enumerable.Repeat(Lose(signal), random.Next(1, 5)), s_search, Sleep],
+            5 => [.. Outage(signal, s_search), Sleep],
 
             // One replica cannot answer, or neither can.
             6 => [insert, kill, s_search, elsewhere, another, Sleep, resume],
             7 => [insert, pause, s_search, s_search, Sleep, resume],
             8 => Slow(tail, insert, s_search, elsewhere, another, Sleep),
             9 => [.. Slow(node, s_search, s_search, kill), new(Act.Kill, Link.NodeB - n), insert, Sleep, s_wait, resume, Sleep],
-            10 => [Lose(node), Lose(tail), insert, s_search, elsewhere, another],
+            10 => [Lose(signal), Lose(node), Lose(tail), insert, s_search, elsewhere, another],
             11 => Slow(tail, Slow(ShardNetwork.Tail(1 - n, shard), insert, s_search, s_wait)),
             12 => Slow(tail, Slow(ShardNetwork.Tail(1 - n, 1 - shard), s_search, s_search, Sleep)),
 
             // A node loads files while the shard moves on.
             13 => [insert, s_flush, kill, resume with { Events = 4 }, .. Slow(files, delete, another, s_flush, s_search, s_wait)],
-            14 => [insert, kill, s_flush, Sleep, .. Enumerable.Repeat(Lose(files), random.Next(1, 9)), resume],
+            14 => [insert, kill, s_flush, Sleep, .. Outage(files, resume), Lose(files), another, s_flush],
             15 => [insert, s_flush, kill, resume with { Events = random.Next(16) }, kill, delete, resume, s_search],
 
             // Truncation meets a reader that is slow, silent, or back at an earlier position.
@@ -74,6 +74,9 @@ internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.Ge
 
         Step Lose(Link link) => new(link == signal || random.Next(2) == 0 ? Act.LoseRequest : Act.LoseReply, link);
     }
+
+    /// <summary>Loses more requests than a bounded number of retries would cover.</summary>
+    private static Step[] Outage(Link link, Step step) => [new(Act.StopStore, link), step, Sleep, Sleep, new(Act.StartStore, link)];
 
     private static Step[] Slow(Link link, params Step[] steps) => [new(Act.Hold, link), .. steps, new(Act.Release, link)];
 }

@@ -2,9 +2,11 @@ using MiniMilvus.Course.Replays;
 
 namespace MiniMilvus.Course.Checking;
 
-/// <summary>One tape for each shard's log, and the segments that each query node holds.</summary>
+/// <summary>One tape for each shard's log, the messages that the search covers, and the segments that each query node holds.</summary>
 internal static class ShardDrawing
 {
+    private const int CutBlocksMax = 10;
+
     public static ReplayStep Draw(ShardWorld world, string node, string text)
     {
         var nodes = world.Nodes.Where(replicas => replicas.Count > 0).ToList();
@@ -16,9 +18,22 @@ internal static class ShardDrawing
         ];
         return new(node, text, [.. world.Shards.SelectMany(shard => Cells(world, shard))], states, [.. world.Trace.InFlight()])
         {
-            Panels = [.. nodes.Select(replicas => new Panel(replicas[0].Process.Name, [.. replicas.SelectMany(Strips)]))],
+            Panels =
+            [
+                new("the search's cut", [.. world.Shards.Zip(world.Proxy?.Cut ?? [], CutOf)]),
+                .. nodes.Select(replicas => new Panel(replicas[0].Process.Name, [.. replicas.SelectMany(Strips)])),
+            ],
         };
     }
+
+    private static Strip CutOf(ShardOwner shard, long? at) => new(shard.Process.Name,
+    [
+        .. shard.Messages.Where(m => m.Timestamp <= at).TakeLast(CutBlocksMax)
+            .Select(m => new Block($"{m}", m.Timestamp <= shard.End ? BlockState.Durable : BlockState.Pending)),
+    ])
+    {
+        Status = at is null ? "not asked yet" : $"as of t{at}",
+    };
 
     private static IEnumerable<Message> Tape(ShardOwner shard) => shard.Tick > shard.End
         ? shard.Messages.Append(new(Operation.Tick, Timestamp: shard.Tick)).OrderBy(m => m.Timestamp)
@@ -56,7 +71,8 @@ internal static class ShardDrawing
         var live = Ledger.Rows(files.SelectMany(file => file).Concat(growing));
         return
         [
-            .. files.Select((file, i) => new Strip($"{name}, sealed segment {i + 1}", Blocks(file), StripKind.Sealed)),
+            .. files.Select((file, i) => new Strip($"{name}, sealed segment {i + 1}", Blocks(file), StripKind.Sealed))
+                .Where(strip => strip.Blocks.Count > 0),
             new($"{name}, growing segment", Blocks(growing), StripKind.Growing) { Status = $"log read to t{replica.Position}" },
         ];
 

@@ -43,7 +43,7 @@ internal sealed class ShardNetwork(Simulation world)
 
         async Task ArriveAsync()
         {
-            var loss = isReliable ? null : world.TakeLoss(link);
+            var loss = isReliable ? null : world.StoppedStores.Contains(link) ? Act.LoseRequest : world.TakeLoss(link);
             if (loss == Act.LoseRequest)
             {
                 Lose(new(from, to, request, Delivery.Lost), "the request is lost");
@@ -65,8 +65,8 @@ internal sealed class ShardNetwork(Simulation world)
         {
             world.Scheduler.Add(TimeoutMs, caller, link, message, () => call.SetException(new IOException($"no reply from {to}")));
 
-            // Retries to a dead node would fill the trace.
-            if (!callee.IsDead || _rejected.Add((callee, request)))
+            // Retries during an outage would fill the trace.
+            if (!(callee.IsDead || world.StoppedStores.Contains(link)) || _rejected.Add((callee, request)))
             {
                 world.Trace.Add(from, $"{request}: {how}", isFault: true);
             }

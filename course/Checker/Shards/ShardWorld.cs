@@ -53,6 +53,8 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
 
     public SimulatedServer NewProcess(string name) => new(this, 1, new()) { Name = name };
 
+    public bool AreWorking(params Link[] links) => !Scheduler.Held.Overlaps(links) && !StoppedStores.Overlaps(links);
+
     /// <summary>Starts work that must not throw.</summary>
     public void Spawn(Func<Task> work) => _ = SpawnAsync(work);
 
@@ -92,6 +94,11 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
             case Act.Resume:
                 ChangeNode(0, step.Act);
                 ChangeNode(1, step.Act);
+                break;
+            case Act.StopStore when StoppedStores.Add(step.Link):
+            case Act.StartStore when StoppedStores.Remove(step.Link):
+                var (from, to) = ShardNetwork.Ends(step.Link);
+                Trace.Fault($"the link from {from} to {to} {(step.Act == Act.StopStore ? "starts" : "stops")} losing requests");
                 break;
             case Act.Sleep:
                 Sleep(step.Variant);
@@ -155,7 +162,7 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
         Trace.Add("checker", $"lets {milliseconds} ms pass");
         SleptMs += milliseconds;
         var (timer, deadline) = (Proxy!.Process.DelayAsync(milliseconds), Scheduler.Now + FailoverMs);
-        var canServe = !Scheduler.Held.Overlaps([Link.Shard0, Link.Shard1, Link.Sync0, Link.Sync1])
+        var canServe = AreWorking(Link.Shard0, Link.Shard1, Link.Sync0, Link.Sync1)
             && Shards.TrueForAll(shard => Nodes.Any(replicas => replicas[shard.Index].IsHealthy));
         RunWhile(() => !timer.IsCompleted || (canServe && Proxy.Unanswered > 0 && Scheduler.Now < deadline));
         if (canServe && Proxy.Unanswered > 0)
