@@ -51,13 +51,14 @@ internal static class ShardDrawing
         IsAcknowledged = m.Operation != Operation.Tick && world.Acknowledged.Contains(m.Timestamp),
     });
 
-    private static NodeState StateOf(List<ReplicaWatch> replicas) => replicas[0].Process is var process && process.IsDead
-        ? new(process.Name, "dead", null, IsDown: true)
-        : new(process.Name, process.IsPaused ? "paused" : $"at t{replicas[0].Position} and t{replicas[1].Position}", null, IsDown: false)
-        {
-            IsPaused = process.IsPaused,
-            Has = [.. replicas.SelectMany(r => Tape(r.Shard).Where(m => m.Timestamp <= r.Position)).Select(m => $"t{m.Timestamp}")],
-        };
+    private static NodeState StateOf(List<ReplicaWatch> replicas)
+    {
+        var process = replicas[0].Process;
+        var status = process.IsDead ? "dead" : process.IsPaused ? "paused" : $"at t{replicas[0].Position} and t{replicas[1].Position}";
+        var cells = replicas.SelectMany(replica => Tape(replica.Shard).Where(m => !process.IsDead && m.Timestamp <= replica.Position))
+            .Select(m => $"t{m.Timestamp}").ToList();
+        return new(process.Name, status, cells.LastOrDefault(), process.IsDead) { IsPaused = process.IsPaused, Has = cells };
+    }
 
     private static IEnumerable<Strip> Strips(ReplicaWatch replica)
     {
