@@ -97,6 +97,10 @@ public sealed class GraphChapterTests
         Assert.Null(FirstFailure(chapter, edits, Enumerable.Range(2_000_000_000, 400)));
 
     [Fact]
+    public void Clusters_may_be_connected_only_on_the_upper_layers() =>
+        Assert.Empty(Runs.Failures(9, [typeof(OtherDesign.PaperIndex)], [675]));
+
+    [Fact]
     public void Replay_draws_the_tail_the_tombstones_and_a_walk_along_links()
     {
         List<GraphDrawing> searches =

@@ -19,9 +19,9 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
     /// <summary>The distances that an average insert may compute from its own vector, and in all.</summary>
     private const int InsertSearchBudget = 300, InsertBudget = 1500;
 
-    /// <summary>Even a good graph sometimes misses a whole cluster.</summary>
+    /// <summary>Even a good graph sometimes misses a whole cluster, or connects it only on the upper layers.</summary>
     private const double ClusteredRecallMin = 0.75;
-    private double _recallMin = RecallMin;
+    private bool _isClustered;
     private IGraphIndex? _index;
 
     protected override Failure? Unfinished => null;
@@ -79,7 +79,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
         var shape = step.Count == 1 ? Shape.Uniform : (Shape)(step.Variant % ShapeCount);
         var vectors = Shapes.Create(shape, step.Count, random);
         vectors[0] = step.Point ?? vectors[0];
-        _recallMin = shape == Shape.Clusters ? ClusteredRecallMin : _recallMin;
+        _isClustered |= shape == Shape.Clusters;
         var (before, own, count) = (Space.Computations, 0L, 0);
         Space.Computing = (a, b) => own += a == Rows[^1] || b == Rows[^1] ? 1 : 0;
         foreach (var vector in vectors)
@@ -146,6 +146,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
             }
         }
 
+        var recallMin = _isClustered ? ClusteredRecallMin : RecallMin;
         var (cost, recall) = ((int)probes.Average(probe => probe.Cost), RecallOf(probes));
         Trace.Add(QueryNode, $"runs {probes.Count} searches {text}: recall {Percent(recall)}, {Plural(cost, "distance")} each");
         if (cost > budget)
@@ -153,11 +154,11 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
             Show(probes.MaxBy(probe => probe.Cost)!, "the most expensive of them", new(
                 Rules.Distances, $"An average search of these {Rows.Count} rows computed {cost} distances. The budget is {budget}."));
         }
-        else if (probes.Count >= Sample && recall < _recallMin)
+        else if (probes.Count >= Sample && recall < recallMin)
         {
             var worst = probes.MinBy(probe => probe.Recall)!;
             Show(worst, "the worst of them", new(Rules.Recall, $"The searches found {Percent(recall)} of the nearest rows, and should "
-                + $"find {Percent(_recallMin)}. The worst one missed {List(worst.Missed)}."));
+                + $"find {Percent(recallMin)}. The worst one missed {List(worst.Missed)}."));
         }
         else if (Rows.Count > budget)
         {
@@ -204,7 +205,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
         }
 
         // Pruning can cut a few nodes off, so a result is too short only if the search could have reached more.
-        var starts = probe.Rows.Count == 0 && Graph.Entry >= 0 ? [Graph.Entry] : probe.Rows;
+        var starts = probe.Rows.Count == 0 && Graph.Entry >= 0 && !_isClustered ? [Graph.Entry] : probe.Rows;
         return probe.Rows.Count < limit && GraphRules.Reach(Graph, starts).Except(probe.Rows).Where(accept).ToList() is [var more, ..]
             ? new(Rules.Recall, $"The search stopped with {Plural(probe.Rows.Count, "row")}, although its limit is {limit} and links "
                 + $"lead on to node {more}, which is accepted.")
@@ -213,7 +214,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
 
     private void CheckGraph()
     {
-        if (GraphRules.FindDefect(Graph) is { } defect)
+        if (GraphRules.FindDefect(Graph, _isClustered) is { } defect)
         {
             Fail(Rules.Graph, defect);
         }
