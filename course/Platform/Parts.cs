@@ -27,7 +27,7 @@ internal sealed class Parts(IReadOnlyList<Type> learner, Func<int, bool> isLearn
         var constructor = _constructors.GetOrAdd(typeof(T), Find);
         var arguments = constructor.GetParameters().Select(parameter => offered.FirstOrDefault(parameter.ParameterType.IsInstanceOfType)
             ?? throw new InvalidOperationException(
-                $"{constructor.DeclaringType!.Name} asks for a {parameter.ParameterType.Name}, which is not available to it; see Contracts"));
+                $"{constructor.DeclaringType!.Name} asks for a {parameter.ParameterType.Name}, which it cannot have; see Contracts"));
         return (T)constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, [.. arguments], null);
     }
 
