@@ -58,7 +58,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
 
         if (!isRight)
         {
-            world.Fail("Q1", $"As of t{at}, the answer for shard {shard.Index} is {SearchRules.Show(expected)}."
+            world.Fail("Q1", $"As of t{at}, the answer for shard {shard.Index} should be {SearchRules.Show(expected)}."
                 + (Position < at ? $" The replica on {process.Name} answered when it had followed the log only to t{Position}." : ""));
         }
 
