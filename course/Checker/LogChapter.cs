@@ -80,7 +80,7 @@ internal record LogChapter(int Number, string Title, LogKind Log, Link[] Shown, 
             [Insert("a"), Insert("b") with { Events = 1 }, s_pause, s_takeOver, s_resume],
         [
             .. s_takeovers, [s_cut], [s_failDisk, s_takeOver, s_late], [Whole(s_takeOver), s_failDisk, s_late],
-            .. Enumerable.Repeat<Step[]>([s_whole, Within(3, s_insert), s_pause, Whole(s_takeOver), s_resume], 5),
+            .. Enumerable.Repeat<Step[]>([s_whole, Within(3, s_insert), s_pause, Whole(s_takeOver), s_wait, s_resume], 5),
         ]),
         new(7, "The log on object storage", LogKind.Bucket, [Link.Bucket, Link.Disk], [Insert("a"), s_kill, s_flush],
         [

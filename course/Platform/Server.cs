@@ -23,6 +23,7 @@ internal sealed class Server : IAppender, IGroupCommit
     private readonly IQueryNode _queryNode;
     private readonly IDataNode _dataNode;
     private readonly SerialQueue _flushes = new();
+    private bool _isRecovered;
 
     public Server(IMachine machine, Parts parts, LogKind kind, long epoch, Observer observer)
     {
@@ -49,6 +50,7 @@ internal sealed class Server : IAppender, IGroupCommit
         var recovered = await _log.OpenAsync();
         _observer.Opened(recovered);
         _buffer.Publish(recovered);
+        _isRecovered = true;
         var checkpoint = (await _catalog.ClaimAsync()).Checkpoint;
         await _queryNode.HandOffAsync();
         _safeTime.Advance(checkpoint);
@@ -132,8 +134,12 @@ internal sealed class Server : IAppender, IGroupCommit
 
     private void PublishTick(long timestamp)
     {
-        _observer.Ticking(timestamp);
-        _buffer.Publish([new(Operation.Tick, Timestamp: timestamp)]);
+        // A sequencer that ticks on a timer starts before recovery ends. Its tick would overtake the recovered messages.
+        if (_isRecovered)
+        {
+            _observer.Ticking(timestamp);
+            _buffer.Publish([new(Operation.Tick, Timestamp: timestamp)]);
+        }
     }
 
     private void SendSignal() => _ = WatchAsync(async () =>

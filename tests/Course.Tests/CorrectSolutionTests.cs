@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Course.Checking;
 using MiniMilvus.Course.Real;
 
 namespace MiniMilvus.Course.Tests;
@@ -34,6 +35,9 @@ public sealed class CorrectSolutionTests
 
     public static TheoryData<int> Chapters => [.. Enumerable.Range(1, 8)];
 
+    private static List<Type> Other =>
+        [.. typeof(Runs).Assembly.GetTypes().Where(type => type.Namespace == typeof(OtherDesign.FramedFile).Namespace && !type.IsNested)];
+
     [Theory]
     [InlineData(1, "syncs the newline separately")]
     [InlineData(3, "breaks ties the other way")]
@@ -52,9 +56,7 @@ public sealed class CorrectSolutionTests
     [InlineData(11)]
     public void Both_solutions_pass_other_seeds(int chapter)
     {
-        var other = typeof(OtherDesign.FramedFile);
-        List<Type> design = [.. other.Assembly.GetTypes().Where(type => type.Namespace == other.Namespace && !type.IsNested)];
-        foreach (var types in new[] { Parts.Solution, design })
+        foreach (var types in new[] { Parts.Solution, Other })
         {
             foreach (var (seed, _) in Runs.Failures(chapter, types, Enumerable.Range(int.MaxValue - 3_000, 3_000)))
             {
@@ -62,6 +64,20 @@ public sealed class CorrectSolutionTests
             }
         }
     }
+
+    [LongTheory]
+    [MemberData(nameof(Chapters))]
+    public void Other_design_passes_on_its_own_earlier_chapters(int chapter)
+    {
+        var result = new ChapterCheck(Chapter.Get(chapter), new(Other, n => n <= chapter)) { RunTimeMax = TimeSpan.FromSeconds(30) }
+            .Run(null);
+        Assert.True(result.Failure is null, Learner.Describe(result));
+    }
+
+    /// <summary>The log on the bucket takes longer to recover than this sequencer takes to tick.</summary>
+    [Fact]
+    public void Periodic_tick_does_not_overtake_recovery() =>
+        Assert.Null(new ChapterCheck(Chapter.Get(7), new(Other, n => n == 4)).Run(0).Failure);
 
     /// <summary>Linux rejects a sync of a named pipe with EINVAL, which RandomAccess.FlushToDisk ignores.</summary>
     [Fact]

@@ -27,7 +27,8 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
         {
             var (index, record) = (records.Count, NewRecord());
             records.Add(record);
-            acknowledged += Try($"AppendAsync({Segment}, {index})", () => owner.AppendAsync(Segment, index, record), weak) ? 1 : 0;
+            var isMaskable = records.Count < count || Pick(true, false, _kind != LogKind.Quorum);
+            acknowledged += Try($"AppendAsync({Segment}, {index})", () => owner.AppendAsync(Segment, index, record), weak, isMaskable) ? 1 : 0;
         }
 
         var length = 0;
@@ -81,15 +82,14 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
     /// <summary>Makes a call at a new server and, if that may fail and does, at another.</summary>
     private void Repeat(string text, Func<ISegmentStore, Task> call)
     {
-        if (!Try($"{text} at a new server", () => call(NewStore()), AnyStore()))
+        if (!Try($"{text} at a new server", () => call(NewStore()), AnyStore(), Pick(true, true, false)))
         {
             Try($"{text} at a new server", () => call(NewStore()), AnyStore(), isMaskable: true);
         }
     }
 
-    private bool Try(string text, Func<Task> call, Link weak, bool isMaskable = false)
+    private bool Try(string text, Func<Task> call, Link weak, bool isMaskable)
     {
-        isMaskable |= Random.Next(3) > 0;
         if (_kind == LogKind.Quorum && (!isMaskable || Pick(true, false)))
         {
             Play(new(Act.StopStore, weak));
@@ -100,7 +100,7 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
             LogKind.Disk => (Link.Disk, isMaskable ? 0 : 1, Random.Next(7)),
             LogKind.Bucket =>
                 (Link.Bucket, isMaskable ? Pick(0, 1, SimulatedServer.BucketAttempts - 1) : OutageRequests, Pick(0, 0, 1, 2, 3)),
-            _ => (Link.Store1 + ((weak - Link.Store1 + Pick(1, 2)) % 3), isMaskable ? 0 : OutageRequests, Pick(0, 0, 1)),
+            _ => (Link.Store1 + ((weak - Link.Store1 + Pick(1, 2)) % 3), isMaskable ? 0 : OutageRequests, Pick(0, 0, 0, 1)),
         };
         var usual = Pick(Act.LoseRequest, Act.LoseRequest, Act.LoseReply);
         for (var i = 0; i < losses; i++)
