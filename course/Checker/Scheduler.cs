@@ -13,7 +13,7 @@ internal sealed record Event(long Time, SimulatedServer Server, Link? Link, InFl
 /// </summary>
 internal sealed class Scheduler(Progress progress, Action<Exception> failed) : SynchronizationContext
 {
-    private const int StepsMax = 200_000;
+    private const int StepsMax = 200_000, PendingMax = 5_000;
     private readonly List<Event> _events = [];
     private readonly Queue<Action> _continuations = new();
     private int _steps;
@@ -22,7 +22,7 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
 
     public HashSet<Link> Held { get; } = [];
 
-    public bool IsExhausted => _steps > StepsMax;
+    public bool IsExhausted => _steps > StepsMax || _events.Count > PendingMax;
 
     public IEnumerable<Event> Pending => _events;
 
@@ -31,7 +31,7 @@ internal sealed class Scheduler(Progress progress, Action<Exception> failed) : S
 
     public void Add(int delay, SimulatedServer server, Link? link, InFlight? message, Action run)
     {
-        if (progress.IsOwnThread() && !server.IsDead)
+        if (progress.IsOwnThread() && !server.IsDead && !IsExhausted)
         {
             _events.Insert(_events.FindLastIndex(e => e.Time <= Now + delay) + 1, new(Now + delay, server, link, message, run));
         }

@@ -118,20 +118,21 @@ internal sealed class SimulatedFiles : IFileSystem
         // The bytes that delimit a record are few, but damage there is the hardest to notice.
         var random = new Random(variant);
         int[] bounds = [0, .. content.RecordEnds[..^1]];
-        int[] offsets = (variant % 4) switch
+        int[] offsets = (variant % 5) switch
         {
             0 => [random.Next(bounds[^1])],
             1 => [bounds[^1] - 1],
             2 => [bounds[random.Next(bounds.Length - 1)]],
+            4 => [random.Next(Math.Min(12, bounds[1]))],
             _ => [.. bounds.Zip(bounds.Skip(1), random.Next)],
         };
         content.Cached = content.Durable = [.. content.Durable];
         foreach (var offset in offsets)
         {
-            content.Durable[offset] ^= (byte)(1 << random.Next(8));
+            content.Durable[offset] = (byte)(variant % 5 == 4 ? '\n' : content.Durable[offset] ^ (1 << random.Next(8)));
         }
 
-        return $"{(offsets.Length == 1 ? "byte" : "each of the bytes")} {string.Join(", ", offsets)} of {name}";
+        return $"{(offsets.Length == 1 ? "byte" : "bytes")} {string.Join(", ", offsets)} of {name}";
     }
 
     private sealed class Content

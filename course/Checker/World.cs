@@ -94,7 +94,7 @@ internal class World(LogChapter chapter, RunOptions options) : Simulation(chapte
                 break;
             case Act.Damage when _files.Damage(step.Variant) is { } place:
                 IsDamaged = true;
-                Restart(Servers, $"{server.Name} is stopped, and one bit flips in {place}");
+                Restart(Servers, $"{server.Name} is stopped, and the disk damages {place}");
                 break;
             case Act.TakeOver:
                 StartServer();

@@ -73,7 +73,7 @@ public sealed class WrongSolutionTests
             ["=> disk.DeleteAsync(segment);", "=> Task.WhenAll(disk.DeleteAsync(segment), disk.DeleteAsync($\"{segment}.fence\"));"]),
         (6, "reads beyond the decided end", "W4", [".Take(length)", ""]),
         (6, "takes over from a higher epoch", "W9", ["state.Epoch > epoch", "false"]),
-        (6, "overwrites the metadata", "W9", ["if (await metadata.TryReplaceAsync(state, next))", "await metadata.WriteAsync(next);"]),
+        (6, "overwrites the metadata", "W4", ["if (await metadata.TryReplaceAsync(state, next))", "await metadata.WriteAsync(next);"]),
 
         (7, "overwrites the fence", "W3",
             ["if (await ClaimAsync($\"{segment}/{index}\", record) != record)",

@@ -8,6 +8,8 @@ namespace MiniMilvus.Course.Checking;
 /// </summary>
 internal abstract class Drill(Chapter chapter, RunOptions options) : Simulation(chapter, options)
 {
+    /// <summary>This many events may take any time, because a backoff can grow very long during an outage.</summary>
+    private const int PatientEvents = 200;
     private (Func<bool> IsDone, Failure Hang)? _awaited;
     private int _servers;
 
@@ -58,6 +60,8 @@ internal abstract class Drill(Chapter chapter, RunOptions options) : Simulation(
     {
         _awaited = (isDone, new(rule, explanation));
         Scheduler.Run(() => { });
+        var events = 0;
+        RunWhile(() => !isDone() && events++ < PatientEvents);
         Settle();
         Require(isDone(), rule, explanation);
         _awaited = null;

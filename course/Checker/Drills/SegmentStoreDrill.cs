@@ -10,14 +10,11 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
     private const int RecordLength = 400, OutageRequests = 12;
     private readonly LogKind _kind = chapter.Log;
 
-    protected override void Exercise()
-    {
-        if (_kind == LogKind.Disk && Random.Next(4) == 0)
-        {
-            TakeOver();
-            return;
-        }
+    protected override void Exercise() =>
+        Pick<Action>(Live, Live, Live, _kind switch { LogKind.Disk => TakeOver, LogKind.Quorum => Repair, _ => Live })();
 
+    private void Live()
+    {
         var (owner, records, acknowledged) = (NewStore(), new List<string>(), 0);
         List<string> earlier = [NewRecord()];
         RequireSuccess(Call($"AppendAsync({Earlier}, 0)", () => owner.AppendAsync(Earlier, 0, earlier[0])));
@@ -27,8 +24,9 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
         {
             var (index, record) = (records.Count, NewRecord());
             records.Add(record);
-            var isMaskable = records.Count < count || Pick(true, false, _kind != LogKind.Quorum);
-            acknowledged += Try($"AppendAsync({Segment}, {index})", () => owner.AppendAsync(Segment, index, record), weak, isMaskable) ? 1 : 0;
+            var isMaskable = records.Count < count || Pick(true, false);
+            acknowledged +=
+                Try($"AppendAsync({Segment}, {index})", () => owner.AppendAsync(Segment, index, record), weak, isMaskable) ? 1 : 0;
         }
 
         var length = 0;
@@ -58,6 +56,33 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
             var error = Call($"AppendAsync({Segment}, {length}) at the old owner", () => owner.AppendAsync(Segment, length, record));
             Require(error is not null, "W3", $"{Segment} is fenced, but its old owner could append to it.");
             Require(error is FencedException || _kind == LogKind.Quorum, "W3", $"Expected FencedException, found {error!.GetType().Name}.");
+        }
+    }
+
+    /// <summary>A record reaches one store. The only other store that answers the fence then stops answering.</summary>
+    private void Repair()
+    {
+        Link[] stores = [Link.Store1, Link.Store2, Link.Store3];
+        Random.Shuffle(stores);
+        var (owner, record) = (NewServer(), NewRecord());
+        Play(new(Act.Hold, stores[0]));
+        Play(new(Act.Hold, stores[1]));
+        Say($"calls AppendAsync({Segment}, 0)");
+        _ = CatchAsync(() => Server.CreateStore(owner, Parts, _kind).AppendAsync(Segment, 0, record));
+        Play(new(Act.Wait));
+        Scheduler.Cancel(owner);
+        Trace.Fault($"{owner.Name} crashes; only {SimulatedServer.ServiceOf(stores[2])} has received its request");
+        Heal();
+        Play(new(Act.StopStore, stores[0]));
+        Lose(new(Act.LoseRequest, stores[1]) { After = 1 }, OutageRequests);
+        Call($"FenceAsync({Segment}) at a new server", async () => RequireEnd(await NewStore().FenceAsync(Segment), 0, 1));
+    }
+
+    private void Lose(Step first, int requests)
+    {
+        for (var i = 0; i < requests; i++)
+        {
+            Play(i == 0 ? first : first with { After = 0 });
         }
     }
 
@@ -100,14 +125,9 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
             LogKind.Disk => (Link.Disk, isMaskable ? 0 : 1, Random.Next(7)),
             LogKind.Bucket =>
                 (Link.Bucket, isMaskable ? Pick(0, 1, SimulatedServer.BucketAttempts - 1) : OutageRequests, Pick(0, 0, 1, 2, 3)),
-            _ => (Link.Store1 + ((weak - Link.Store1 + Pick(1, 2)) % 3), isMaskable ? 0 : OutageRequests, Pick(0, 0, 0, 1)),
+            _ => (Link.Store1 + ((weak - Link.Store1 + Pick(1, 2)) % 3), isMaskable ? 0 : OutageRequests, Pick(0, 0, 1)),
         };
-        var usual = Pick(Act.LoseRequest, Act.LoseRequest, Act.LoseReply);
-        for (var i = 0; i < losses; i++)
-        {
-            Play(new(link == Link.Disk ? Act.FailDisk : usual, link) { After = i == 0 ? after : 0 });
-        }
-
+        Lose(new(link == Link.Disk ? Act.FailDisk : Pick(Act.LoseRequest, Act.LoseRequest, Act.LoseReply), link) { After = after }, losses);
         SeedJitter(Random.Next());
         var error = Call(text, call);
         RequireSuccess(isMaskable ? error : null, error switch
