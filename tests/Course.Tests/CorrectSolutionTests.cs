@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Checking;
 using MiniMilvus.Course.Real;
 
@@ -19,7 +20,7 @@ public sealed class CorrectSolutionTests
         ],
         ["retries downloads"] =
             ["Replace(await files.GetAsync(file));",
-                "while (true) try { Replace(await files.GetAsync(file)); break; } catch (IOException) { }"],
+                "while (true) try { Replace(await files.GetAsync(file)); break; } catch (IOException) { /* again */ }"],
         ["uses Task.WhenEach"] =
         [
             "stores.Select(request)", "stores.Select(async store => await request(store))",
@@ -85,13 +86,13 @@ public sealed class CorrectSolutionTests
     {
         if (OperatingSystem.IsLinux())
         {
-            var folder = Directory.CreateTempSubdirectory();
-            var path = Path.Combine(folder.FullName, "pipe");
+            var folder = new TemporaryFolder();
+            var path = Path.Combine(folder.Path, "pipe");
             using var create = Process.Start("mkfifo", [path]);
             create.WaitForExit();
             using var reader = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
-            var error = Record.Exception(() => new RealFiles(folder.FullName).Sync("pipe"));
-            folder.Delete(recursive: true);
+            var error = Record.Exception(() => new RealFiles(folder.Path).Sync("pipe"));
+            folder.Delete();
             Assert.Contains("cannot sync", Assert.IsType<IOException>(error).Message);
         }
     }

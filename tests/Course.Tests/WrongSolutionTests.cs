@@ -24,7 +24,7 @@ public sealed class WrongSolutionTests
         (1, "takes a torn tail for damage", "W16", ["lines.Skip(intact.Count).Any(IsIntact)", "lines.Length > intact.Count"]),
         (1, "takes a damaged newline for a torn tail", "W16", ["lines.Skip(intact.Count).Any(EndsWithRecord)", "false"]),
         (1, "takes a failed read for an empty file", "W1",
-            ["var bytes = await disk.ReadAsync(name);", "byte[] bytes = []; try { bytes = await disk.ReadAsync(name); } catch { }"]),
+            ["var bytes = await disk.ReadAsync(name);", "byte[] bytes; try { bytes = await disk.ReadAsync(name); } catch { bytes = []; }"]),
         (1, "trims records", "W1", ["line => line[9..]", "line => line[9..].Trim()"]),
         (1, "serves records from the page cache", "W16", ["await disk.SyncAsync(name);\n        await disk.SyncDir", "await disk.SyncDir"]),
 
