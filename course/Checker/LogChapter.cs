@@ -19,7 +19,7 @@ internal record LogChapter(int Number, string Title, LogKind Log, Link[] Shown, 
     private const int SeedsPerDrill = 4, RecoveryEvents = 13;
 
     /// <summary>The variant of a power cut that loses the last 11 unsynced bytes.</summary>
-    private const int TornTail = 82;
+    public const int TornTail = 82;
 
     /// <summary>In a phrase, this link stands for a store that is chosen at random.</summary>
     private const Link AnyStore = Link.Store1;

@@ -246,7 +246,7 @@ internal abstract class Simulation : IValues
         RunWhile(() => Scheduler.Runnable.Any(e => e.Time <= now));
     }
 
-    protected void RunWhile(Func<bool> condition)
+    public void RunWhile(Func<bool> condition)
     {
         while (Failure is null && !Scheduler.IsExhausted && condition() && Scheduler.RunNext())
         {

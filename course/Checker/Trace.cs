@@ -14,6 +14,8 @@ internal sealed class Trace(Simulation world, Progress progress, bool isEnabled)
 
     public bool IsEnabled => isEnabled;
 
+    public int Count => _steps.Count;
+
     /// <summary>Set while a world runs many steps that it then sums up in one.</summary>
     public bool IsMuted { get; set; }
 

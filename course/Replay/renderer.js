@@ -3,6 +3,7 @@
 //   Renderer.create(div).draw(steps, index, { nodes, verdict });
 //   Renderer.createList(ol, index => ...).draw(steps, index, { verdict });
 //
+// A click on layer 0 of a graph raises a "pick" event with its coordinates. A graph's optional "corners" are always in view.
 // Steps may be added between calls. Their text may come from a learner's code, so it is only ever put into text nodes.
 globalThis.Renderer = (() => {
   const unique = values => [...new Set(values)];
@@ -233,7 +234,7 @@ globalThis.Renderer = (() => {
 
   /** One scale for both axes and for all steps, so distances look true and points stay in place. */
   function projection(graphs) {
-    const all = flat(graphs.map(graph => [graph.points, graph.search]));
+    const all = flat(graphs.map(graph => [graph.points, graph.search, graph.corners]));
     const [[left, right], [low, high]] = ['x', 'y'].map(axis =>
       all.reduce(([min, max], point) => [Math.min(min, point[axis]), Math.max(max, point[axis])], [Infinity, -Infinity]));
     const scale = (mapSize - 2 * mapMargin) / (Math.max(right - left, high - low) || 1);
@@ -344,6 +345,11 @@ globalThis.Renderer = (() => {
       ...(graph.search ? ['visited', 'result'] : []), graph.search?.missed?.length && 'missed',
       graph.search?.visits.some(visit => 'from' in visit) && 'route',
     ];
+    base.lastChild.onclick = ({ currentTarget: plane, clientX, clientY }) => {
+      const { x, y } = new DOMPoint(clientX, clientY).matrixTransform(plane.getScreenCTM().inverse());
+      const [[x0, y0], [x1, y1]] = [project({ x: 0, y: 0 }), project({ x: 1, y: 1 })];
+      plane.dispatchEvent(new CustomEvent('pick', { bubbles: true, detail: [(x - x0) / (x1 - x0), (y - y0) / (y1 - y0)] }));
+    };
     return element('div', 'graph', [
       element('div', 'layers', [upper.length && element('div', 'upper', upper.reverse()), base]),
       graph.search && drawWalk(graph.search, layers, !same(graph.search, old?.search)),

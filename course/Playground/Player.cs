@@ -1,0 +1,77 @@
+using MiniMilvus.Course.Checking;
+using MiniMilvus.Course.Replays;
+
+namespace MiniMilvus.Course.Playground;
+
+/// <summary>Turns a link into what the page shows. A link that extends the previous one continues its run; any other starts again.</summary>
+internal sealed class Player
+{
+    private Script? _script;
+    private Session _session = null!;
+
+    public View Open(string link)
+    {
+        Script script;
+        try
+        {
+            script = Script.Parse(link);
+        }
+        catch (FormatException e)
+        {
+            return Open("") with { Error = $"This link cannot be opened: {e.Message}. Here is the first scene instead." };
+        }
+
+        return Open(script);
+    }
+
+    public View Open(Script script)
+    {
+        var (scene, off, moves) = script;
+        var previous = _script?.Scene == scene && _script.Off.SequenceEqual(off) ? _script.Moves : null;
+        var continues = previous is not null && moves.Take(previous.Length).SequenceEqual(previous);
+        var isUndo = previous is not null && previous.Take(moves.Length).SequenceEqual(moves);
+        var kept = continues || isUndo ? _session.World.Trace.Count : 0;
+        (_script, _session) = (script, continues ? _session : new(scene, off));
+        Array.ForEach(continues ? moves[previous!.Length..] : moves, _session.Play);
+
+        var replay = _session.World.Trace.ToReplay(_session.World.Chapter.Title);
+        return new(
+            scene.Number, $"../course/Chapters/{scene.Number}-{scene.Page}.html", [.. Chapter.All.Select(chapter => chapter.Title)],
+            [.. scene.Switches.Select(s => new SwitchView(s.Id, s.Consequence, off.Contains(s)))], [.. scene.Controls.Select(Show)],
+            [.. moves.Select(move => move.Text)], scene.Guide, HintFor(script),
+            Math.Min(kept, replay.Steps.Count), replay with { Steps = [.. replay.Steps.Skip(kept)] }, _session.Notice);
+    }
+
+    /// <summary>The reader may choose other points and still follow the guide.</summary>
+    private static int? HintFor(Script script)
+    {
+        var guided = script with { Off = [], Moves = [] };
+        foreach (var (index, hint) in script.Scene.Guide.Index())
+        {
+            if (guided.Off.SequenceEqual(script.Off) && Outline(guided).SequenceEqual(Outline(script)))
+            {
+                return index;
+            }
+
+            guided = hint.Action is null ? guided : guided.After(hint.Action);
+        }
+
+        return null;
+
+        static IEnumerable<(string, bool)> Outline(Script of) => of.Moves.Select(move => (move.Control.Id, move.IsManual));
+    }
+
+    private ControlView Show(Control control) => new(
+        control.Id, _session.IsActive(control) ? control.Opposite!.Value.Label : control.Label, control.Group, control.TakesPoint,
+        _session.IsActive(control), _session.Allows(control));
+}
+
+/// <param name="Hint">The reader's place in the guide, or null after leaving it.</param>
+/// <param name="Kept">The number of steps that the page already has. <paramref name="Replay"/> has only those that follow.</param>
+internal sealed record View(
+    int Scene, string Page, string[] Titles, SwitchView[] Switches, ControlView[] Controls, string[] Moves, Hint[] Guide, int? Hint,
+    int Kept, Replay Replay, string? Notice, string? Error = null);
+
+internal sealed record SwitchView(string Id, string Consequence, bool IsOff);
+
+internal sealed record ControlView(string Id, string Label, string Group, bool TakesPoint, bool IsActive, bool IsAllowed);

@@ -1,0 +1,77 @@
+namespace MiniMilvus.Course.Playground;
+
+/// <summary>A mechanism that the reader can switch off. Other classes then replace those of the solution.</summary>
+internal sealed record Switch(string Id, string Consequence, params Type[] Replacements)
+{
+    public static readonly Switch Sync = new("sync",
+        "Without sync, a row is acknowledged while it is only in the page cache, which a power cut erases.", typeof(UnsyncedFile));
+
+    public static readonly Switch Grouping = new("grouping",
+        "Without grouping, each row waits for a sync of its own.", typeof(Starter.GroupCommit));
+
+    public static readonly Switch Retries = new("retries",
+        "Without retries, one lost message stops a reader forever.", typeof(TailerWithoutRetries));
+
+    public static readonly Switch Timeticks = new("timeticks",
+        "Without timeticks, a search does not wait until the query node has caught up.", typeof(Starter.Proxy));
+
+    public static readonly Switch Fencing = new("fencing",
+        "Without fencing, the old server acknowledges rows beyond the end that the new server has chosen.", typeof(Starter.DiskSegments));
+
+    public static readonly Switch Bucket = new("bucket",
+        "Without the bucket, the log is on one machine's disk, where no other server can read it.", typeof(Starter.ObjectSegments));
+
+    public static readonly Switch Graph = new("graph",
+        "Without the graph, a search computes the distance to every row.", StarterOf<IGraphIndex>());
+
+    public static readonly Switch Tail = new("tail",
+        "Without an unindexed tail, each write waits until its row is in the graph.", typeof(Starter.IndexedSegment));
+
+    public static readonly Switch Sealing = new("sealing",
+        "Without sealing, each restart rebuilds the graph from the whole log, deleted rows included.",
+        typeof(Starter.LifecycleDataNode), typeof(Starter.LifecycleQueryNode));
+
+    public static readonly Switch SharedTicks = new("timeticks",
+        "Without timeticks, this router searches each shard at the end of its own log, and asks only node A.", typeof(Starter.Router));
+
+    public static readonly Switch Leases = new("leases",
+        "Without leases, the log is truncated while a slow reader still needs it.", typeof(Starter.Retention));
+
+    public static Parts PartsWithout(IEnumerable<Switch> off)
+    {
+        var replacements = off.SelectMany(s => s.Replacements).ToList();
+        var contracts = replacements.SelectMany(type => type.GetInterfaces()).Where(i => i.IsDefined(typeof(ChapterAttribute), false));
+        return new([.. replacements, .. Parts.Solution.Where(type => !contracts.Any(type.IsAssignableTo))], _ => true);
+    }
+
+    private static Type StarterOf<T>() => Parts.Starter.Single(typeof(T).IsAssignableFrom);
+
+    /// <summary>The solution's record file, on a machine that ignores its syncs.</summary>
+    private sealed class UnsyncedFile(IMachine machine, string name) : IRecordFile, IMachine
+    {
+        public IFileSystem Files => machine.Files;
+
+        public IValues Values => machine.Values;
+
+        private Solution.RecordFile File => field ??= new(new Disk(this), name);
+
+        public Task<IReadOnlyList<string>> RecoverAsync() => File.RecoverAsync();
+
+        public Task AppendAsync(string record) => File.AppendAsync(record);
+
+        public long Next() => machine.Next();
+
+        public Task DelayAsync(int milliseconds) => machine.DelayAsync(milliseconds);
+
+        public Task<T> CallAsync<T>(Link link, string request, Func<T> effect, Func<T, string>? reply = null) =>
+            request == $"syncs {name}" ? Task.FromResult(default(T)!) : machine.CallAsync(link, request, effect, reply);
+    }
+
+    /// <summary>The solution's tailer, with a backoff that never ends.</summary>
+    private sealed class TailerWithoutRetries(Tail tail) : ITailer, IClock
+    {
+        public Task RunAsync(long after, Action<Message> apply) => new Solution.Tailer(tail, this).RunAsync(after, apply);
+
+        public Task DelayAsync(int milliseconds) => new TaskCompletionSource().Task;
+    }
+}
