@@ -17,6 +17,7 @@ public sealed class GraphChapterTests
     [Theory]
     [InlineData("no pruning", "graph", "links.Count > Graph.LinksMax", "false")]
     [InlineData("only the nearest neighbors", "graph", Diversity, "")]
+    [InlineData("prunes by the distance from the new node", "graph", "graph.VectorOf(from), link", "graph.VectorOf(to), link")]
     [InlineData("prunes the longest link", "graph", "links.RemoveAll(link => !kept.Contains(link));",
         "links.Remove(links.MaxBy(link => Measure(graph.VectorOf(from), link).Distance));")]
     [InlineData("keeps the first entry point", "graph", "level > top", "top < 0")]

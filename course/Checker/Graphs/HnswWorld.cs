@@ -179,7 +179,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
     /// <summary>Pruning is rare too. Node 0 is the only way to the distant node 12, and to node 1, which starts a chain.</summary>
     private void PruneExample()
     {
-        Vector2[] nodes = [new(50, 50), .. Enumerable.Range(0, 11).Select(i => new Vector2(75 + (1.5f * i), 50 + (1.5f * i))), new(0, 20)];
+        Vector2[] nodes = [new(50, 50), .. Enumerable.Range(0, 11).Select(i => new Vector2(75 + (1.5f * i), 50 + (1.5f * i))), new(50, 0)];
         Load(nodes, "0;12 11 10 9 8 7 6 5 4 3 2 1;2;3;4;5;6;7;8;9;10;11;0;0", "a graph in which node 0 has no free link");
         Insert(new(Act.Insert) { Point = new(42, 68) }, new(0));
         if (Failure is null && Enumerable.Range(0, Rows.Count).Except(GraphRules.Reach(Graph, [0])).ToList() is [_, ..] lost)
