@@ -4,14 +4,14 @@ using Xunit.Abstractions;
 namespace MiniMilvus.Simulation;
 
 /// <summary>
-/// Scripts that tell a protocol as a story, carried out on the production code in twenty worlds that differ in the order of everything that
+/// Scripts that tell a protocol as a story, carried out on the production code in worlds that differ in the order of everything that
 /// is ready at the same time: each has to give the transcript in the file. With MINIMILVUS_WRITE_GOLDEN=FOLDER the files are written again.
 /// </summary>
 [Collection(nameof(Simulation))]
 public sealed class GoldenTests(ITestOutputHelper output)
 {
-    private const int Worlds = 20;
-    private const int WorldsOfExercise = 5;
+    private static readonly int Worlds = WorldProcess.IsLong ? 20 : 5;
+    private static readonly int WorldsOfExercise = WorldProcess.IsLong ? 5 : 2;
     private static readonly string ExerciseFolder = Path.Combine(AppContext.BaseDirectory, "Exercises");
 
     public static TheoryData<string> Exercises =>

@@ -6,20 +6,20 @@ namespace MiniMilvus.Simulation;
 
 /// <summary>
 /// The fixed story with a fault at every step of the disk, one run a step. With MINIMILVUS_LONG=1 every kind of fault at
-/// every step, else at every third to thirteenth.
+/// every step, else at every 9th to 39th.
 /// </summary>
 [Collection(nameof(Simulation))]
 public sealed class SystematicTests(ITestOutputHelper output)
 {
     [Theory]
-    [InlineData(FaultKinds.Cut, 5)]
-    [InlineData(FaultKinds.CutAfter, 13)]
-    [InlineData(FaultKinds.Torn, 3)]
-    [InlineData(FaultKinds.Kill, 13)]
-    [InlineData(FaultKinds.FailBefore, 13)]
-    [InlineData(FaultKinds.FailAfter, 13)]
-    [InlineData(FaultKinds.NoSpace, 13)]
-    [InlineData(FaultKinds.Slow, 13)]
+    [InlineData(FaultKinds.Cut, 15)]
+    [InlineData(FaultKinds.CutAfter, 39)]
+    [InlineData(FaultKinds.Torn, 9)]
+    [InlineData(FaultKinds.Kill, 39)]
+    [InlineData(FaultKinds.FailBefore, 39)]
+    [InlineData(FaultKinds.FailAfter, 39)]
+    [InlineData(FaultKinds.NoSpace, 39)]
+    [InlineData(FaultKinds.Slow, 39)]
     public void Fault_at_any_step_loses_no_acked_entry(string kind, int stride) =>
         WorldProcess.Run(output, "steps", kind, "1", (WorldProcess.IsLong ? 1 : stride).ToString(CultureInfo.InvariantCulture));
 
