@@ -15,6 +15,10 @@ internal sealed class FakeLibrary : ILibrary
 
     public ImmutableArray<Source> Sources => _sources;
 
+    public IndexingStatus Status { get; set; } = new(true, 0);
+
+    public ImmutableArray<FileUpdate> Updates { get; set; } = [];
+
     public Task Changed => _changed.Next;
 
     public ConcurrentQueue<string> Notes { get; } = [];

@@ -14,7 +14,9 @@ namespace MiniMilvus.Rag.Library;
 /// <param name="DroppedFolder">Where copies of dropped files are kept.</param>
 /// <param name="EmbedAnew">Embed everything again, although the model is the same.</param>
 /// <param name="HasDocumentation">Whether the project's own documentation is one of the sources.</param>
-internal sealed record LibraryOptions(string Alias, string DroppedFolder, bool EmbedAnew = false, bool HasDocumentation = true);
+/// <param name="DataFolder">The store's own folder, which is never indexed.</param>
+internal sealed record LibraryOptions(
+    string Alias, string DroppedFolder, bool EmbedAnew = false, bool HasDocumentation = true, string? DataFolder = null);
 
 /// <summary>The library on a MiniMilvus server. Changes are serialized; questions are answered concurrently.</summary>
 internal sealed class DocumentLibrary : ILibrary, IDisposable
@@ -55,6 +57,12 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public ImmutableArray<Source> Sources => _sources.All;
 
     public Task Changed => _sources.Changed;
+
+    public IndexingStatus Status => new(_indexer.Pending is null, _indexer.Pending?.Count ?? 0);
+
+    public ImmutableArray<FileUpdate> Updates => [];
+
+    public Task WatchAsync(Action<string> warn, CancellationToken ct) => Task.WhenAny(Changed.WaitAsync(ct));
 
     /// <summary>Whether the server supports full-text search.</summary>
     public bool HasFullText => _store.HasWords;

@@ -12,8 +12,13 @@ internal interface ILibrary
     /// <summary>What is stored, in the order in which it was added; the project's own documentation comes last.</summary>
     ImmutableArray<Source> Sources { get; }
 
-    /// <summary>Pulses (completes once) when <see cref="Sources"/> changes.</summary>
+    /// <summary>Pulses (completes once) when <see cref="Sources"/> or <see cref="Updates"/> changes.</summary>
     Task Changed { get; }
+
+    IndexingStatus Status { get; }
+
+    /// <summary>The latest changes to watched files, oldest first.</summary>
+    ImmutableArray<FileUpdate> Updates { get; }
 
     /// <summary>
     /// Reads a file or a folder, recursively, and keeps it in step with the disk at later starts. Files that cannot be read are named in
@@ -50,6 +55,14 @@ internal sealed record Source(string Id, string Name, string? Folder, bool IsTic
 
 /// <param name="SkippedBecause">Why nothing of the file is stored, in a few words; null when it was read.</param>
 internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause);
+
+/// <param name="IsComplete">Every selected source has been scanned, and no change is waiting.</param>
+internal readonly record struct IndexingStatus(bool IsComplete, int PendingFiles);
+
+/// <summary>A change to a watched file, with the duration of each stage. A removed file has no passages.</summary>
+internal sealed record FileUpdate(
+    long Number, string Source, string Path, int Passages, int Embedded,
+    TimeSpan Read, TimeSpan Embed, TimeSpan Durable, TimeSpan Searchable);
 
 /// <param name="Open">Opens the content, from its beginning.</param>
 internal sealed record DroppedFile(string Name, Func<Stream> Open);
