@@ -35,11 +35,12 @@ internal sealed class Player
         Array.ForEach(continues ? moves[previous!.Length..] : moves, _session.Play);
 
         var replay = _session.World.Trace.ToReplay(_session.World.Chapter.Title);
+        var now = _session.World is World { IsOver: false } world ? world.Draw("", "") : null;
         return new(
             scene.Number, $"../course/Chapters/{scene.Number}-{scene.Page}.html", [.. Chapter.All.Select(chapter => chapter.Title)],
             [.. scene.Switches.Select(s => new SwitchView(s.Id, s.Consequence, off.Contains(s)))], [.. scene.Controls.Select(Show)],
             [.. moves.Select(move => move.Text)], scene.Guide, HintFor(script),
-            Math.Min(kept, replay.Steps.Count), replay with { Steps = [.. replay.Steps.Skip(kept)] }, _session.Notice);
+            Math.Min(kept, replay.Steps.Count), replay with { Steps = [.. replay.Steps.Skip(kept)] }, now, _session.Notice);
     }
 
     /// <summary>The reader may choose other points and still follow the guide.</summary>
@@ -68,9 +69,10 @@ internal sealed class Player
 
 /// <param name="Hint">The reader's place in the guide, or null after leaving it.</param>
 /// <param name="Kept">The number of steps that the page already has. <paramref name="Replay"/> has only those that follow.</param>
+/// <param name="Now">The current state. In chapters 1 to 8, replies change it without adding a step.</param>
 internal sealed record View(
     int Scene, string Page, string[] Titles, SwitchView[] Switches, ControlView[] Controls, string[] Moves, Hint[] Guide, int? Hint,
-    int Kept, Replay Replay, string? Notice, string? Error = null);
+    int Kept, Replay Replay, ReplayStep? Now, string? Notice, string? Error = null);
 
 internal sealed record SwitchView(string Id, string Consequence, bool IsOff);
 

@@ -41,7 +41,7 @@ internal sealed record Script(Scene Scene, Switch[] Off, Move[] Moves)
 }
 
 /// <summary>One use of a control: <c>insert</c>, <c>insert:20:75</c> at a point, or <c>~insert</c> without advancing time.</summary>
-internal sealed record Move(string Text, Control Control, bool IsManual, Vector2? Point)
+internal sealed record Move(string Text, Control Control, bool IsManual, System.Numerics.Vector2? Point)
 {
     public static Move Parse(Scene scene, string text)
     {

@@ -17,7 +17,8 @@ internal sealed class Session
         var progress = new Progress { ThreadId = Environment.CurrentManagedThreadId };
 
         // Outside its story, chapter 11 would report the missing seal before the reader has seen what it costs.
-        World = Chapter.Get(scene.Number).CreateWorld(new(Switch.PartsWithout(off), progress, off.Contains(Switch.Sealing), IsTraced: true));
+        var options = new RunOptions(Switch.PartsWithout(off), progress, IsStory: off.Contains(Switch.Sealing), IsTraced: true);
+        World = Chapter.Get(scene.Number).CreateWorld(options);
         World.Trace.IsMuted = true;
         World.Start();
         Array.ForEach(scene.Setup, step => World.Play(WithRow(step)));
@@ -63,8 +64,10 @@ internal sealed class Session
         }
 
         _moves++;
-        Notice = World.Trace.Count > before ? null
-            : move.IsManual ? "Advance time to see the effect."
+        Notice = World is World { Servers: [.., { HasLogFailed: true } or { Started: { IsCompleted: true, Result: null } }] }
+            ? "The server cannot use its log, so it accepts no writes. Replace it with a new server to recover."
+            : move.IsManual ? "Time stands still. Advance it with One step or Continue."
+            : World.Trace.Count > before ? null
             : "Nothing new happened: the system is idle, or waits for a fault to end.";
     }
 
@@ -74,6 +77,7 @@ internal sealed class Session
         var (before, deadline) = (World.Trace.Count, World.Scheduler.Now + AdvanceMs);
         if (control == Control.FinalCheck)
         {
+            World.Trace.Add("checker", "heals every fault and waits for the system to catch up");
             World.End();
             _isChecked = true;
         }
@@ -96,8 +100,9 @@ internal sealed class Session
 
             if (step.Act is Act.LoseRequest or Act.LoseReply)
             {
-                var message = step.Link == Link.Disk ? "sync of" : step.Act == Act.LoseReply ? "reply from" : "request to";
-                World.Trace.Fault($"the next {message} {SimulatedServer.ServiceOf(step.Link)} will fail");
+                var message = step.Link == Link.Disk ? "sync will fail"
+                    : step.Act == Act.LoseReply ? "reply will be lost" : "request will be lost";
+                World.Trace.Fault($"{SimulatedServer.ServiceOf(step.Link)}: the next {message}");
             }
 
             World.Play(WithRow(step) with { Point = move.Point, Events = move.IsManual ? 0 : Step.UntilQuiet });

@@ -21,8 +21,11 @@ internal sealed record Switch(string Id, string Consequence, params Type[] Repla
     public static readonly Switch Bucket = new("bucket",
         "Without the bucket, the log is on one machine's disk, where no other server can read it.", typeof(Starter.ObjectSegments));
 
+    public static readonly Switch Repair = new("repair",
+        "Without repair, a new server serves a record that only one store may have.", typeof(QuorumWithoutRepair));
+
     public static readonly Switch Graph = new("graph",
-        "Without the graph, a search computes the distance to every row.", StarterOf<IGraphIndex>());
+        "Without the graph, a search computes the distance to every row.", typeof(Starter.GraphIndex));
 
     public static readonly Switch Tail = new("tail",
         "Without an unindexed tail, each write waits until its row is in the graph.", typeof(Starter.IndexedSegment));
@@ -44,27 +47,44 @@ internal sealed record Switch(string Id, string Consequence, params Type[] Repla
         return new([.. replacements, .. Parts.Solution.Where(type => !contracts.Any(type.IsAssignableTo))], _ => true);
     }
 
-    private static Type StarterOf<T>() => Parts.Starter.Single(typeof(T).IsAssignableFrom);
-
-    /// <summary>The solution's record file, on a machine that ignores its syncs.</summary>
-    private sealed class UnsyncedFile(IMachine machine, string name) : IRecordFile, IMachine
+    /// <summary>Reports success for the requests that start with a prefix, without sending them.</summary>
+    private sealed class SkippingMachine(IMachine machine, string prefix) : IMachine
     {
         public IFileSystem Files => machine.Files;
 
         public IValues Values => machine.Values;
-
-        private Solution.RecordFile File => field ??= new(new Disk(this), name);
-
-        public Task<IReadOnlyList<string>> RecoverAsync() => File.RecoverAsync();
-
-        public Task AppendAsync(string record) => File.AppendAsync(record);
 
         public long Next() => machine.Next();
 
         public Task DelayAsync(int milliseconds) => machine.DelayAsync(milliseconds);
 
         public Task<T> CallAsync<T>(Link link, string request, Func<T> effect, Func<T, string>? reply = null) =>
-            request == $"syncs {name}" ? Task.FromResult(default(T)!) : machine.CallAsync(link, request, effect, reply);
+            request.StartsWith(prefix, StringComparison.Ordinal)
+                ? Task.FromResult(default(T)!)
+                : machine.CallAsync(link, request, effect, reply);
+    }
+
+    private sealed class UnsyncedFile(IMachine machine, string name) : IRecordFile
+    {
+        private readonly Solution.RecordFile _file = new(new Disk(new SkippingMachine(machine, $"syncs {name}")), name);
+
+        public Task<IReadOnlyList<string>> RecoverAsync() => _file.RecoverAsync();
+
+        public Task AppendAsync(string record) => _file.AppendAsync(record);
+    }
+
+    private sealed class QuorumWithoutRepair(IMachine machine) : IQuorumSegments
+    {
+        private readonly Solution.QuorumSegments _quorum =
+            new([.. Enumerable.Range(0, 3).Select(i => new LogStore(new SkippingMachine(machine, "copies"), Link.Store1 + i))]);
+
+        public Task AppendAsync(string segment, int index, string record) => _quorum.AppendAsync(segment, index, record);
+
+        public Task<int> FenceAsync(string segment) => _quorum.FenceAsync(segment);
+
+        public Task<IReadOnlyList<string>> ReadAsync(string segment, int length) => _quorum.ReadAsync(segment, length);
+
+        public Task DeleteAsync(string segment, int length) => _quorum.DeleteAsync(segment, length);
     }
 
     /// <summary>The solution's tailer, with a backoff that never ends.</summary>

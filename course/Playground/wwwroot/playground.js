@@ -44,7 +44,7 @@ function linkTo({ moves = view.moves, flipped }) {
 
 const controlOf = move => view.controls.find(({ id }) => id === move?.match(/\w+/)[0]);
 const switchOf = action => view.switches.find(({ id }) => id === action);
-const timed = move => isManual && controlOf(move).group !== 'Time' ? `~${move}` : move;
+const timed = move => isManual && controlOf(move)?.group !== 'Time' ? `~${move}` : move;
 const linkAfter = action => switchOf(action) ? linkTo({ flipped: action })
   : controlOf(action)?.isAllowed ? linkTo({ moves: [...view.moves, action] }) : null;
 const perform = action => navigate(() => linkAfter(action));
@@ -61,12 +61,16 @@ function showError(message) {
 /** With a delay, the following steps are played too. */
 function showStep(index, delay) {
   clearTimeout(playback);
-  renderers.forEach(renderer => renderer.draw(steps, index, view.replay));
+  const { states, panels, log } = view.now ?? steps.at(-1);
+  const shown = steps.with(-1, { ...steps.at(-1), states, panels, log });
+  renderers.forEach(renderer => renderer.draw(shown, index, view.replay));
   if (delay && index < steps.length - 1) playback = setTimeout(showStep, delay, index + 1, delay);
 }
 
 function show(next) {
-  if (next.scene !== view?.scene) [isManual, tool] = [false, 'search'];
+  const stopsTime = of => /^(~|step)/.test(of.guide[of.hint]?.action);
+  if (next.scene !== view?.scene) [isManual, tool] = [stopsTime(next), 'search'];
+  else if ('hint' in next && stopsTime(next) !== stopsTime(view)) isManual = stopsTime(next);
   view = next;
   const added = view.replay.steps;
   for (const { graph } of added.flatMap(step => step.panels ?? [])) if (graph) graph.corners = corners;
@@ -84,7 +88,7 @@ function show(next) {
   showControls();
   const isAnimated = view.kept && added.length && !matchMedia('(prefers-reduced-motion: reduce)').matches;
   showStep(isAnimated ? view.kept : steps.length - 1, Math.min(stepMs, playbackMsMax / added.length));
-  if (view.replay.verdict) $('guide').scrollIntoView({ block: 'nearest' });
+  if (view.replay.verdict) [window, $('stage')].forEach(scroller => scroller.scrollTo(0, 0));
 }
 
 function showGuide() {
@@ -114,7 +118,7 @@ function showControls() {
     ...group('Switches', view.switches.map(({ id, isOff, consequence }) =>
       button(`switch-${id}`, id, isSuggested(id), () => perform(id), { role: 'switch', ariaChecked: !isOff, title: consequence }))),
     ...group('Click to', view.controls.filter(({ takesPoint }) => takesPoint).map(({ id }) =>
-      button(`tool-${id}`, id, '', setting(() => { tool = id; }), { ariaPressed: tool === id, title: `Click on layer 0 to ${id} there.` }))),
+      button(`tool-${id}`, id, '', setting(() => { tool = id; }), { ariaPressed: tool === id, title: `Click on layer 0 to ${id}.` }))),
     ...[...Map.groupBy(view.controls, control => control.group)].flatMap(([title, controls]) => group(title, [
       title === 'Time' && automatic,
       controls.map(({ id, label, isActive, isAllowed }) =>
@@ -125,7 +129,6 @@ function showControls() {
 
 $('follow').onclick = () => navigate(() => {
   const hint = view.guide[view.hint];
-  isManual = hint?.action?.startsWith('~') ?? false;
   return hint?.action ? linkAfter(hint.action) : `scene=${hint ? view.scene % view.titles.length + 1 : view.scene}`;
 });
 $('drawing').addEventListener('pick', ({ detail }) =>
