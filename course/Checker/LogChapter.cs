@@ -4,7 +4,7 @@ namespace MiniMilvus.Course.Checking;
 /// <param name="Story">Seed 0: the failure that opens the chapter.</param>
 /// <param name="Phrases">The other seeds are random sequences of these, with random keys and timing, or drills.
 /// In a phrase, <see cref="Step.Events"/> and <see cref="Step.After"/> are upper bounds.</param>
-internal record LogChapter(int Number, string Title, LogKind Log, Link[] Shown, Step[] Story, Step[][] Phrases)
+internal sealed record LogChapter(int Number, string Title, LogKind Log, Link[] Shown, Step[] Story, Step[][] Phrases)
     : Chapter(Number, Title, Shown)
 {
     private static readonly Step s_insert = new(Act.Insert), s_delete = new(Act.Delete), s_search = new(Act.Search);

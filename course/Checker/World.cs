@@ -4,7 +4,7 @@ using MiniMilvus.Course.Replays;
 namespace MiniMilvus.Course.Checking;
 
 /// <summary>Chapters 1 to 8: one log, and the servers that own it one after the other.</summary>
-internal class World(LogChapter chapter, RunOptions options) : Simulation(chapter, options)
+internal sealed class World(LogChapter chapter, RunOptions options) : Simulation(chapter, options)
 {
     private SimulatedFiles _files = new();
     private (string? Json, long Epoch) _metadata;
@@ -23,7 +23,7 @@ internal class World(LogChapter chapter, RunOptions options) : Simulation(chapte
 
     public bool IsDamaged { get; private set; }
 
-    protected ServerWatch Newest => Servers[^1];
+    private ServerWatch Newest => Servers[^1];
 
     protected override Failure? Unfinished => Newest.Unfinished;
 

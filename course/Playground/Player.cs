@@ -35,12 +35,13 @@ internal sealed class Player
         Array.ForEach(continues ? moves[previous!.Length..] : moves, _session.Play);
 
         var replay = _session.World.Trace.ToReplay(_session.World.Chapter.Title);
+        var added = replay with { Steps = [.. replay.Steps.Skip(kept)], Verdict = _session.HasBrokenRule ? replay.Verdict : null };
         var now = _session.World is World { IsOver: false } world ? world.Draw("", "") : null;
         return new(
             scene.Number, $"../course/Chapters/{scene.Number}-{scene.Page}.html", [.. Chapter.All.Select(chapter => chapter.Title)],
             [.. scene.Switches.Select(s => new SwitchView(s.Id, s.Consequence, off.Contains(s)))], [.. scene.Controls.Select(Show)],
             [.. moves.Select(move => move.Text)], scene.Guide, HintFor(script),
-            Math.Min(kept, replay.Steps.Count), replay with { Steps = [.. replay.Steps.Skip(kept)] }, now, _session.Notice);
+            Math.Min(kept, replay.Steps.Count), added, now, _session.Notice);
     }
 
     /// <summary>The reader may choose other points and still follow the guide.</summary>

@@ -30,17 +30,20 @@ internal sealed class Session
 
     public bool IsOver => World.IsOver || _isChecked || IsFull;
 
+    /// <summary>The checker takes a very long run for an endless loop. Here it is the reader who has made it long.</summary>
+    public bool HasBrokenRule => World.Failure is { Rule: not Rules.Loop };
+
     /// <summary>What the steps do not say about the last move.</summary>
     public string? Notice
     {
-        get => World.IsOver ? null
-            : _isChecked ? "All faults were healed and the final check passed: no rule was broken. Undo to continue."
+        get => HasBrokenRule ? null
+            : _isChecked && !World.IsOver ? "The final check passed: no rule was broken. Undo to continue."
             : IsFull ? "This run has reached its maximum length. Undo or start over."
             : field;
         private set;
     }
 
-    private bool IsFull => _moves >= Script.MovesMax || World.Trace.Count >= StepsMax;
+    private bool IsFull => _moves >= Script.MovesMax || World.Trace.Count >= StepsMax || World.Scheduler.IsExhausted;
 
     public bool IsActive(Control control) => _active.Contains(control);
 

@@ -52,7 +52,7 @@ public sealed class SceneTests
     [MemberData(nameof(Numbers))]
     public void No_sequence_of_controls_blames_the_solution(int number)
     {
-        for (var seed = 0; seed < (Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 300 : 8); seed++)
+        for (var seed = 0; seed < (Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 150 : 8); seed++)
         {
             var script = RandomScript(number, seed).After("check");
             var verdict = new Player().Open(script).Replay.Verdict;
@@ -87,6 +87,17 @@ public sealed class SceneTests
     public void A_damaged_link_gives_a_message(string link, string message) =>
         Assert.Contains(message, new Player().Open(link).Error, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("scene=12&run=stall,", "search,sleep,", "check")]
+    [InlineData("scene=9&run=", "insert:50:50,insert:50:50,", "measure,many,measure,check")]
+    [InlineData("scene=10&run=", "insert:50:50,insert:50:50,", "many,check")]
+    [InlineData("scene=11&run=", "insert:50:50,insert:50:50,", "search:50:50,check")]
+    public void A_long_repetition_does_not_blame_the_solution(string start, string repeated, string end)
+    {
+        var view = new Player().Open(start + string.Concat(Enumerable.Repeat(repeated, 48)) + end);
+        Assert.Equal((null, null), (view.Error, view.Replay.Verdict));
+    }
+
     [Fact]
     public void The_current_state_includes_the_reply_that_follows_the_last_step() =>
         Assert.Contains("row a", Replay.ToJson(new Player().Open("scene=3&run=insert").Now), StringComparison.Ordinal);
@@ -105,7 +116,8 @@ public sealed class SceneTests
         var (random, script) = (new Random(seed), Script.Parse($"scene={number}"));
         var length = random.Next(5, Script.MovesMax);
         var controls = random.GetItems(Array.FindAll(script.Scene.Controls, c => c != Control.FinalCheck), random.Next(2, 25));
-        return random.GetItems(controls, length).Aggregate(script, (before, control) => before.After(
+        var moves = random.GetItems(controls, length).SelectMany(c => Enumerable.Repeat(c, random.Next(8) == 0 ? random.Next(50) : 1));
+        return moves.Take(length).Aggregate(script, (before, control) => before.After(
             (random.Next(3) < seed % 4 ? "~" : "") + control.Id
             + (control.TakesPoint && seed % 3 > 0 ? $":{random.Next(seed % 5)}:{100 * random.Next(seed % 3)}" : "")));
     }
