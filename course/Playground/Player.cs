@@ -3,7 +3,7 @@ using MiniMilvus.Course.Replays;
 
 namespace MiniMilvus.Course.Playground;
 
-/// <summary>Turns a link into what the page shows. A link that extends the previous one continues its run; any other starts again.</summary>
+/// <summary>Turns a link into what the page shows. A link that extends the previous one continues its run.</summary>
 internal sealed class Player
 {
     private Script? _script;
@@ -69,7 +69,7 @@ internal sealed class Player
 }
 
 /// <param name="Hint">The reader's place in the guide, or null after leaving it.</param>
-/// <param name="Kept">The number of steps that the page already has. <paramref name="Replay"/> has only those that follow.</param>
+/// <param name="Kept">The number of steps that the page already has. The replay has only those that follow.</param>
 /// <param name="Now">The current state. In chapters 1 to 8, replies change it without adding a step.</param>
 internal sealed record View(
     int Scene, string Page, string[] Titles, SwitchView[] Switches, ControlView[] Controls, string[] Moves, Hint[] Guide, int? Hint,

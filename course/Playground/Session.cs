@@ -8,6 +8,7 @@ internal sealed class Session
     private const int StepsMax = 600, AdvanceMs = 250, Letters = 26;
     private readonly Scene _scene;
     private readonly HashSet<Control> _active = [];
+    private readonly Random _scatter = new(1);
     private int _moves, _inserts, _deletes;
     private bool _isChecked;
 
@@ -108,7 +109,9 @@ internal sealed class Session
                 World.Trace.Fault($"{SimulatedServer.ServiceOf(step.Link)}: the next {message}");
             }
 
-            World.Play(WithRow(step) with { Point = move.Point, Events = move.IsManual ? 0 : Step.UntilQuiet });
+            // Many equal vectors split the graph, which chapter 9 leaves as an open question. So a row lands slightly beside the click.
+            var point = step.Act == Act.Insert ? move.Point + (Shapes.Anywhere(_scatter) / 200) : move.Point;
+            World.Play(WithRow(step) with { Point = point, Events = move.IsManual ? 0 : Step.UntilQuiet });
         }
     }
 
