@@ -17,6 +17,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
 {
     public const int QuestionCharsMax = 4_000;
     public const int QuotesMax = 3;
+    public const int SearchLimitMax = 100;
 
     /// <summary>Sentences whose score is within this distance of the best are quoted too.</summary>
     private const double LeadMax = 2.5;
@@ -25,11 +26,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AnswerAsync(
         string text, PassageStore store, IEnumerable<string> sources, CancellationToken ct)
     {
-        if (text.Length > QuestionCharsMax)
-        {
-            throw MiniMilvusException.Invalid(string.Create(
-                CultureInfo.InvariantCulture, $"The question has {text.Length:N0} characters; the limit is {QuestionCharsMax:N0}."));
-        }
+        CheckLength(text);
         var start = Stopwatch.GetTimestamp();
         var vector = await embedder.EmbedAsync(text, ct);
         var words = Question.SearchTextOf(text);
@@ -47,6 +44,19 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var timing = new AnswerTiming(
             Stopwatch.GetElapsedTime(start, embedded), Stopwatch.GetElapsedTime(embedded, searched), Stopwatch.GetElapsedTime(searched));
         return (answer with { Timing = timing }, ranking);
+    }
+
+    /// <summary>The best passages by the database's hybrid search alone. Their order does not depend on the limit.</summary>
+    public async Task<IReadOnlyList<StoredPassage>> SearchAsync(
+        string query, PassageStore store, IEnumerable<string> sources, int limit, CancellationToken ct)
+    {
+        CheckLength(query);
+        if (string.IsNullOrWhiteSpace(query) || limit is < 1 or > SearchLimitMax)
+        {
+            throw MiniMilvusException.Invalid($"A search needs a query that is not blank and a limit from 1 to {SearchLimitMax}.");
+        }
+        var vector = await embedder.EmbedAsync(query, ct);
+        return await store.FuseAsync(vector, Question.SearchTextOf(query), sources, (SearchLimitMax, SearchLimitMax), limit, ct);
     }
 
     /// <summary>Answers a dummy question, so that the first real one finds the models loaded and the code compiled.</summary>
@@ -77,6 +87,15 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         return answer
             .WithNotice(scoring == Scoring.Words ? $"Ranked by words: the model does not know {question.Language.Name}." : null)
             .WithNotice(isForeign ? "The question and the best match are in different languages." : null);
+    }
+
+    private static void CheckLength(string text)
+    {
+        if (text.Length > QuestionCharsMax)
+        {
+            throw MiniMilvusException.Invalid(string.Create(
+                CultureInfo.InvariantCulture, $"The question has {text.Length:N0} characters; the limit is {QuestionCharsMax:N0}."));
+        }
     }
 
     private static IEnumerable<Quote> Quotes(List<Candidate> ranking)

@@ -212,19 +212,25 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     /// <summary>As <see cref="AskAsync"/>, with all sentences that were considered, best first.</summary>
     /// <param name="byMeaning">Use vector search only.</param>
-    public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AskWithRankingAsync(
-        string question, CancellationToken ct, bool byMeaning = false)
+    public Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AskWithRankingAsync(
+        string question, CancellationToken ct, bool byMeaning = false) =>
+        WhenLoadedAsync(() => _answerer.AnswerAsync(question, byMeaning ? _byMeaning : _store, _sources.Ticked, ct), ct);
+
+    /// <summary>The best passages of the selected sources and the typed sentences, best first.</summary>
+    public Task<IReadOnlyList<StoredPassage>> SearchAsync(string query, int limit, CancellationToken ct) =>
+        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, _sources.Ticked, limit, ct), ct);
+
+    private async Task<T> WhenLoadedAsync<T>(Func<Task<T>> read, CancellationToken ct)
     {
-        var store = byMeaning ? _byMeaning : _store;
         try
         {
-            return await _answerer.AnswerAsync(question, store, _sources.Ticked, ct);
+            return await read();
         }
         catch (MilvusException e) when (e.ErrorCode == NotLoaded)
         {
             // The server has restarted.
             await CollectionVersions.LoadAsync(_collection, ct);
-            return await _answerer.AnswerAsync(question, store, _sources.Ticked, ct);
+            return await read();
         }
     }
 

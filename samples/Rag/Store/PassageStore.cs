@@ -41,25 +41,36 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
     /// </summary>
     /// <param name="words">Terms separated by spaces. If empty, only the vector is searched.</param>
     /// <param name="limit">The number of vector hits; BM25 hits are additional.</param>
-    public async Task<IReadOnlyList<StoredPassage>> FindAsync(
+    public Task<IReadOnlyList<StoredPassage>> FindAsync(
         ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, int limit, CancellationToken ct)
     {
-        if (!hasWords || words.Length == 0)
+        var byWords = Math.Max(1, (int)(limit * WordsShare));
+        return FuseAsync(vector, words, sources, (limit, byWords), limit + byWords, ct); // Keep every hit: the caller reranks them.
+    }
+
+    /// <summary>Reciprocal rank fusion of a vector search and a BM25 search, on one snapshot.</summary>
+    /// <param name="depth">The number of hits that each search contributes; 0 omits that search.</param>
+    public async Task<IReadOnlyList<StoredPassage>> FuseAsync(
+        ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, (int Vector, int Words) depth, int limit,
+        CancellationToken ct)
+    {
+        if (!hasWords || words.Length == 0 || depth.Words == 0)
         {
-            return await SearchAsync(vector, sources, limit, ct);
+            return depth.Vector == 0 ? [] : await SearchAsync(vector, sources, Math.Min(depth.Vector, limit), ct);
         }
         var among = Among(sources);
-        var byWords = Math.Max(1, (int)(limit * WordsShare));
+        var byWords = new TextAnnSearchRequest(PassageSchema.Words, [words], depth.Words) { Expression = among };
         var results = await collection.HybridSearchAsync(
+            depth.Vector == 0 ? [byWords] :
             [
-                new VectorAnnSearchRequest<float>(PassageSchema.Vector, [vector], SimilarityMetricType.Ip, limit)
+                new VectorAnnSearchRequest<float>(PassageSchema.Vector, [vector], SimilarityMetricType.Ip, depth.Vector)
                 {
                     Expression = among, ExtraParameters = { ["ef"] = SearchEffort },
                 },
-                new TextAnnSearchRequest(PassageSchema.Words, [words], byWords) { Expression = among },
+                byWords,
             ],
             new RrfReranker(),
-            limit + byWords, // Keep every hit: the caller reranks them.
+            limit,
             new HybridSearchParameters
             {
                 ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = [.. PassageSchema.PassageFields, PassageSchema.Vector],

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Client;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
@@ -57,6 +58,22 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
         Assert.Equal(5, (await store.FindAsync(Vector(near: true), Code, [Source], limit: 5, default)).Count);
         Assert.Equal(store.Name, Assert.Single(
             await server.Client.ListCollectionsAsync(), c => PassageSchema.IsVersionOf(_alias, c.Name)).Name);
+    }
+
+    [Fact]
+    public async Task Search_returns_the_best_passages_of_selected_sources_with_their_lines()
+    {
+        using var library = await server.OpenAsync(_alias);
+        var folder = server.Write(_alias, ("docs/a.md", "# Oven\n\nIt is hot.\n\n# Mower\n\nThe belt is loose."));
+        var source = await library.AddFolderAsync(folder, null, default);
+
+        var hit = Assert.Single(await library.SearchAsync("loose belt", 1, default));
+
+        Assert.Equal(("a.md", 7), (hit.Path, hit.Passage.Units[0].Line));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => library.SearchAsync(" ", 1, default));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => library.SearchAsync("belt", Answerer.SearchLimitMax + 1, default));
+        await library.TickAsync(source.Id, false, default);
+        Assert.Empty(await library.SearchAsync("loose belt", 1, default));
     }
 
     private Task<PassageStore> OpenAsync(MilvusClient client) =>
