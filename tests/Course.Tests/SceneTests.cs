@@ -6,6 +6,8 @@ namespace MiniMilvus.Course.Tests;
 /// <summary>The playground without a browser.</summary>
 public sealed class SceneTests
 {
+    private static readonly bool s_isLong = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1";
+
     public static TheoryData<int> Numbers => [.. Enumerable.Range(1, Parts.Chapters)];
 
     [Theory]
@@ -52,7 +54,7 @@ public sealed class SceneTests
     [MemberData(nameof(Numbers))]
     public void No_sequence_of_controls_blames_the_solution(int number)
     {
-        for (var seed = 0; seed < (Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 150 : 8); seed++)
+        for (var seed = 0; seed < (s_isLong ? 150 : 8); seed++)
         {
             var script = RandomScript(number, seed).After("check");
             var verdict = new Player().Open(script).Replay.Verdict;
@@ -88,7 +90,6 @@ public sealed class SceneTests
         Assert.Contains(message, new Player().Open(link).Error, StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("scene=12&run=stall,", "search,sleep,", "check")]
     [InlineData("scene=9&run=", "insert:50:50,insert:50:50,", "measure,many,measure,check")]
     [InlineData("scene=10&run=", "insert:50:50,insert:50:50,", "many,check")]
     [InlineData("scene=11&run=", "insert:50:50,insert:50:50,", "search:50:50,check")]
@@ -97,6 +98,11 @@ public sealed class SceneTests
         var view = new Player().Open(start + string.Concat(Enumerable.Repeat(repeated, 48)) + end);
         Assert.Equal((null, null), (view.Error, view.Replay.Verdict));
     }
+
+    [LongTheory]
+    [InlineData("scene=12&run=stall,", "search,sleep,")]
+    public void Exhausting_the_scheduler_does_not_blame_the_solution(string start, string repeated) =>
+        A_long_repetition_does_not_blame_the_solution(start, repeated, "check");
 
     [Fact]
     public void The_current_state_includes_the_reply_that_follows_the_last_step() =>
@@ -114,7 +120,7 @@ public sealed class SceneTests
     private static Script RandomScript(int number, int seed)
     {
         var (random, script) = (new Random(seed), Script.Parse($"scene={number}"));
-        var length = random.Next(5, Script.MovesMax);
+        var length = random.Next(5, s_isLong ? Script.MovesMax : 30);
         var controls = random.GetItems(Array.FindAll(script.Scene.Controls, c => c != Control.FinalCheck), random.Next(2, 25));
         var moves = random.GetItems(controls, length).SelectMany(c => Enumerable.Repeat(c, random.Next(8) == 0 ? random.Next(50) : 1));
         return moves.Take(length).Aggregate(script, (before, control) => before.After(
