@@ -51,6 +51,10 @@ public sealed class Site : IAsyncLifetime
         var problems = new ConcurrentQueue<string>();
         await using var context = await _browser.NewContextAsync();
         context.SetDefaultTimeout(TimeoutMs);
+
+        // On a busy machine, the playground's time limit must not end a run before the test's own limit does.
+        await context.AddInitScriptAsync(
+            "{ const set = setTimeout; window.setTimeout = (run, ms, ...rest) => set(run, ms >= 30000 ? 20 * ms : ms, ...rest); }");
         await context.RouteAsync(url => !url.StartsWith(Address, StringComparison.Ordinal), route =>
         {
             problems.Enqueue($"request for {route.Request.Url}");

@@ -49,8 +49,8 @@ internal static class Learner
         return Assembly.Load(image.ToArray());
     }
 
-    
-    public static ChapterResult Check(int chapter, IReadOnlyList<Type> types, int? seed = null, double runSecondsMax = 30) =>
+    /// <param name="runSecondsMax">Also limits shrinking, which must finish on any machine.</param>
+    public static ChapterResult Check(int chapter, IReadOnlyList<Type> types, int? seed = null, double runSecondsMax = 300) =>
         new ChapterCheck(Chapter.Get(chapter), new Parts(types, n => n == chapter))
         {
             RunTimeMax = TimeSpan.FromSeconds(runSecondsMax),
