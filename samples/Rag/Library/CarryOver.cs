@@ -77,6 +77,7 @@ internal sealed class CarryOver(PassageStore from, PassageStore to, PassageEmbed
     /// <summary>All sources, and the files that no earlier try has copied.</summary>
     private async Task<(List<SourceDescription> Sources, List<(string Source, StoredFile File)> Files)> LeftAsync(CancellationToken ct)
     {
+        await from.RecoverAsync(ct);
         var sources = (await from.SourcesAsync(ct)).Select(SourceDescription.Decode).ToList();
         var files = new List<(string Source, StoredFile File)>();
         foreach (var source in sources)

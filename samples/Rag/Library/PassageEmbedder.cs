@@ -30,12 +30,28 @@ internal sealed class PassageEmbedder(Embedder embedder)
             : Below(vectors[HeadingOf(passage)].Span, vectors[passage.TextOf(unit)].Span);
     }
 
+    public static ILookup<string, StoredPassage> ByText(IEnumerable<StoredPassage> stored) => stored.ToLookup(p => KeyOf(p.Passage));
+
+    /// <summary>
+    /// Embeds only passages whose text is new. The others keep their vectors, even if the file name or a heading above them has changed.
+    /// </summary>
+    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedAsync(
+        IReadOnlyList<Passage> passages, ILookup<string, StoredPassage> previous, CancellationToken ct)
+    {
+        var matches = passages.Select(p => (New: p, Old: previous[KeyOf(p)].MaxBy(old => old.Passage.Heading == p.Heading))).ToList();
+        var changed = matches.Where(m => m.Old is null).Select(m => m.New).ToList();
+        var embedded = new Queue<EmbeddedPassage>(changed.Count == 0 ? [] : await EmbedAsync(changed, ct));
+        return [.. matches.Select(m => m.Old is null ? embedded.Dequeue() : new(m.New, m.Old.Vector, [.. m.Old.UnitVectors], true))];
+    }
+
     /// <summary>Without sentences: enough to find passages, and not to answer from them.</summary>
     public async Task<IReadOnlyList<EmbeddedPassage>> EmbedWholeAsync(IReadOnlyList<Passage> passages, CancellationToken ct)
     {
         var vectors = await embedder.EmbedAsync(passages.Select(TextOf), ct);
         return [.. passages.Zip(vectors, (passage, vector) => new EmbeddedPassage(passage with { Units = [] }, vector, []))];
     }
+
+    private static string KeyOf(Passage passage) => string.Join('\0', passage.Units.Select(passage.TextOf).Append(passage.Text.TrimEnd()));
 
     private static string TextOf(Passage passage) => $"{HeadingOf(passage)}.\n{passage.Text}";
 

@@ -14,8 +14,13 @@ internal static partial class Chunker
     public const int UnitsMax = 12;
 
     /// <param name="unitsMax">Fewer than usual where the vectors of a model are so long that no more of them fit into a row.</param>
-    public static ImmutableArray<Passage> Cut(string path, DocumentView document, int unitsMax = UnitsMax)
+    /// <param name="previous">The passages before an edit. Unchanged ones keep their boundaries, so an edit does not shift them.</param>
+    public static ImmutableArray<Passage> Cut(
+        string path, DocumentView document, int unitsMax = UnitsMax, IEnumerable<Passage>? previous = null)
     {
+        var byFirstUnit = (previous ?? []).Where(p => p.Units.Length > 0)
+            .ToLookup(p => p.Text.Substring(p.Units[0].Start, p.Units[0].Length));
+        var (keptOrdinal, keptEnd) = (-1, 0);
         var passages = ImmutableArray.CreateBuilder<Passage>();
         var trail = new string?[7];
         trail[0] = NameOf(path);
@@ -58,11 +63,33 @@ internal static partial class Chunker
 
         void Add(Unit unit)
         {
+            if (unit.Start >= keptEnd)
+            {
+                Resynchronize(unit);
+            }
             if (units.Count == unitsMax || (units.Count > 0 && unit.Start + unit.Length - units[0].Start > CharsMax))
             {
                 CloseBefore(unit);
             }
             units.Add(unit);
+        }
+
+        // Cuts before and after an unchanged passage. Where text repeats, the one that came next in the previous version wins.
+        void Resynchronize(Unit unit)
+        {
+            var kept = byFirstUnit[document.Text.Substring(unit.Start, unit.Length)]
+                .Where(p => unit.Start - p.Units[0].Start is var at && at >= start
+                    && document.Text.AsSpan(at).StartsWith(p.Text, StringComparison.Ordinal))
+                .MaxBy(p => (p.Ordinal == keptOrdinal + 1, p.Text.Length));
+            // A passage that ended the document has no trailing space. It stays open, so that appended lines fill it.
+            if (units.Count > 0 && (kept is not null || (start < keptEnd && keptEnd == unit.Start)))
+            {
+                Close(unit.Start);
+            }
+            if (kept is not null)
+            {
+                (keptOrdinal, keptEnd) = (kept.Ordinal, unit.Start - kept.Units[0].Start + kept.Text.Length);
+            }
         }
 
         // "Can I bring my dog?" stays with its answer.

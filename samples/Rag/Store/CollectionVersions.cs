@@ -132,7 +132,9 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
                 collection, PassageSchema.Words, IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25, parameters: null, ct);
         }
         await LoadAsync(collection, ct);
-        return new PassageStore(collection, hasWords);
+        var store = new PassageStore(collection, hasWords);
+        await store.RecoverAsync(ct);
+        return store;
     }
 
     private static async Task EnsureIndexAsync(

@@ -30,6 +30,10 @@ internal static class PassageSchema
     public const string DocumentKind = "document";
     public const string NoteKind = "note";
     public const string SourceKind = "source";
+    public const string MarkerKind = "marker";
+
+    /// <summary>The source of the rows that hide a version of a file. Their text is the file's source.</summary>
+    public const string MarkersSource = "(markers)";
 
     /// <summary>The source of the rows that describe sources. It is never searched.</summary>
     public const string SourcesSource = "(sources)";
@@ -39,10 +43,10 @@ internal static class PassageSchema
     private const string ModelMark = "model=";
     private const string LayoutMark = "passages 2; ";
 
-    public static readonly string[] PassageFields = [Id, Source, Path, Heading, Ordinal, Start, Text, Blocks, Units];
+    public static readonly string[] PassageFields = [Id, Source, Path, Heading, Ordinal, Start, Text, Blocks, Units, Vector];
 
     /// <summary>The fields needed to copy a row; the others are derived from them.</summary>
-    public static readonly string[] StoredFields = [.. PassageFields, FileHash, Kind, FilePassages, Vector];
+    public static readonly string[] StoredFields = [.. PassageFields, FileHash, Kind, FilePassages];
 
     private static readonly Dictionary<string, object> Analyzer = new(StringComparer.Ordinal) { ["tokenizer"] = "whitespace" };
 

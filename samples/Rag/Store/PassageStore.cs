@@ -16,11 +16,12 @@ namespace MiniMilvus.Rag.Store;
 /// Strong, so what anyone has written is found by the next question.
 /// </summary>
 /// <param name="hasWords">Whether the collection supports full-text search.</param>
-internal sealed class PassageStore(MilvusCollection collection, bool hasWords = false)
+internal sealed partial class PassageStore(MilvusCollection collection, bool hasWords = false)
 {
     private const int QueryRowsMax = 16_384;
-    private const int PassagesAtOnce = 2_000;
-    private const int WriteRowsMax = 128;
+    private const int PassagesAtOnce = 1_000;
+    private const int ReadAttemptsMax = 3;
+    private const int WriteRowsMax = 256;
     private const int TermsCharsMax = PassageSchema.TextBytesMax / 3;
     private const string SearchEffort = "200";
 
@@ -52,61 +53,48 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
     /// <param name="depth">The number of hits that each search contributes; 0 omits that search.</param>
     public async Task<IReadOnlyList<StoredPassage>> FuseAsync(
         ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, (int Vector, int Words) depth, int limit,
-        CancellationToken ct)
+        CancellationToken ct, ConsistencyLevel level = ConsistencyLevel.Strong)
     {
-        if (!hasWords || words.Length == 0 || depth.Words == 0)
+        var among = In(PassageSchema.Source, sources.Prepend(""));
+        var excluded = new HashSet<string>();
+        while (true)
         {
-            return depth.Vector == 0 ? [] : await SearchAsync(vector, sources, Math.Min(depth.Vector, limit), ct);
-        }
-        var among = Among(sources);
-        var byWords = new TextAnnSearchRequest(PassageSchema.Words, [words], depth.Words) { Expression = among };
-        var results = await collection.HybridSearchAsync(
-            depth.Vector == 0 ? [byWords] :
-            [
-                new VectorAnnSearchRequest<float>(PassageSchema.Vector, [vector], SimilarityMetricType.Ip, depth.Vector)
-                {
-                    Expression = among, ExtraParameters = { ["ef"] = SearchEffort },
-                },
-                byWords,
-            ],
-            new RrfReranker(),
-            limit,
-            new HybridSearchParameters
+            var filter = among + string.Concat(excluded.Select(version => $" and not ({PassageSchema.Id} like \"{version}%\")"));
+            // The parts of a hybrid search read one snapshot, so the markers tell which versions were hidden when the hits were found.
+            List<AnnSearchRequest> searches = [Nearest(MarkersMax, IsMarker)];
+            if (depth.Vector > 0)
             {
-                ConsistencyLevel = ConsistencyLevel.Strong, OutputFields = [.. PassageSchema.PassageFields, PassageSchema.Vector],
-            },
-            ct);
-        if (results.Scores.Count == 0)
-        {
-            return [];
+                searches.Add(Nearest(depth.Vector, filter));
+                searches[^1].ExtraParameters["ef"] = SearchEffort;
+            }
+            if (hasWords && words.Length > 0 && depth.Words > 0)
+            {
+                searches.Add(new TextAnnSearchRequest(PassageSchema.Words, [words], depth.Words) { Expression = filter });
+            }
+            var results = await collection.HybridSearchAsync(
+                searches, new RrfReranker(), searches.Sum(s => s.Limit),
+                new HybridSearchParameters { ConsistencyLevel = level, OutputFields = [.. PassageSchema.PassageFields] }, ct);
+            var rows = results.Scores.Count == 0 ? [] : Read(results.FieldsData);
+            var hidden = rows.Where(r => r.Source == PassageSchema.MarkersSource).Select(r => VersionOf(r.Id)).ToHashSet();
+            var hits = rows.Where(r => r.Source != PassageSchema.MarkersSource).ToList();
+            hidden.IntersectWith(excluded.Concat(hits.Select(hit => VersionOf(hit.Id))));
+            if (hidden.SetEquals(excluded))
+            {
+                return [.. hits.Take(limit).Select(hit => hit with { Score = TensorPrimitives.Dot(hit.Vector.Span, vector.Span) })];
+            }
+            excluded = hidden;
         }
-        var vectors = results.FieldsData.OfType<FloatVectorFieldData>().Single().Data;
-        return Read(results.FieldsData, [.. vectors.Select(v => TensorPrimitives.Dot(v.Span, vector.Span))]);
+
+        VectorAnnSearchRequest<float> Nearest(int count, string filter) =>
+            new(PassageSchema.Vector, [vector], SimilarityMetricType.Ip, count) { Expression = filter };
     }
 
     /// <summary>The passages nearest to a vector among those of the sources and the typed sentences.</summary>
-    public async Task<IReadOnlyList<StoredPassage>> SearchAsync(
-        ReadOnlyMemory<float> vector,
-        IEnumerable<string> sources,
-        int limit,
-        CancellationToken ct,
-        ConsistencyLevel level = ConsistencyLevel.Strong)
-    {
-        var parameters = new SearchParameters
-        {
-            ConsistencyLevel = level,
-            Expression = Among(sources),
-            ExtraParameters = { ["ef"] = SearchEffort },
-        };
-        foreach (var field in PassageSchema.PassageFields)
-        {
-            parameters.OutputFields.Add(field);
-        }
-        var results = await collection.SearchAsync(PassageSchema.Vector, [vector], SimilarityMetricType.Ip, limit, parameters, ct);
-        return results.Scores.Count == 0 ? [] : Read(results.FieldsData, results.Scores);
-    }
+    public Task<IReadOnlyList<StoredPassage>> SearchAsync(
+        ReadOnlyMemory<float> vector, IEnumerable<string> sources, int limit, CancellationToken ct,
+        ConsistencyLevel level = ConsistencyLevel.Strong) => FuseAsync(vector, "", sources, (limit, 0), limit, ct, level);
 
-    /// <summary>The files of a source; more than one version of a file only after a crash during a replacement.</summary>
+    /// <summary>The current version of each file of a source.</summary>
     public async Task<IReadOnlyList<StoredFile>> FilesAsync(string source, CancellationToken ct)
     {
         var rows = await QueryAsync(
@@ -122,21 +110,28 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
 
     /// <summary>Counts the passages of documents and the typed sentences, without the rows that describe sources.</summary>
     public Task<long> CountPassagesAsync(CancellationToken ct) =>
-        collection.CountAsync($"{PassageSchema.Kind} != \"{PassageSchema.SourceKind}\"", ConsistencyLevel.Strong, ct);
+        collection.CountAsync($"{IsDocument} or {PassageSchema.Kind} == \"{PassageSchema.NoteKind}\"", ConsistencyLevel.Strong, ct);
 
-    /// <summary>All passages of a file, in their order.</summary>
+    /// <summary>The passages of a file's current version, in order.</summary>
     public async Task<IReadOnlyList<StoredPassage>> PassagesAsync(string source, string path, CancellationToken ct)
     {
-        var found = new List<StoredPassage>();
         var file = $"{IsDocument} and {PassageSchema.Source} == {Filter.Quote(source)} and {PassageSchema.Path} == {Filter.Quote(path)}";
-        for (var from = 0; found.Count == from; from += PassagesAtOnce)
+        // Compaction can take an iterator's snapshot away between two pages.
+        for (var attempt = 0; attempt < ReadAttemptsMax; attempt++)
         {
-            var part = string.Create(
-                CultureInfo.InvariantCulture,
-                $"{file} and {PassageSchema.Ordinal} >= {from} and {PassageSchema.Ordinal} < {from + PassagesAtOnce}");
-            found.AddRange(Read(await QueryAsync(part, PassageSchema.PassageFields, ct), scores: null));
+            var rows = await ScanAsync(file, PassageSchema.StoredFields, PassagesAtOnce, ct)
+                .SelectMany(page => Read(page).Zip(page.Column<long>(PassageSchema.FilePassages).Data, (p, n) => (Row: p, Total: n)))
+                .ToListAsync(ct);
+            if (rows.GroupBy(r => VersionOf(r.Row.Id)).FirstOrDefault(v => v.Count() == v.First().Total) is { } complete)
+            {
+                return [.. complete.Select(r => r.Row).OrderBy(p => p.Passage.Ordinal)];
+            }
+            if (rows.Count < PassagesAtOnce)
+            {
+                break;
+            }
         }
-        return [.. found.OrderBy(p => p.Passage.Ordinal)];
+        return [];
     }
 
     /// <summary>The texts of typed sentences; collections of earlier versions of this program have them in the same columns.</summary>
@@ -145,19 +140,6 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
 
     public async Task<IReadOnlyList<string>> SourcesAsync(CancellationToken ct) =>
         await TextsAsync(PassageSchema.SourceKind, ct);
-
-    /// <summary>
-    /// Writes the passages of one file. The first passage is written last and marks the file as stored, so a file interrupted by a crash
-    /// is written again. Ids are derived from source, file, version and ordinal, which makes that idempotent.
-    /// </summary>
-    public async Task WriteAsync(string source, string path, string hash, IReadOnlyList<EmbeddedPassage> passages, CancellationToken ct)
-    {
-        foreach (var batch in passages.OrderByDescending(p => p.Passage.Ordinal).Chunk(WriteRowsMax))
-        {
-            await UpsertAsync([.. batch.Select(p => new Row(
-                IdOf(source, path, hash, p.Passage.Ordinal), source, path, hash, PassageSchema.DocumentKind, passages.Count, p))], ct);
-        }
-    }
 
     /// <summary>Writes a typed sentence and returns its id.</summary>
     public async Task<string> WriteNoteAsync(EmbeddedPassage note, CancellationToken ct)
@@ -206,8 +188,7 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
     {
         foreach (var part in ids.Chunk(WriteRowsMax))
         {
-            var rows = await QueryAsync(
-                $"{PassageSchema.Id} in [{string.Join(", ", part.Select(Filter.Quote))}]", PassageSchema.StoredFields, ct);
+            var rows = await QueryAsync(In(PassageSchema.Id, part), PassageSchema.StoredFields, ct);
             if (rows.Count > 0 && rows[0].RowCount > 0)
             {
                 await to.UpsertAsync(rows, ct);
@@ -215,14 +196,11 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
         }
     }
 
-    /// <summary>The rows of a file, the first passage last, as <see cref="WriteAsync"/> writes them.</summary>
+    /// <summary>The rows of a version, its head last.</summary>
     public static IEnumerable<string> IdsOf(string source, StoredFile file) =>
         Enumerable.Range(0, file.Passages).Reverse().Select(ordinal => IdOf(source, file.Path, file.Hash, ordinal));
 
     public static string IdOfNote(string sentence) => IdOf(PassageSchema.NoteKind, "", HashOf(sentence), 0);
-
-    private static string Among(IEnumerable<string> sources) =>
-        $"{PassageSchema.Source} in [{string.Join(", ", sources.Prepend("").Select(Filter.Quote))}]";
 
     private static string IdOf(string source, string path, string hash, int ordinal) =>
         string.Create(CultureInfo.InvariantCulture, $"{HashOf($"{source}\n{path}\n{hash}")[..32]}#{ordinal:D6}");
@@ -243,6 +221,10 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
             ? throw new InvalidOperationException($"More than {QueryRowsMax} rows match {filter}; this sample reads them in one query.")
             : rows;
     }
+
+    private IAsyncEnumerable<IReadOnlyList<FieldData>> ScanAsync(string filter, string[] fields, int pageRows, CancellationToken ct) =>
+        collection.QueryWithIteratorAsync(
+            filter, pageRows, new() { OutputFields = [.. fields], ConsistencyLevel = ConsistencyLevel.Strong }, ct);
 
     private Task UpsertAsync(IReadOnlyList<FieldData> columns, CancellationToken ct) =>
         collection.UpsertAsync(hasWords ? [.. columns, TermsOf(columns)] : columns, cancellationToken: ct);
@@ -293,8 +275,9 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
         [.. JsonSerializer.Deserialize<int[][]>(column)!
             .Select(b => new TextBlock((TextBlockKind)b[0], b[1], b[2], b[3], b[4] == 0 ? null : b[4], b[5] == 0 ? null : b[5]))];
 
-    private static StoredPassage[] Read(IReadOnlyList<FieldData> rows, IReadOnlyList<float>? scores)
+    private static StoredPassage[] Read(IReadOnlyList<FieldData> rows)
     {
+        var passageVectors = rows.OfType<FloatVectorFieldData>().Single().Data;
         var ids = Strings(PassageSchema.Id);
         var (sources, paths, headings) = (Strings(PassageSchema.Source), Strings(PassageSchema.Path), Strings(PassageSchema.Heading));
         var (texts, blocks, units) = (Strings(PassageSchema.Text), Strings(PassageSchema.Blocks), Strings(PassageSchema.Units));
@@ -303,7 +286,7 @@ internal sealed class PassageStore(MilvusCollection collection, bool hasWords = 
         {
             var (places, vectors) = UnitVectors.Decode(units[i]);
             var passage = new Passage((int)ordinals[i], headings[i], (int)starts[i], texts[i], places, DecodeBlocks(blocks[i]));
-            return new StoredPassage(ids[i], sources[i], paths[i], passage, vectors, scores?[i] ?? 0);
+            return new StoredPassage(ids[i], sources[i], paths[i], passage, vectors, Score: 0, passageVectors[i]);
         })];
 
         IReadOnlyList<string> Strings(string name) => rows.Column<string>(name).Data;

@@ -94,6 +94,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         await old.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.Ip);
         await old.CreateIndexAsync("words", IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25);
         var passages = await new PassageEmbedder(embedder).EmbedAsync([CarryOver.Note("市立图书馆九点开门。")], default);
+        await CollectionVersions.LoadAsync(old, default);
         await new PassageStore(old).WriteAsync("s", "a.md", "hash", passages, default);
         await new PassageStore(old).WriteSourceAsync(
             "s", new SourceDescription("s", "notes", null, true, 1, []).Encode(), embedder.Dimension, default);

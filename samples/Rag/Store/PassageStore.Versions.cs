@@ -1,0 +1,97 @@
+using MiniMilvus.Client;
+using MiniMilvus.Rag.Passages;
+
+namespace MiniMilvus.Rag.Store;
+
+/// <content>
+/// Atomic replacement (docs/replacing-documents.md). Each version of a file has its own rows. Row 0, the head, holds either the first
+/// passage or a marker that hides the whole version. One upsert swaps the heads of two versions, and an upsert is a log transaction.
+/// </content>
+internal sealed partial class PassageStore
+{
+    private const int FilesPerCommit = 64;
+    private const int MarkersMax = 16 * FilesPerCommit;
+
+    private static readonly string IsMarker = $"{PassageSchema.Source} == \"{PassageSchema.MarkersSource}\"";
+
+    /// <summary>Adds, replaces or removes files, each atomically. Safe to retry. A file must have one writer at a time.</summary>
+    public async Task ReplaceAsync(string source, IEnumerable<FileVersion> files, CancellationToken ct)
+    {
+        foreach (var group in files.Chunk(FilesPerCommit))
+        {
+            var heads = await HeadsAsync(source, group.Select(f => f.Path), ct);
+            await DeleteAsync(heads.Where(h => h.Kind == PassageSchema.MarkerKind).SelectMany(RowsOf), ct); // left by a failed attempt
+            var current = heads.FindAll(h => h.Kind == PassageSchema.DocumentKind);
+            var outdated = current.FindAll(h => !group.Any(f => IsHeadOf(h, f)));
+            var rows = group.Where(f => !current.Exists(h => IsHeadOf(h, f))).SelectMany(f => f.Passages.Select(p => new Row(
+                IdOf(source, f.Path, f.Hash, p.Passage.Ordinal), source, f.Path, f.Hash, PassageSchema.DocumentKind, f.Passages.Count, p)))
+                .ToList();
+            var newHeads = rows.FindAll(r => r.Content.Passage.Ordinal == 0);
+            var batches = rows.Where(r => r.Content.Passage.Ordinal > 0).Chunk(WriteRowsMax).DefaultIfEmpty([]).ToList();
+            foreach (var batch in batches[..^1])
+            {
+                await UpsertAsync([.. batch, .. newHeads.Select(MarkerFor)], ct);
+            }
+            if (batches is [[var first, ..], _, ..]
+                && await collection.CountAsync(In(PassageSchema.Id, [first.Id]), ConsistencyLevel.Strong, ct) == 0)
+            {
+                throw new IOException($"Another process opened the store and discarded the unfinished update of {first.Path}.");
+            }
+            if (newHeads.Count + outdated.Count > 0)
+            {
+                await UpsertAsync([.. batches[^1], .. newHeads, .. outdated.Select(MarkerFor)], ct); // the commit
+            }
+            await DeleteAsync(outdated.SelectMany(RowsOf), ct);
+        }
+
+        static bool IsHeadOf(Row head, FileVersion file) => head.Path == file.Path && head.Hash == file.Hash && file.Passages.Count > 0;
+
+        IEnumerable<string> RowsOf(Row head) => IdsOf(source, new StoredFile(head.Path, head.Hash, head.FilePassages));
+
+        Row MarkerFor(Row head) => head with
+        {
+            Source = PassageSchema.MarkersSource, Kind = PassageSchema.MarkerKind,
+            Content = new EmbeddedPassage(new Passage(0, "", 0, source, [], []), head.Content.Vector, []),
+        };
+    }
+
+    public Task WriteAsync(string source, string path, string hash, IReadOnlyList<EmbeddedPassage> passages, CancellationToken ct) =>
+        ReplaceAsync(source, [new FileVersion(path, hash, passages)], ct);
+
+    /// <summary>Keeps one complete version of each file and deletes the rest. Earlier releases left such rows without a marker.</summary>
+    public async Task RecoverAsync(CancellationToken ct)
+    {
+        string[] fields = [PassageSchema.Id, PassageSchema.Source, PassageSchema.Path, PassageSchema.FilePassages];
+        var rows = await ScanAsync($"{IsDocument} or {IsMarker}", fields, QueryRowsMax, ct)
+            .SelectMany(page => page.Column<string>(PassageSchema.Id).Data.Select((id, i) => (
+                Id: id, Source: page.Column<string>(PassageSchema.Source).Data[i], Path: page.Column<string>(PassageSchema.Path).Data[i],
+                Total: page.Column<long>(PassageSchema.FilePassages).Data[i]))).ToListAsync(ct);
+        var kept = rows.Where(r => r.Source != PassageSchema.MarkersSource).GroupBy(r => VersionOf(r.Id))
+            .Where(v => v.Count() == v.First().Total).DistinctBy(v => (v.First().Source, v.First().Path)).Select(v => v.Key).ToHashSet();
+        await DeleteAsync(rows.Select(r => r.Id).Where(id => !kept.Contains(VersionOf(id))).Reverse(), ct);
+    }
+
+    private static string VersionOf(string id) => id.Split('#')[0];
+
+    private static string In(string field, IEnumerable<string> values) => $"{field} in [{string.Join(", ", values.Select(Filter.Quote))}]";
+
+    private async Task<List<Row>> HeadsAsync(string source, IEnumerable<string> paths, CancellationToken ct)
+    {
+        var rows = await QueryAsync(
+            $"{PassageSchema.Ordinal} == 0 and {In(PassageSchema.Path, paths)} "
+            + $"and ({In(PassageSchema.Source, [source])} or ({IsMarker} and {In(PassageSchema.Text, [source])}))",
+            PassageSchema.StoredFields, ct);
+        return [.. Read(rows).Select((p, i) => new Row(
+            p.Id, p.Source, p.Path, rows.Column<string>(PassageSchema.FileHash).Data[i], rows.Column<string>(PassageSchema.Kind).Data[i],
+            (int)rows.Column<long>(PassageSchema.FilePassages).Data[i], new EmbeddedPassage(p.Passage, p.Vector, [])))];
+    }
+
+    /// <param name="ids">A marker must come after the rows that it hides.</param>
+    private async Task DeleteAsync(IEnumerable<string> ids, CancellationToken ct)
+    {
+        foreach (var part in ids.Chunk(PassagesAtOnce))
+        {
+            await collection.DeleteAsync(In(PassageSchema.Id, part), cancellationToken: ct);
+        }
+    }
+}
