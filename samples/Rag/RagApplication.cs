@@ -1,12 +1,14 @@
 using System.Globalization;
 using Grpc.Core;
 using MiniMilvus.Client;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Endpoints;
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Mcp;
 using MiniMilvus.Rag.Server;
 using MiniMilvus.Rag.Store;
 using MiniMilvus.Rag.Terminal;
@@ -15,10 +17,22 @@ using MiniMilvus.Rag.Web;
 namespace MiniMilvus.Rag;
 
 /// <summary>
-/// The sample from start to end: open the database and the library, bring it in step with the disk, then answer, evaluate or talk.
+/// The sample from start to end: own or join the <see cref="SharedStore"/>, and meanwhile answer, chat or serve MCP.
 /// </summary>
 internal sealed class RagApplication(RagOptions options, IScreen screen)
 {
+    private readonly TaskCompletionSource _indexed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Dictionary<int, PageServer> _pages = [];
+    private int? _pagePort = options.Ask is null ? options.PagePort : null;
+    private bool _hasJoined;
+
+    private sealed record Joined(int Process, Uri? Page, List<string> Lines, List<string> Errors);
+
+    private bool IsEvaluation => options.Evaluate || options.Calibrate || options.EvaluationFolder is not null;
+
+    /// <summary>The options for the next owner: a failover keeps the page's port, and does not repeat --remove or --refit.</summary>
+    private RagOptions Wanted => (_hasJoined ? options with { Remove = [], Refit = false } : options) with { PagePort = _pagePort };
+
     /// <summary>Failures whose message is all that a user needs.</summary>
     public static bool IsToldInOneLine(Exception e) =>
         e is MilvusException or MiniMilvusException or RpcException or IOException or InvalidOperationException or HttpRequestException
@@ -29,6 +43,54 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     public async Task<int> RunAsync(CancellationToken ct)
     {
         screen.Title("MiniMilvus RAG");
+        if (options.Mcp && (IsEvaluation || options.Ask is not null))
+        {
+            throw MiniMilvusException.Invalid("--mcp cannot be combined with --ask or an evaluation.");
+        }
+        using var store = new SharedStore(options);
+        if (IsEvaluation)
+        {
+            return await OpenAsync(store, ct);
+        }
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var serving = options.Mcp ? new McpTools(store, stop.Token).ServeStdioAsync() : TalkAsync(store, stop.Token);
+        var sharing = ShareAsync(store, stop.Token);
+        var first = await Task.WhenAny(serving, sharing);
+        await stop.CancelAsync();
+        await sharing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await first;
+        return 0;
+    }
+
+    private async Task ShareAsync(SharedStore store, CancellationToken ct)
+    {
+        using var ownership = await store.FollowAsync(owner => JoinAsync(store, owner, ct), ct);
+        while (true)
+        {
+            await OpenAsync(store, ct);
+        }
+    }
+
+    private async Task JoinAsync(SharedStore store, string owner, CancellationToken ct)
+    {
+        if (await store.TryCallAsync<Joined>(owner, "join", Wanted, ct) is not { } joined)
+        {
+            return;
+        }
+        (store.Owner, _hasJoined) = (owner, true);
+        screen.Info($"Store    shared with process {joined.Process}, which indexes the files");
+        ShowPage(joined.Page);
+        joined.Lines.ForEach(screen.Info);
+        joined.Errors.ForEach(screen.Error);
+        if (await store.TryCallAsync<List<Source>>(owner, "refresh", "", ct) is { } sources)
+        {
+            sources.ForEach(screen.Show);
+            _indexed.TrySetResult();
+        }
+    }
+
+    private async Task<int> OpenAsync(SharedStore store, CancellationToken ct)
+    {
         using var endpoints = new ModelEndpoints(
             Environment.GetEnvironmentVariable, warning => screen.Info($"Warning  {warning}"), TimeProvider.System);
         // The model takes its time to load; the server starts meanwhile.
@@ -42,7 +104,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         using var writer = options.ChatUrl is { } url ? AnswerWriter.Connect(endpoints, url, options.ChatModel) : null;
         using var crossEncoder = CrossEncoder.Load(Environment.ProcessorCount);
         var answerer = new Answerer(embedder, crossEncoder, options.Passages, options.Calibrate ? 0 : options.Threshold, writer);
-        if (options.Evaluate || options.Calibrate || options.EvaluationFolder is not null)
+        if (IsEvaluation)
         {
             return await EvaluateAsync(server.Client, outside, embedder, answerer, ct);
         }
@@ -50,7 +112,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         var warming = Task.Run(answerer.WarmUp, ct);
         try
         {
-            await AnswerAsync(server, outside, embedder, answerer, ct);
+            await OwnAsync(store, server, outside, embedder, answerer, ct);
             return 0;
         }
         finally
@@ -59,25 +121,79 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         }
     }
 
-    private async Task AnswerAsync(
-        ServerConnection server, MilvusClient outside, Embedder embedder, Answerer answerer, CancellationToken ct)
+    /// <summary>Indexes, watches and serves all processes. Returns only if a borrowed server exits.</summary>
+    private async Task OwnAsync(
+        SharedStore store, ServerConnection server, MilvusClient outside, Embedder embedder, Answerer answerer, CancellationToken ct)
     {
         using var library = await screen.ProgressAsync(progress => DocumentLibrary.OpenAsync(
-            new LibraryOptions(options.Collection, Path.Combine(options.DataFolder, "dropped"), options.Refit),
+            new LibraryOptions(options.Collection, Path.Combine(options.DataFolder, "dropped"), Wanted.Refit, DataFolder: options.DataFolder),
             server.Client, outside, embedder, answerer, progress, ct));
         if (!library.HasFullText)
         {
             screen.Info(Wording.NoFullText);
         }
-        if (options.Ask is { } question)
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var parts = new PageParts(library, server, library.CountPassagesAsync, options.DataFolder) { Tools = new(store, stop.Token) };
+        var api = CreateApi(library, parts, server, stop.Token);
+        var serverLost = server.IsBorrowed ? server.Changed : Task.Delay(Timeout.Infinite, ct);
+        var watching = options.Ask is null ? library.WatchAsync(line => screen.Info($"Warning  {line}"), stop.Token) : Task.CompletedTask;
+        try
         {
-            await PrepareAsync(library, page: null, ct);
-            screen.Show(question, await library.AskAsync(question, ct));
-            return;
+            var address = await api.StartAsync();
+            var page = await OpenPageAsync(parts, _pagePort, ct);
+            ShowPage(page?.Address);
+            await new RestartRetry(server).RunAsync(
+                async again =>
+                {
+                    await PrepareAsync(library, page, again, onSelected: () => store.Publish(address));
+                    return _indexed.TrySetResult();
+                },
+                ct);
+            await serverLost.WaitAsync(ct);
         }
-        await using var page = options.PagePort is { } port ? await OpenPageAsync(library, server, port, ct) : null;
-        await PrepareAsync(library, page, ct);
-        await TalkAsync(library, page, ct);
+        catch (Exception e) when (server.IsLost(e))
+        {
+            screen.Info("Warning  The server has exited; restarting it.");
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await api.DisposeAsync();
+            await Task.WhenAll(_pages.Values.Select(page => page.DisposeAsync().AsTask()).Append(watching));
+            _pages.Clear();
+        }
+    }
+
+    private OwnerApi CreateApi(DocumentLibrary library, PageParts parts, ServerConnection server, CancellationToken ct)
+    {
+        var (api, joining) = (new OwnerApi(server, ct), new AsyncGate());
+        api.Map<string>("ask", async question => await library.AskAsync(question, ct));
+        api.Map<string>("note", async sentence => await library.AddNoteAsync(sentence, ct));
+        api.Map<ToolResults.Search>("search", search => ToolResults.SearchAsync(library, search, ct));
+        api.Map<ToolResults.Read>("read", read => ToolResults.ReadAsync(library, read, ct));
+        api.Map<string>("status", _ => Task.FromResult(ToolResults.Status(library, server.State.ProcessId)));
+        api.Map<string>("refresh", async _ =>
+        {
+            await library.RefreshAsync(progress: null, ct);
+            return library.Sources;
+        });
+        api.Map<RagOptions>("join", async other =>
+        {
+            if (other.Refit || (other.EmbeddingsUrl, other.EmbeddingsModel) != (options.EmbeddingsUrl, options.EmbeddingsModel))
+            {
+                throw MiniMilvusException.Invalid(
+                    $"Process {Environment.ProcessId} is using this store. Stop it before using --refit or another embedding model.");
+            }
+            using var turn = await joining.EnterAsync(ct);
+            var joined = new Joined(Environment.ProcessId, (await OpenPageAsync(parts, other.PagePort, ct))?.Address, [], []);
+            if (!other.Mcp && other.Answering != options.Answering)
+            {
+                joined.Lines.Add("Warning  Answers use that process's --threshold, --passages and --chat-url, which differ from yours.");
+            }
+            await SelectAsync(library, other, joined.Lines.Add, joined.Errors.Add, ct);
+            return joined;
+        });
+        return api;
     }
 
     private async Task<Embedder> OpenEmbedderAsync(ModelEndpoints endpoints, CancellationToken ct)
@@ -89,43 +205,36 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         return await Task.Run(() => Embedder.BuiltIn(Environment.ProcessorCount), ct);
     }
 
-    private async Task<PageServer> OpenPageAsync(DocumentLibrary library, ServerConnection server, int port, CancellationToken ct)
+    private async Task<PageServer?> OpenPageAsync(PageParts parts, int? wanted, CancellationToken ct) => wanted is { } port
+        ? _pages.FirstOrDefault(p => port == p.Key || port == p.Value.Address.Port).Value
+            ?? (_pages[port] = await PageServer.StartAsync(parts, port, ct))
+        : null;
+
+    private void ShowPage(Uri? page)
     {
-        var page = await PageServer.StartAsync(new PageParts(library, server, library.CountPassagesAsync, options.DataFolder), port, ct);
-        screen.Info($"Page     {page.Address}{(port != 0 && page.Address.Port != port ? $", because port {port} is in use" : "")}");
-        return page;
+        if (page is not null)
+        {
+            screen.Info($"Page     {page}{(_pagePort != 0 && page.Port != _pagePort ? $", because port {_pagePort} is in use" : "")}");
+            _pagePort = page.Port;
+        }
     }
 
     /// <summary>Does what the options say of sources, then brings those that are asked in step with the disk.</summary>
-    internal async Task PrepareAsync(DocumentLibrary library, PageServer? page, CancellationToken ct)
+    internal async Task PrepareAsync(DocumentLibrary library, PageServer? page, CancellationToken ct, Action? onSelected = null)
     {
-        var named = options.Documents.Select(PathOf).Where(p => Directory.Exists(p) || File.Exists(p)).ToList();
-        if (named.Count > 0)
+        var named = options.Documents.Select(options.PathOf).Where(p => Directory.Exists(p) || File.Exists(p)).ToList();
+        if (named.Count > 0 && !_hasJoined)
         {
             // Before they are read, each of which ticks it: what is dropped on the page meanwhile stays ticked.
             var known = library.Sources.Where(s => s.Folder is { } folder && named.Contains(folder)).Select(s => s.Id);
             await library.TickOnlyAsync([.. known], ct);
         }
-        foreach (var folder in options.Remove)
-        {
-            await TryAsync(async () =>
-            {
-                var source = library.Sources.FirstOrDefault(s => s.Folder == PathOf(folder) || s.Name == folder)
-                    ?? throw MiniMilvusException.Invalid(
-                        $"{folder} is not a stored source. Stored sources: {string.Join(", ", library.Sources.Select(s => s.Name))}.");
-                await library.RemoveAsync(source.Id, ct);
-                screen.Info($"Removed  {source.Name}");
-            });
-        }
-        // Listed once, for reading begins again after an interruption: what is removed or unticked on the page meanwhile stays so.
-        var listed = new List<(string Folder, string Source)>();
-        foreach (var folder in options.Documents)
-        {
-            await TryAsync(async () => listed.Add((folder, await library.ListFolderAsync(folder, ct))));
-        }
+        var listed = await SelectAsync(library, Wanted, screen.Info, screen.Error, ct);
+        _hasJoined = true;
+        onSelected?.Invoke();
         foreach (var (folder, source) in listed)
         {
-            await TryAsync(() => ReadAsync(page, folder, (progress, turn) => library.RefreshAsync(source, progress, turn), ct));
+            await TryAsync(screen.Error, () => ReadAsync(page, folder, (progress, turn) => library.RefreshAsync(source, progress, turn), ct));
         }
         await ReadAsync(page, library.Sources.IsEmpty ? ProjectDocumentation.Name : "changed files", library.RefreshAsync, ct);
         foreach (var source in library.Sources)
@@ -134,8 +243,28 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         }
     }
 
-    /// <summary>As sources have it.</summary>
-    private static string PathOf(string folder) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder));
+    private static async Task<List<(string Folder, string Source)>> SelectAsync(
+        DocumentLibrary library, RagOptions wanted, Action<string> info, Action<string> error, CancellationToken ct)
+    {
+        foreach (var folder in wanted.Remove)
+        {
+            await TryAsync(error, async () =>
+            {
+                var source = library.Sources.FirstOrDefault(s => s.Folder == wanted.PathOf(folder) || s.Name == folder)
+                    ?? throw MiniMilvusException.Invalid(
+                        $"{folder} is not a stored source. Stored sources: {string.Join(", ", library.Sources.Select(s => s.Name))}.");
+                await library.RemoveAsync(source.Id, ct);
+                info($"Removed  {source.Name}");
+            });
+        }
+        // Listed once, for reading begins again after an interruption: what is removed or unticked on the page meanwhile stays so.
+        var listed = new List<(string Folder, string Source)>();
+        foreach (var folder in wanted.Documents)
+        {
+            await TryAsync(error, async () => listed.Add((folder, await library.ListFolderAsync(wanted.PathOf(folder), ct))));
+        }
+        return listed;
+    }
 
     /// <summary>Reads, and shows how far it is here and on the page, where files that are dropped meanwhile go first.</summary>
     private Task ReadAsync(
@@ -190,33 +319,39 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         }
     }
 
-    private async Task TalkAsync(DocumentLibrary library, PageServer? page, CancellationToken ct)
+    private async Task TalkAsync(SharedStore store, CancellationToken ct)
     {
+        await _indexed.Task.WaitAsync(ct);
+        if (options.Ask is { } question)
+        {
+            screen.Show(question, await store.CallAsync<Answer>("ask", question, ct));
+            return;
+        }
         screen.Info("Ask a question. '+ some sentence' adds a sentence, an empty line exits.");
         var line = screen.Prompt();
-        if (line is null && page is not null)
+        if (line is null && _pagePort is not null)
         {
             screen.Info("No interactive input: the page is served until this program is stopped.");
             await Task.Delay(Timeout.Infinite, ct);
         }
         for (; line?.Trim() is { Length: > 0 } asked; line = screen.Prompt())
         {
-            await TryAsync(async () =>
+            await TryAsync(screen.Error, async () =>
             {
                 if (!asked.StartsWith('+'))
                 {
-                    screen.Show(asked, await library.AskAsync(asked, ct));
+                    screen.Show(asked, await store.CallAsync<Answer>("ask", asked, ct));
                 }
                 else if (asked[1..].Trim() is { Length: > 0 } sentence)
                 {
-                    screen.Show(await library.AddNoteAsync(sentence, ct));
+                    screen.Show(await store.CallAsync<NoteReceipt>("note", sentence, ct));
                 }
             });
         }
     }
 
     /// <summary>What fails is told, and the rest goes on.</summary>
-    private async Task TryAsync(Func<Task> action)
+    private static async Task TryAsync(Action<string> error, Func<Task> action)
     {
         try
         {
@@ -224,7 +359,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         }
         catch (Exception e) when (IsToldInOneLine(e))
         {
-            screen.Error(MessageOf(e));
+            error(MessageOf(e));
         }
     }
 }

@@ -13,6 +13,7 @@ internal sealed record RagOptions
     private const int DefaultEmbeddingsBatch = 64;
 
     public string? Ask { get; init; }
+    public bool Mcp { get; init; }
     public bool Evaluate { get; init; }
     public bool Calibrate { get; init; }
     public string? EvaluationFolder { get; init; }
@@ -32,14 +33,19 @@ internal sealed record RagOptions
     public Uri? ChatUrl { get; init; }
     public string ChatModel { get; init; } = "gpt-4o-mini";
     public bool Plain { get; init; }
+    public string WorkingFolder { get; init; } = Environment.CurrentDirectory;
+    internal (double?, int, Uri?, string) Answering => (Threshold, Passages, ChatUrl, ChatModel);
+
+    public string PathOf(string folder) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder, WorkingFolder));
 
     public static RootCommand Command(string defaultDataFolder, Func<RagOptions, CancellationToken, Task<int>> run)
     {
         var ask = new Option<string?>("--ask") { Description = "Answer one question and exit." };
+        var mcp = new Option<bool>("--mcp") { Description = "Serve the MCP tools search, read and status on standard input and output." };
         var documents = new Option<string[]>("--documents")
         {
             Description = "A folder or file to search: PDF, Word, Excel, PowerPoint, EPUB, Markdown, text, HTML, CSV, TSV, email, "
-                + "source code. May be repeated; other sources stay stored, but are not searched.",
+                + "source code. May be repeated; other sources stay stored, but are not searched unless the store is already in use.",
         };
         var remove = new Option<string[]>("--remove")
         {
@@ -121,7 +127,7 @@ internal sealed record RagOptions
         var root = new RootCommand("Ask your documents questions: retrieval-augmented generation on MiniMilvus, offline.");
         foreach (var option in new Option[]
         {
-            ask, documents, remove, eval, evalFolder, calibrate, data, address, serverPort, port, noPage, collection, refit, passages,
+            ask, mcp, documents, remove, eval, evalFolder, calibrate, data, address, serverPort, port, noPage, collection, refit, passages,
             threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, chatUrl, chatModel, plain,
         })
         {
@@ -131,6 +137,7 @@ internal sealed record RagOptions
             new RagOptions
             {
                 Ask = parsed.GetValue(ask),
+                Mcp = parsed.GetValue(mcp),
                 Evaluate = parsed.GetValue(eval),
                 Calibrate = parsed.GetValue(calibrate),
                 EvaluationFolder = parsed.GetValue(evalFolder),

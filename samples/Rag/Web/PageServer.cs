@@ -1,12 +1,11 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.FileProviders;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Mcp;
 using MiniMilvus.Rag.Server;
 
 namespace MiniMilvus.Rag.Web;
@@ -18,6 +17,7 @@ internal sealed record PageParts(
     ILibrary Library, IDatabaseServer Server, Func<CancellationToken, Task<long>> CountPassagesAsync, string DataFolder)
 {
     public PageLimits Limits { get; init; } = new();
+    public McpTools? Tools { get; init; }
 }
 
 /// <summary>The page: a small web server on the loopback address.</summary>
@@ -33,7 +33,7 @@ internal sealed class PageServer : IAsyncDisposable
     private PageServer(WebApplication app, IndexingJobs jobs, RestartRetry restarts, params IDisposable[] owned)
     {
         (_app, _jobs, _restarts, _owned) = (app, jobs, restarts, owned);
-        Address = new Uri(app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single());
+        Address = new Uri(app.Urls.Single());
     }
 
     public Uri Address { get; }
@@ -82,26 +82,35 @@ internal sealed class PageServer : IAsyncDisposable
         await _app.DisposeAsync();
     }
 
-    private static async Task<PageServer> ListenAsync(PageParts parts, int port, CancellationToken ct)
+    /// <summary>A web application on loopback that rejects requests from other origins.</summary>
+    public static WebApplication Build(int port, Action<IServiceCollection> configure)
     {
         // The other builders read settings files and environment variables that are not meant for this page.
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = PageLimits.BodyBytesMax;
             kestrel.Listen(IPAddress.Loopback, port);
         });
-        builder.Services.AddRoutingCore().ConfigureHttpJsonOptions(json => PageJson.Configure(json.SerializerOptions));
+        configure(builder.Services.AddRoutingCore());
         builder.Logging.ClearProviders();
         var app = builder.Build();
+        app.Use(ErrorReplies.HandleAsync);
+        app.Use(OwnOrigin.RequireAsync);
+        return app;
+    }
+
+    private static async Task<PageServer> ListenAsync(PageParts parts, int port, CancellationToken ct)
+    {
+        // Without MCP sessions, clients can continue with the store's next owner.
+        var app = Build(port, services => services.ConfigureHttpJsonOptions(json => PageJson.Configure(json.SerializerOptions))
+            .AddMcpServer(mcp => parts.Tools?.Configure(mcp)).WithHttpTransport(http => http.Stateless = true));
         var jobs = new IndexingJobs();
         var log = new LogForwarder(parts.Server, app.Lifetime.ApplicationStopping);
         var incoming = new IncomingFiles(Path.Combine(parts.DataFolder, "incoming"), parts.Limits);
         try
         {
-            app.Use(ErrorReplies.HandleAsync);
-            app.Use(OwnOrigin.RequireAsync);
             app.Use(PageHeaders.AddAsync);
             var assets = new PhysicalFileProvider(Path.Combine(AppContext.BaseDirectory, "Web", "Assets"));
             app.UseDefaultFiles(new DefaultFilesOptions { FileProvider = assets });
@@ -111,6 +120,7 @@ internal sealed class PageServer : IAsyncDisposable
             DropEndpoints.Map(app, parts, restarts, jobs, incoming);
             ServerEndpoints.Map(app, parts, restarts);
             log.Map(app);
+            app.MapMcp("/mcp");
             app.MapGet("/api/events", new StateStream(parts, jobs, app.Lifetime.ApplicationStopping).WriteAsync);
             await app.StartAsync(ct);
             return new PageServer(app, jobs, restarts, incoming, log);
