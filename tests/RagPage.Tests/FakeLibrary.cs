@@ -44,6 +44,16 @@ internal sealed class FakeLibrary : ILibrary
         return source;
     }
 
+    /// <summary>Replaces a source's only file, as the watcher would; null deletes it.</summary>
+    public void Save(string id, string path, string? text)
+    {
+        _texts.TryRemove((id, path), out _);
+        var passages = Add(id, id, null, text is null ? [] : [(path, text)]).Files.Sum(f => f.Passages);
+        var ms = TimeSpan.FromMilliseconds(1);
+        Updates = Updates.Add(new FileUpdate(Updates.Length + 1, id, path, passages, Math.Min(1, passages), 2 * ms, 40 * ms, 5 * ms, ms));
+        _changed.Raise();
+    }
+
     public Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         var files = Directory.EnumerateFiles(path).Order().Select(f => (Path.GetFileName(f), File.ReadAllText(f)));

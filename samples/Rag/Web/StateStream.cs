@@ -33,6 +33,7 @@ internal sealed class StateStream(PageParts parts, IndexingJobs jobs, Cancellati
             foreach (var (name, value) in new (string, object)[]
             {
                 ("limits", parts.Limits), ("server", parts.Server.State), ("sources", parts.Library.Sources), ("jobs", jobs.Jobs),
+                ("updates", parts.Library.Updates),
             })
             {
                 var json = JsonSerializer.Serialize(value, PageJson.Options);

@@ -6,6 +6,7 @@ import { mountReader } from './reader.js';
 import { mountServer } from './server.js';
 import { mountSources } from './sources.js';
 import { mountTalk } from './talk.js';
+import { showUpdates } from './updates.js';
 
 function notify(message, isBad = false) {
   const notice = el('div', {}, el('span', { class: isBad ? 'bad' : null }, message),
@@ -14,10 +15,10 @@ function notify(message, isBad = false) {
 }
 
 const log = mountLog();
-const read = mountReader(notify);
+const reader = mountReader(notify);
 const open = (...place) => {
   log.close();
-  return read(...place);
+  return reader.open(...place);
 };
 const talk = mountTalk({ open, log, onAdded: () => server.countPassages() });
 const server = mountServer(talk);
@@ -28,6 +29,12 @@ follow({
   limits: drop.setLimits,
   server: server.showServer,
   jobs: sources.showJobs,
+  updates: value => {
+    const changes = showUpdates(value);
+    const isChanged = ({ source, path }) => changes.some(change => change.source === source && change.path === path);
+    reader.refresh(isChanged);
+    if (changes.length > 0) talk.refresh(isChanged);
+  },
   sources: value => {
     sources.showSources(value);
     server.countPassages();

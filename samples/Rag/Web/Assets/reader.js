@@ -6,14 +6,15 @@ const BLOCKS_A_PART = 100; // The browser skips the layout of off-screen parts.
 /** Shows a document, with the quoted sentence highlighted and scrolled into view. */
 export function mountReader(notify) {
   const [region, title, text] = [byId('document'), byId('document-title'), byId('document-text')];
-  let latest = 0, cameFrom;
+  let latest = 0, cameFrom, current;
 
   region.addEventListener('keydown', event => {
     if (event.key === 'Escape') cameFrom?.focus();
   });
 
   /** @param place The source and path; to highlight a quote, also its place, start, length and text. */
-  return async function open(place, { focus = true } = {}) {
+  async function open(place, { focus = true, scroll = true } = {}) {
+    current = place;
     const mine = ++latest;
     cameFrom = focus ? document.activeElement : undefined;
     let view;
@@ -21,6 +22,7 @@ export function mountReader(notify) {
       view = await get('/api/document', { source: place.source, path: place.path });
     } catch (error) {
       if (focus) notify(error.message, true);
+      else if (mine === latest) text.replaceChildren(el('p', { class: 'empty' }, error.message));
       return;
     }
     if (mine !== latest) return; // A later request superseded this one.
@@ -30,12 +32,12 @@ export function mountReader(notify) {
     if (place.text && start < 0) {
       text.prepend(el('p', { class: 'empty' }, 'The document has changed and no longer contains this sentence.'));
     }
-    scrollToMark();
+    if (scroll || start >= 0) scrollToMark();
     if (focus) {
       region.focus({ preventScroll: true });
       region.scrollIntoView({ block: 'nearest' });
     }
-  };
+  }
 
   function scrollToMark() {
     const marks = [...text.querySelectorAll('mark')];
@@ -50,6 +52,8 @@ export function mountReader(notify) {
     const spare = Math.max(0, region.clientHeight - title.offsetHeight - (bottom - top));
     region.scrollTop += top - region.getBoundingClientRect().top - title.offsetHeight - spare / 3;
   }
+
+  return { open, refresh: isChanged => current && isChanged(current) && open(current, { focus: false, scroll: false }) };
 }
 
 /** The occurrence of a quote nearest to its old offset, or -1. The file may have been edited since the answer. */

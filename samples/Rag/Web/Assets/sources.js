@@ -55,7 +55,7 @@ export function mountSources({ open, notify }) {
       render(files, indexed, file => el('li', {},
         el('button', { class: 'link', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
         el('small', {}, count(file.passages))));
-      render(skippedFiles, skipped, file => el('li', {}, file.path, el('small', {}, file.skippedBecause)));
+      render(skippedFiles, skipped, file => el('li', {}, file.path, el('small', {}, file.skippedBecause, file.passages > 0 && '; the previous version is kept')));
     }
 
     /** Skips a collapsed list, which may be very long, and an unchanged one, which may hold the focus. */
@@ -70,7 +70,7 @@ export function mountSources({ open, notify }) {
     function update(value) {
       const isNew = !source?.files.length && value.files.length > 0;
       source = value;
-      indexed = source.files.filter(file => !file.skippedBecause);
+      indexed = source.files.filter(file => file.passages > 0);
       skipped = source.files.filter(file => file.skippedBecause);
       const passages = source.files.reduce((sum, file) => sum + file.passages, 0);
       name.textContent = source.name;

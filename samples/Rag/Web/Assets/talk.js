@@ -2,6 +2,8 @@ import { post } from './api.js';
 import { byId, duration, el } from './dom.js';
 
 const KEPT_MAX = 50;
+const FOLLOWED_MAX = 3; // Each answer costs about half a second of CPU.
+const REFRESH_PAUSE_MS = 1000;
 const KEY = 'minimilvus.talk';
 const EXAMPLES = ['What happens after kill -9?', 'What is a timetick?'];
 
@@ -9,7 +11,8 @@ const EXAMPLES = ['What happens after kill -9?', 'What is a timetick?'];
 export function mountTalk({ open, log, onAdded }) {
   const [turns, form, box] = [byId('turns'), byId('ask'), byId('question')];
   const kept = JSON.parse(sessionStorage.getItem(KEY) ?? '[]');
-  let lastQuestion = null;
+  const [elements, stale] = [new WeakMap(), new Set()];
+  let [lastQuestion, changes, isRefreshing] = [null, 0, false];
 
   form.addEventListener('submit', event => {
     event.preventDefault();
@@ -43,8 +46,8 @@ export function mountTalk({ open, log, onAdded }) {
     return element;
   }
 
-  function keep(entry) {
-    kept.push(entry);
+  function keep(...entries) {
+    kept.push(...entries);
     kept.splice(0, kept.length - KEPT_MAX);
     sessionStorage.setItem(KEY, JSON.stringify(kept));
   }
@@ -60,15 +63,50 @@ export function mountTalk({ open, log, onAdded }) {
   }
 
   function ask(question) {
-    const search = log.nextSearch();
+    const [search, changesBefore] = [log.nextSearch(), changes];
     return pending(question, () => post('/api/ask', { text: question }), (element, answer) => {
       lastQuestion = question;
-      const shown = showAnswer(question, answer);
+      const entry = { question, answer };
+      const shown = showAnswer(entry);
       element.replaceWith(shown);
-      keep({ question, answer });
+      keep(entry);
       reveal(answer);
       tellWait(shown, search);
+      if (changes !== changesBefore) refresh(() => false); // A file changed while this question was in flight.
     });
+  }
+
+  /** Asks the latest questions again, and the older ones that quote a changed file: one at a time, newest first. */
+  async function refresh(isChanged) {
+    changes++;
+    kept.filter(entry => entry.answer).reverse()
+      .filter((entry, age) => age < FOLLOWED_MAX || entry.answer.quotes.some(isChanged)).forEach(entry => stale.add(entry));
+    if (isRefreshing) return;
+    isRefreshing = true;
+    while (stale.size > 0) {
+      for (const entry of [...stale]) {
+        stale.delete(entry);
+        await post('/api/ask', { text: entry.question }).then(answer => update(entry, answer))
+          .catch(error => update(entry, { ...entry.answer, notice: `This answer may be out of date. ${error.message}` }));
+      }
+      if (stale.size > 0) await new Promise(resolve => setTimeout(resolve, REFRESH_PAUSE_MS)); // Leaves CPU for a bulk load.
+    }
+    isRefreshing = false;
+  }
+
+  function update(entry, answer) {
+    const content = ({ quotes, nearest, isUnsure, notice }) => JSON.stringify([quotes, nearest, isUnsure, notice]);
+    if (content(answer) === content(entry.answer)) return;
+    const [before, after] = [entry.answer, answer].map(({ isKnown, quotes }) => isKnown ? quotes.map(quote => quote.text) : ['I don’t know.']);
+    const isReworded = before.join() !== after.join();
+    if (isReworded) entry.replaced = before.filter(text => !after.includes(text));
+    entry.answer = answer;
+    elements.get(entry).replaceChildren(...answerParts(entry).filter(Boolean));
+    keep();
+    if (isReworded && entry === kept.at(-1)) {
+      elements.get(entry).scrollIntoView({ block: 'nearest' });
+      reveal(answer);
+    }
   }
 
   /** Appends how long the search waited for the log, as a link to its full path. */
@@ -83,16 +121,19 @@ export function mountTalk({ open, log, onAdded }) {
     onAdded();
   });
 
-  function showAnswer(question, answer, isAgain = false) {
-    return turn(
+  const showAnswer = entry => elements.set(entry, turn(answerParts(entry))).get(entry);
+
+  function answerParts({ question, answer, isAgain, replaced }) {
+    return [
       isAgain && el('p', { class: 'again' }, 'asked again automatically'),
       el('h3', {}, question),
+      replaced && el('p', { class: 'updated' }, el('strong', {}, 'Updated'), el('del', {}, replaced.join(' '))),
       answer.notice && el('p', { class: 'notice' }, answer.notice),
       el('div', { class: answer.isKnown && !answer.isUnsure ? 'answer' : 'answer muted' },
         answer.isUnsure && el('p', { class: 'unsure' }, el('strong', {}, 'Unsure'), ' This is the best match, but it may not answer your question.'),
         answer.written && el('div', { class: 'written' }, written(answer)),
         answer.isKnown ? answer.quotes.map(quoted) : unknown(answer.nearest)),
-      el('p', { class: 'meta' }, timing(answer.timing)));
+      el('p', { class: 'meta' }, timing(answer.timing))];
   }
 
   const showNote = ({ sentence, untilAcknowledged, untilFound }) => turn(
@@ -126,18 +167,16 @@ export function mountTalk({ open, log, onAdded }) {
     if (isKnown && first?.source && matchMedia('(min-width: 721px)').matches) open(first, { focus: false });
   }
 
-  for (const { question, answer, receipt } of kept) {
-    if (answer) {
-      showAnswer(question, answer);
-      lastQuestion = question;
-    } else if (receipt) {
-      showNote(receipt);
-    }
+  for (const entry of kept) {
+    if (entry.answer) showAnswer(entry);
+    else showNote(entry.receipt);
+    lastQuestion = entry.question ?? lastQuestion;
   }
 
   return {
     ask,
     turn,
+    refresh,
     /** Suggests questions about the project's documentation while it is selected. */
     suggest(sources) {
       byId('invitation').hidden = sources.some(source => source.id !== 'documentation');
@@ -148,8 +187,8 @@ export function mountTalk({ open, log, onAdded }) {
     },
     get lastQuestion() { return lastQuestion; },
     answeredAgain(question, answer) {
-      showAnswer(question, answer, true);
-      keep({ question, answer });
+      keep({ question, answer, isAgain: true });
+      showAnswer(kept.at(-1));
       reveal(answer);
     },
   };

@@ -1,0 +1,37 @@
+using static Microsoft.Playwright.Assertions;
+
+namespace MiniMilvus.RagPage.Tests;
+
+/// <summary>What the page shows when a watched file changes.</summary>
+[Collection(BrowserCollection.Name)]
+public sealed class UpdateTests(Browser browser)
+{
+    [BrowserFact]
+    public Task Saved_file_shows_its_stages_and_updates_only_the_answers_that_changed() => browser.RunAsync(
+        async world =>
+        {
+            var page = world.Page;
+            foreach (var question in new[] { "filter?", "water?", "descale?", "water?" })
+            {
+                await world.AskAndWaitAsync(question);
+            }
+            await Expect(page.Locator("#update")).ToBeHiddenAsync();
+
+            world.Library.Save("m", "manual.md", "Descale yearly\nRinse the filter daily\nUse soft water");
+
+            await Expect(page.Locator("#update p")).ToHaveTextAsync("manual.md saved · 1 of 3 passages embedded · 48 ms");
+            await Expect(page.Locator("#update dt")).ToHaveTextAsync(["read", "embed", "durable", "searchable"]);
+            await Expect(page.Locator("#update dd")).ToHaveTextAsync(["2.0 ms", "40 ms", "5.0 ms", "1.0 ms"]);
+            await Expect(page.Locator(".quote p"))
+                .ToHaveTextAsync(["Rinse the filter daily", "Use soft water", "Descale yearly", "Use soft water"]);
+            await Expect(page.Locator("#document")).ToContainTextAsync("filter daily");
+            await page.ReloadAsync();
+            await Expect(page.Locator(".updated del")).ToHaveTextAsync(["Rinse the filter weekly", "I don’t know."]);
+
+            world.Library.Save("m", "manual.md", null);
+
+            await Expect(page.Locator("#update p")).ToContainTextAsync("manual.md removed");
+            await Expect(page.Locator(".unknown")).ToHaveCountAsync(4);
+        },
+        world => world.Library.Add("m", "m", null, ("manual.md", "Rinse the filter weekly\nUse soft water")));
+}
