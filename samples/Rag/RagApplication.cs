@@ -278,6 +278,12 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     private async Task<int> EvaluateAsync(
         MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, CancellationToken ct)
     {
+        if (!options.Calibrate && options.EvaluationFolder is { } set && BeirSet.IsIn(set))
+        {
+            var beir = new BeirEvaluator(client, embedder, answerer, $"{options.Collection}_eval_beir");
+            screen.Info(await screen.ProgressAsync(progress => beir.RunAsync(new BeirSet(set), progress, ct)));
+            return 0;
+        }
         var included = EvaluationCollection.LoadAll(EvaluationCollection.DefaultRoot);
         var given = options.EvaluationFolder is { } folder ? QuestionFolder.LoadAll(folder) : null;
         var collections = options.Calibrate

@@ -62,7 +62,8 @@ internal sealed record RagOptions
         var evalFolder = new Option<string?>("--eval-folder")
         {
             Description = "Evaluate on this folder instead of the included collections. It, or each of its subfolders, has docs/ and "
-                + "questions.tsv with the columns question, kind (answer, near or off), answer and article.",
+                + "questions.tsv with the columns question, kind (answer, near or off), answer and article. "
+                + "A BEIR set (corpus.jsonl, queries.jsonl, qrels/test.tsv) is scored by nDCG@10.",
         };
         var data = new Option<string>("--data")
         {

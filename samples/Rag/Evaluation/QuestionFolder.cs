@@ -22,7 +22,7 @@ internal static class QuestionFolder
         return sets.Length > 0
             ? [.. sets.SelectMany(Load)]
             : throw MiniMilvusException.Invalid(
-                $"{root}: expected {QuestionsFile} and {DocumentsFolder}/ in this folder or in its subfolders, found none.");
+                $"{root}: expected {QuestionsFile} and {DocumentsFolder}/ in this folder or in its subfolders, or a BEIR corpus.jsonl.");
     }
 
     private static IEnumerable<EvaluationCollection> Load(string folder)
