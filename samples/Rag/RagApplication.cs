@@ -25,6 +25,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     private readonly Dictionary<int, PageServer> _pages = [];
     private int? _pagePort = options.Ask is null ? options.PagePort : null;
     private bool _hasJoined;
+    private ServerConnection? _server;
 
     private sealed record Joined(int Process, Uri? Page, List<string> Lines, List<string> Errors);
 
@@ -67,7 +68,15 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         using var ownership = await store.FollowAsync(owner => JoinAsync(store, owner, ct), ct);
         while (true)
         {
-            await OpenAsync(store, ct);
+            try
+            {
+                await OpenAsync(store, ct);
+            }
+            catch (Exception e) when (_server?.IsLost(e) == true)
+            {
+                screen.Info($"Warning  {MessageOf(e)}; retrying.");
+                await Task.Delay(TimeSpan.FromSeconds(1), ct);
+            }
         }
     }
 
@@ -82,7 +91,10 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         ShowPage(joined.Page);
         joined.Lines.ForEach(screen.Info);
         joined.Errors.ForEach(screen.Error);
-        if (await store.TryCallAsync<List<Source>>(owner, "refresh", "", ct) is { } sources)
+        // Empty after an indexing error, which leaves the stored passages searchable; null if the owner has exited.
+        List<Source>? sources = [];
+        await TryAsync(screen.Error, async () => sources = await store.TryCallAsync<List<Source>>(owner, "refresh", "", ct));
+        if (sources is not null)
         {
             sources.ForEach(screen.Show);
             _indexed.TrySetResult();
@@ -95,10 +107,10 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
             Environment.GetEnvironmentVariable, warning => screen.Info($"Warning  {warning}"), TimeProvider.System);
         // The model takes its time to load; the server starts meanwhile.
         var opening = OpenEmbedderAsync(endpoints, ct);
-        await using var server = await ServerConnection.OpenAsync(
+        await using var server = _server = await ServerConnection.OpenAsync(
             options.Address, options.DataFolder, new ServerPorts(options.ServerPort), ct);
-        screen.Info($"Server   {server.Address}, {server.Description}, version {await server.Client.GetVersionAsync(ct)}");
         using var embedder = await opening;
+        screen.Info($"Server   {server.Address}, {server.Description}, version {await server.Client.GetVersionAsync(ct)}");
         screen.Info($"Model    {embedder.Description}");
         using var outside = server.Connect();
         using var writer = options.ChatUrl is { } url ? AnswerWriter.Connect(endpoints, url, options.ChatModel) : null;
@@ -125,9 +137,9 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     private async Task OwnAsync(
         SharedStore store, ServerConnection server, MilvusClient outside, Embedder embedder, Answerer answerer, CancellationToken ct)
     {
-        using var library = await screen.ProgressAsync(progress => DocumentLibrary.OpenAsync(
+        using var library = await screen.ProgressAsync(progress => new RestartRetry(server).RunAsync(again => DocumentLibrary.OpenAsync(
             new LibraryOptions(options.Collection, Path.Combine(options.DataFolder, "dropped"), Wanted.Refit, DataFolder: options.DataFolder),
-            server.Client, outside, embedder, answerer, progress, ct));
+            server.Client, outside, embedder, answerer, progress, again), ct));
         if (!library.HasFullText)
         {
             screen.Info(Wording.NoFullText);
@@ -150,10 +162,6 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
                 },
                 ct);
             await serverLost.WaitAsync(ct);
-        }
-        catch (Exception e) when (server.IsLost(e))
-        {
-            screen.Info("Warning  The server has exited; restarting it.");
         }
         finally
         {

@@ -13,7 +13,10 @@ internal sealed class OwnerApi(ServerConnection server, CancellationToken stop) 
     private readonly WebApplication _app = PageServer.Build(port: 0, services => services.ConfigureHttpJsonOptions(
         json => json.SerializerOptions.DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull));
 
-    public void Map<T>(string operation, Func<T, Task<object>> handle) => _app.MapPost($"/{_secret}/{operation}", async context =>
+    public void Map<T>(string operation, Func<T, Task<object>> handle) =>
+        _app.MapPost($"/{_secret}/{operation}", context => ReplyAsync(context, handle));
+
+    private async Task ReplyAsync<T>(HttpContext context, Func<T, Task<object>> handle)
     {
         try
         {
@@ -24,7 +27,7 @@ internal sealed class OwnerApi(ServerConnection server, CancellationToken stop) 
         {
             context.Abort(); // Unlike an error, this makes the caller retry with the next owner.
         }
-    });
+    }
 
     public async Task<string> StartAsync()
     {

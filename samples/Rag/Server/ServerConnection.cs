@@ -66,7 +66,8 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
         return MilvusClient.FromEnvironment(string.Create(CultureInfo.InvariantCulture, $"{scheme}{host}:{port}"), options);
     }
 
-    public bool IsLost(Exception e) => IsBorrowed && e is RpcException { StatusCode: StatusCode.Unavailable };
+    public bool IsLost(Exception e) =>
+        IsBorrowed && e is RpcException { StatusCode: StatusCode.Unavailable } or MilvusException { IsRetriable: true };
 
     public Task KillAsync(CancellationToken ct) => _server.KillAsync(ct);
 
