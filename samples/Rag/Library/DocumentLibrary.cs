@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
@@ -16,9 +17,12 @@ namespace MiniMilvus.Rag.Library;
 /// <param name="HasDocumentation">Whether the project's own documentation is one of the sources.</param>
 /// <param name="DataFolder">The store's own folder, which is never indexed.</param>
 internal sealed record LibraryOptions(
-    string Alias, string DroppedFolder, bool EmbedAnew = false, bool HasDocumentation = true, string? DataFolder = null);
+    string Alias, string DroppedFolder, bool EmbedAnew = false, bool HasDocumentation = true, string? DataFolder = null)
+{
+    public Func<string, FileSystemWatcher> CreateWatcher { get; init; } = folder => new(folder);
+}
 
-/// <summary>The library on a MiniMilvus server. Changes are serialized; questions are answered concurrently.</summary>
+/// <summary>The library on a MiniMilvus server. Refreshes are serialized; questions and watched edits run concurrently.</summary>
 internal sealed class DocumentLibrary : ILibrary, IDisposable
 {
     public const int SentenceCharsMax = 4_000;
@@ -37,11 +41,14 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private readonly Indexer _indexer;
     private readonly DroppedFolder _dropped;
     private readonly bool _hasDocumentation;
+    private readonly LibraryOptions _options;
+    private readonly ConcurrentDictionary<string, FolderWatcher> _watchers = new();
+    private int _failingRuns;
 
     private DocumentLibrary(
         LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords)
     {
-        _client = client;
+        (_options, _client) = (options, client);
         _collection = client.GetCollection(options.Alias);
         _store = new PassageStore(_collection, hasWords);
         _byMeaning = new PassageStore(_collection);
@@ -49,23 +56,25 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         _embedder = new PassageEmbedder(embedder);
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
-        _indexer = new Indexer(_store, _embedder);
+        _indexer = new Indexer(_store, _embedder, _sources, Scan);
         _dropped = new DroppedFolder(options.DroppedFolder);
         _hasDocumentation = options.HasDocumentation && Directory.Exists(ProjectDocumentation.Folder);
     }
 
     public ImmutableArray<Source> Sources => _sources.All;
 
-    public Task Changed => _sources.Changed;
+    public Task Changed => _sources.Changed.Next;
 
-    public IndexingStatus Status => new(_indexer.Pending is null, _indexer.Pending?.Count ?? 0);
+    public IndexingStatus Status => _watchers.Values.Select(w => w.Status)
+        .Concat(TickedFiles.Select(f => new IndexingStatus(f is { IsRefreshed: true, Pending: 0 } && _failingRuns == 0, f.Pending)))
+        .Aggregate(new IndexingStatus(true, 0), (a, b) => new(a.IsComplete && b.IsComplete, a.PendingFiles + b.PendingFiles));
 
-    public ImmutableArray<FileUpdate> Updates => [];
-
-    public Task WatchAsync(Action<string> warn, CancellationToken ct) => Task.WhenAny(Changed.WaitAsync(ct));
+    public ImmutableArray<FileUpdate> Updates => _indexer.Updates;
 
     /// <summary>Whether the server supports full-text search.</summary>
     public bool HasFullText => _store.HasWords;
+
+    private IEnumerable<SourceFiles> TickedFiles => _sources.Ticked.Select(_sources.FilesOf).OfType<SourceFiles>();
 
     private bool HasOwnFiles => _sources.All.Any(s => s.Id != ProjectDocumentation.Id && s.Files.Length > 0);
 
@@ -78,6 +87,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer,
         IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
+        // The model occupies a pool thread per core. Without spare threads, edits and searches would wait for the pool to grow.
+        ThreadPool.SetMinThreads(4 * Environment.ProcessorCount + 4, 1);
         var versions = new CollectionVersions(client, options.Alias);
         var current = await versions.CurrentAsync(ct);
         var target = await versions.OpenAsync(embedder, options.EmbedAnew, ct);
@@ -133,6 +144,25 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         {
             await ReadAsync(description, progress, ct);
         }
+    }
+
+    /// <summary>Follows the selected folders until canceled. Their initial load is left to a refresh.</summary>
+    public async Task WatchAsync(Action<string> warn, CancellationToken ct)
+    {
+        var following = new Dictionary<string, Task>();
+        while (!ct.IsCancellationRequested)
+        {
+            var changed = Changed;
+            foreach (var id in _sources.Ticked.Where(id => !_watchers.ContainsKey(id)))
+            {
+                if (_sources.Find(id) is { Folder: { } folder } && _sources.FilesOf(id) is { } files)
+                {
+                    following[id] = FollowAsync(folder, new IndexRun(id, files, [""], Warn: line => warn($"{folder}: {line}")), ct);
+                }
+            }
+            await changed.WaitAsync(ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        await Task.WhenAll(following.Values);
     }
 
     public async Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
@@ -201,7 +231,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task<Answer> AskAsync(string question, CancellationToken ct)
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
-        var pending = _indexer.Pending is { } files && _sources.Ticked.Contains(files.Source) ? files.Count : 0;
+        var pending = TickedFiles.Sum(f => f.Pending);
         return (await AskWithRankingAsync(question, ct)).Answer.WithNotice(pending switch
         {
             0 => null,
@@ -268,7 +298,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task<IReadOnlyList<(string Path, string Text)>> SentencesAsync(Source source, CancellationToken ct)
     {
         var sentences = new List<(string, string)>();
-        foreach (var file in source.Files.Where(f => f.SkippedBecause is null))
+        foreach (var file in source.Files.Where(f => f.Passages > 0))
         {
             var passages = await _store.PassagesAsync(source.Id, file.Path, ct);
             sentences.AddRange(passages.SelectMany(p => p.Passage.Units.Select(u => (file.Path, p.Passage.TextOf(u)))));
@@ -311,28 +341,79 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     private async Task ReadAsync(SourceDescription source, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        var files = source.Id switch
-        {
-            ProjectDocumentation.Id => ProjectDocumentation.Files(),
-            DroppedFolder.Id => _dropped.Files(),
-            _ when Directory.Exists(source.Folder) || File.Exists(source.Folder) => FolderScan.Find(source.Folder!),
-            // The folder is unavailable; its stored passages remain searchable.
-            _ => null,
-        };
-        if (files is null)
-        {
-            return;
-        }
+        var files = _sources.FilesOf(source.Id)!;
+        files.IsRefreshed = false;
         try
         {
-            await _sources.SetFilesAsync(source.Id, await _indexer.UpdateAsync(source.Id, files, progress, ct), ct);
+            await _indexer.UpdateAsync(new IndexRun(source.Id, files, [""], progress), ct);
+            await _sources.SaveSkippedAsync(source.Id, ct);
         }
-        catch (Exception) when (ct.IsCancellationRequested)
+        finally
         {
-            // Canceled: list the files that are already searchable.
-            await _sources.ReloadAsync(source.Id, CancellationToken.None);
-            throw;
+            files.IsRefreshed = !ct.IsCancellationRequested;
         }
+    }
+
+    private IReadOnlyList<FoundFile> Scan(IndexRun run)
+    {
+        if (_sources.Find(run.Source) is not { Folder: { } place } source)
+        {
+            return run.Source == ProjectDocumentation.Id ? ProjectDocumentation.Files() : _dropped.Files();
+        }
+        var found = FolderScan.Find(place, run.Scopes, _options.DataFolder is { } data ? FolderScan.RealPath(data) : null);
+        var isFile = run.Files.Within("").Where(f => f.Path != ".").Take(2).Select(f => f.Path).SequenceEqual([Path.GetFileName(place)]);
+        var folder = new DirectoryInfo(FolderScan.RealPath(isFile ? Path.GetDirectoryName(place)! : place));
+        // Deleting files updates a folder's timestamp, so an empty folder that predates the source is a bare mount point.
+        var isUnmounted = found.Count == 0 && run.Files.Stored > 0 && folder.LastWriteTimeUtc < source.Since
+            && folder.Exists && !folder.EnumerateFileSystemInfos().Any();
+        return isUnmounted || !Path.Exists(folder.FullName) ? [new FoundFile(".", place, FolderScan.Unreachable)]
+            : isFile && !Path.Exists(place) ? []
+            : found;
+    }
+
+    /// <summary>Watches one source until it is deselected or removed.</summary>
+    private async Task FollowAsync(string folder, IndexRun whole, CancellationToken ct)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var watcher = _watchers[whole.Source] = new FolderWatcher(folder, whole, run => RetryAsync(run, stop.Token), _options);
+        var running = Task.Run(() => watcher.RunAsync(stop.Token), CancellationToken.None);
+        for (var changed = Changed; !ct.IsCancellationRequested && TickedFiles.Contains(whole.Files); changed = Changed)
+        {
+            await changed.WaitAsync(ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        await stop.CancelAsync();
+        await running;
+        _watchers.TryRemove(whole.Source, out _);
+        _sources.Changed.Pulse();
+    }
+
+    /// <summary>Repeats a run until it succeeds. It polls a server that is down, and backs off only from other failures.</summary>
+    private async Task RetryAsync(IndexRun run, CancellationToken ct)
+    {
+        var hasFailed = false;
+        for (var attempts = 0; !ct.IsCancellationRequested;)
+        {
+            try
+            {
+                if (hasFailed)
+                {
+                    await Task.Delay(TimeSpan.FromMilliseconds(125 << Math.Min(attempts, 9)), ct);
+                    await CollectionVersions.LoadAsync(_collection, ct);
+                }
+                attempts++;
+                await _indexer.UpdateAsync(run, ct);
+                break;
+            }
+            catch (Exception e)
+            {
+                if (!hasFailed && Interlocked.Increment(ref _failingRuns) == 1 && !ct.IsCancellationRequested)
+                {
+                    run.Warn?.Invoke($"indexing failed and will be retried: {RagApplication.MessageOf(e)}");
+                }
+                hasFailed = true;
+            }
+        }
+        Interlocked.Add(ref _failingRuns, hasFailed ? -1 : 0);
     }
 
     private SourceDescription Require(string id) =>

@@ -3,85 +3,99 @@ using MiniMilvus.Rag.Reading;
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>A file below a source's folder. The path is as citations show it, with forward slashes.</summary>
-internal sealed record FoundFile(string Path, string FullPath, string? SkippedBecause = null);
+internal sealed record FoundFile(string Path, string FullPath, string? SkippedBecause = null, FileStamp Stamp = default);
+
+internal readonly record struct FileStamp(long Length, DateTime Modified)
+{
+    public static FileStamp Of(FileInfo file) => file.Exists ? new(file.Length, file.LastWriteTimeUtc) : default;
+}
 
 /// <summary>
-/// The files of a folder, in the order of their paths. Hidden folders, links and what builds put out are left out without a word,
-/// everything else that is not read is named with the reason.
+/// Lists the files of a folder in path order. Hidden and ignored files and build output are omitted. So are links: a target inside the
+/// folder is listed under its own name. Any other file that cannot be indexed is listed with the reason.
 /// </summary>
 internal static class FolderScan
 {
-    public const int FilesMax = 10_000;
+    public const string Unreachable = "a folder that cannot be opened";
+    private const int ListedMax = 100_000;
 
     private static readonly HashSet<string> SkippedFolders =
         new(StringComparer.OrdinalIgnoreCase) { "bin", "obj", "node_modules", "TestResults", "__MACOSX", "__pycache__", "site-packages" };
 
-    /// <param name="place">A folder, or a single file: that one is read whatever its name says.</param>
-    public static IReadOnlyList<FoundFile> Find(string place)
+    /// <param name="place">A folder, or a single file, which is read regardless of its name.</param>
+    /// <param name="scopes">Relative paths that limit the scan; the empty path is the whole folder.</param>
+    /// <param name="excluded">The <see cref="RealPath"/> of a folder to omit.</param>
+    public static IReadOnlyList<FoundFile> Find(string place, IEnumerable<string>? scopes = null, string? excluded = null)
     {
-        if (File.Exists(place))
+        var root = RealPath(place);
+        if (File.Exists(root))
         {
-            return [Examine(Path.GetFileName(place), place, isNamed: true)];
+            return [Examine(Path.GetFileName(place), new FileInfo(root), isNamed: true)];
         }
-        var files = Below(place, place, null).Take(FilesMax + 1).ToList();
-        if (files.Count > FilesMax)
-        {
-            files[^1] = new FoundFile("…", "", $"more than {FilesMax:N0} files: choose a smaller folder");
-        }
+        var files = new List<FoundFile>();
+        Visit(root, [.. scopes ?? [""]], null);
         return [.. files.OrderBy(f => f.Path, StringComparer.Ordinal)];
-    }
 
-    private static IEnumerable<FoundFile> Below(string root, string folder, GitIgnore? ignore)
-    {
-        string[] entries;
-        string? refusal = null;
-        try
+        void Visit(string folder, string[] within, GitIgnore? ignore)
         {
-            entries = Directory.GetFileSystemEntries(folder);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            (entries, refusal) = ([], "a folder that cannot be opened");
-        }
-        if (refusal is not null)
-        {
-            yield return new FoundFile(Relative(root, folder), folder, refusal);
-        }
-        ignore = GitIgnore.Enter(folder, ignore);
-        foreach (var entry in entries.Order(StringComparer.Ordinal))
-        {
-            var name = Path.GetFileName(entry);
-            // Word and editors leave such files beside the real ones.
-            if (name.StartsWith('.') || name.StartsWith("~$", StringComparison.Ordinal) || name.EndsWith('~'))
+            if (folder == excluded || files.Count > ListedMax)
             {
-                continue;
+                files.Add(new(Relative(root, folder), folder, folder == excluded ? "the store's own folder" : "too many files to scan"));
+                return;
             }
-            if (!Directory.Exists(entry))
+            try
             {
-                if (ignore?.Excludes(entry) != true)
+                ignore = GitIgnore.Enter(folder, ignore);
+                var paths = within.Contains("") ? Directory.GetFileSystemEntries(folder).Select(e => Path.GetFileName(e)) : within;
+                foreach (var child in paths.Select(p => p.Split('/', 2)).GroupBy(p => p[0], p => p.ElementAtOrDefault(1) ?? ""))
                 {
-                    yield return Examine(Relative(root, entry), entry, isNamed: false);
+                    // Attributes throws if access is denied, and has every flag set if the entry does not exist.
+                    var entry = new FileInfo(Path.Combine(folder, child.Key));
+                    if (IsOmitted(child.Key) || entry.Attributes.HasFlag(FileAttributes.Hidden) || entry.FullName == excluded
+                        || (entry.Attributes.HasFlag(FileAttributes.ReparsePoint) && entry.LinkTarget is not null)
+                        || ignore?.Excludes(entry.FullName, isFolder: !entry.Exists) == true)
+                    {
+                        continue;
+                    }
+                    if (entry.Exists)
+                    {
+                        files.Add(Examine(Relative(root, entry.FullName), entry, isNamed: false));
+                    }
+                    else
+                    {
+                        Visit(entry.FullName, [.. child], ignore);
+                    }
                 }
             }
-            else if (!SkippedFolders.Contains(name) && new DirectoryInfo(entry).LinkTarget is null)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                foreach (var file in Below(root, entry, ignore))
-                {
-                    yield return file;
-                }
+                files.Add(new FoundFile(Relative(root, folder), folder, Unreachable));
             }
         }
     }
 
-    private static FoundFile Examine(string path, string fullPath, bool isNamed)
+    /// <summary>Whether a relative path is hidden, build output, or an editor's lock or backup file.</summary>
+    public static bool IsOmitted(string path) =>
+        path.Split('/').Any(name => name is ['.', ..] or ['~', '$', ..] or [.., '~'] || SkippedFolders.Contains(name));
+
+    public static string Relative(string root, string path) => Path.GetRelativePath(root, path).Replace(Path.DirectorySeparatorChar, '/');
+
+    /// <summary>The absolute path with all links resolved. A link cycle remains unresolved.</summary>
+    public static string RealPath(string path, int linksMax = 16)
     {
-        var length = new FileInfo(fullPath) is { Exists: true } info ? info.Length : 0;
-        return new FoundFile(
-            path, fullPath,
-            !isNamed && !DocumentReader.Knows(path) ? $"{Path.GetExtension(path)} files are not read"
-            : length > DocumentReader.BytesMax ? $"larger than {DocumentReader.BytesMax >> 20} MB"
-            : null);
+        path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        if (Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+        var entry = new FileInfo(Path.Combine(RealPath(parent, linksMax), Path.GetFileName(path)));
+        return linksMax > 0 && entry.LinkTarget is { } to ? RealPath(Path.Combine(entry.DirectoryName!, to), linksMax - 1) : entry.FullName;
     }
 
-    private static string Relative(string root, string path) => Path.GetRelativePath(root, path).Replace('\\', '/');
+    private static FoundFile Examine(string path, FileInfo file, bool isNamed) => new(
+        path, file.FullName,
+        !isNamed && !DocumentReader.Knows(path) ? $"{Path.GetExtension(path)} files are not read"
+        : FileStamp.Of(file).Length > DocumentReader.BytesMax ? $"larger than {DocumentReader.BytesMax >> 20} MB"
+        : null,
+        FileStamp.Of(file));
 }

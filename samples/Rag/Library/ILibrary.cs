@@ -53,7 +53,7 @@ internal interface ILibrary
 /// <param name="Folder">Its place on the disk; null for dropped files.</param>
 internal sealed record Source(string Id, string Name, string? Folder, bool IsTicked, ImmutableArray<SourceFile> Files);
 
-/// <param name="SkippedBecause">Why nothing of the file is stored, in a few words; null when it was read.</param>
+/// <param name="SkippedBecause">Why the file was not read, or null. If it has passages, they are from its previous version.</param>
 internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause);
 
 /// <param name="IsComplete">Every selected source has been scanned, and no change is waiting.</param>

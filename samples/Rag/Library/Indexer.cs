@@ -1,167 +1,260 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Security.Cryptography;
-using MiniMilvus.Rag.Embedding;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Library;
 
+/// <summary>One pass over a source, or over some of its paths.</summary>
+/// <param name="Scopes">Relative paths of files or folders; the empty path is the whole source.</param>
+/// <param name="Retry">Set by the watcher. Receives the files that are locked or still being written.</param>
+/// <param name="IsEdit">Does not queue for the model behind bulk loads.</param>
+internal sealed record IndexRun(
+    string Source, SourceFiles Files, HashSet<string> Scopes, IProgress<IndexingProgress>? Progress = null,
+    Action<string>? Retry = null, Action<string>? Warn = null, bool IsEdit = false)
+{
+    public TimeSpan ScanTime { get; set; }
+
+    public bool HasWritten { get; set; }
+}
+
 /// <summary>
-/// Synchronizes a source's passages with its files. Only changed files are read and embedded, and a new version is written before the old
-/// one is removed. Updates must not run concurrently.
+/// Synchronizes passages with files. While one batch is embedded, the previous one is written and the next one is read. Runs may overlap.
 /// </summary>
-internal sealed class Indexer(PassageStore store, PassageEmbedder embedder)
+internal sealed class Indexer(
+    PassageStore store, PassageEmbedder embedder, SourceList sources, Func<IndexRun, IReadOnlyList<FoundFile>> scan)
 {
     // Large enough to keep all cores busy, and small enough for the progress bar to move.
     private const int PassagesAtOnce = 48;
+    private const int BatchesInFlight = 3;
+    private const int UpdatesKept = 20;
+    private const int FilesMax = 15_000; // One query lists a source's files.
+    private const string Locked = "cannot be opened";
+    private static readonly TimeSpan WriterTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Why files could not be read. Most are scanned pages, which take long to recognize as such.</summary>
-    private readonly Dictionary<(string Hash, string Extension), string> _unreadable = [];
+    private readonly AsyncGate _model = new();
+    private ImmutableArray<FileUpdate> _updates = [];
 
-    private volatile PendingFiles? _pending;
+    /// <summary>A file's next state. Without passages, its stored version is removed.</summary>
+    private sealed record Change(IndexedFile File, ImmutableArray<Passage> Passages, IReadOnlyList<StoredPassage> Previous);
 
-    public sealed record PendingFiles(string Source, int Count);
+    private sealed record LockedChange(Change Change, IDisposable Lock, TimeSpan Read);
 
-    private sealed record ReadFile(string Path, string Hash, ImmutableArray<Passage> Passages);
+    public ImmutableArray<FileUpdate> Updates => _updates;
 
-    /// <summary>The source being updated, and how many of its new or changed files are not searchable yet.</summary>
-    public PendingFiles? Pending => _pending;
-
-    /// <returns>The files, including those that were skipped.</returns>
-    public async Task<ImmutableArray<SourceFile>> UpdateAsync(
-        string source, IReadOnlyList<FoundFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    public async Task UpdateAsync(IndexRun run, CancellationToken ct)
     {
+        var start = Stopwatch.GetTimestamp();
+        var work = Plan(run);
+        run.ScanTime = Stopwatch.GetElapsedTime(start);
+        var (batch, batches) = (new List<LockedChange>(), new List<Task>());
+        var (unread, changed, read, embedded) = (work.Count, 0, 0, 0);
+        run.Files.AddPending(unread);
         try
         {
-            return await SynchronizeAsync(source, files, progress, ct);
+            foreach (var (known, found) in work.TakeWhile(_ => sources.FilesOf(run.Source) == run.Files))
+            {
+                while (batches.Count >= BatchesInFlight)
+                {
+                    await batches[0];
+                    batches.RemoveAt(0);
+                }
+                // Waiting for a file while holding others could deadlock with another run.
+                var entering = run.Files.Paths.EnterAsync(known.Path, ct).AsTask();
+                SubmitIf(!entering.IsCompleted);
+                if (await PrepareAsync(run, known, found, await entering, ct) is { } next)
+                {
+                    batch.Add(next);
+                    (changed, read) = (changed + 1, read + next.Change.Passages.Length);
+                }
+                unread--;
+                SubmitIf(!run.IsEdit && batch.Sum(b => Math.Max(1, b.Change.Passages.Length)) >= PassagesAtOnce);
+            }
         }
         finally
         {
-            _pending = null;
+            SubmitIf(true);
+            run.Files.AddPending(-unread);
+            await Task.WhenAll(batches);
+        }
+
+        void SubmitIf(bool condition)
+        {
+            if (condition && batch.Count > 0)
+            {
+                batches.Add(WriteAsync(run, batch, Report, ct));
+                batch = [];
+            }
+        }
+
+        void Report(string path, int passages)
+        {
+            embedded += passages;
+            var total = read + (int)((long)read * unread / Math.Max(changed, work.Count - unread)); // extrapolated to the unread files
+            var left = Stopwatch.GetElapsedTime(start) * ((double)(total - embedded) / embedded);
+            run.Progress?.Report(new IndexingProgress(path, embedded, total, left));
         }
     }
 
-    private async Task<ImmutableArray<SourceFile>> SynchronizeAsync(
-        string source, IReadOnlyList<FoundFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    /// <summary>The files that may have changed, and those that are gone.</summary>
+    private List<(IndexedFile Known, FoundFile? Found)> Plan(IndexRun run)
     {
-        var stored = await store.FilesAsync(source, ct);
-        var storedPaths = stored.Select(f => f.Path).ToHashSet(StringComparer.Ordinal);
-        // Changed files are known only once they are hashed; until then, count the new ones.
-        _pending = new PendingFiles(source, files.Count(f => f.SkippedBecause is null && !storedPaths.Contains(f.Path)));
-        var known = stored.ToDictionary(f => (f.Path, f.Hash), f => f.Passages);
-        var hashes = new Dictionary<string, string>(StringComparer.Ordinal);
-        var results = new List<SourceFile>();
-        var changed = new List<ReadFile>();
-        foreach (var file in files)
-        {
-            if (file.SkippedBecause is { } reason)
-            {
-                results.Add(new SourceFile(file.Path, 0, reason));
-                continue;
-            }
-            var hash = "";
-            try
-            {
-                var bytes = await File.ReadAllBytesAsync(file.FullPath, ct);
-                hash = HashOf(bytes);
-                if (_unreadable.TryGetValue((hash, Path.GetExtension(file.Path)), out reason))
-                {
-                    results.Add(new SourceFile(file.Path, 0, reason));
-                    continue;
-                }
-                if (!known.TryGetValue((file.Path, hash), out var count))
-                {
-                    progress?.Report(new IndexingProgress(file.Path, 0, 0, null));
-                    var document = DocumentReader.Read(file.Path, bytes);
-                    var read = new ReadFile(file.Path, hash, Chunker.Cut(file.Path, document, embedder.UnitsMax));
-                    changed.Add(read);
-                    count = read.Passages.Length;
-                }
-                hashes.Add(file.Path, hash);
-                results.Add(new SourceFile(file.Path, count, null));
-            }
-            catch (UnreadableFileException e)
-            {
-                _unreadable[(hash, Path.GetExtension(file.Path))] = e.Message;
-                results.Add(new SourceFile(file.Path, 0, e.Message));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                // The file may be locked by another program: keep its stored version.
-                var last = stored.FirstOrDefault(f => f.Path == file.Path);
-                results.Add(last.Path is null
-                    ? new SourceFile(file.Path, 0, "cannot be opened")
-                    : new SourceFile(file.Path, last.Passages, null));
-                if (last.Path is not null)
-                {
-                    hashes.Add(file.Path, last.Hash);
-                }
-            }
-        }
-        await WriteAsync(source, changed, storedPaths, progress, ct);
-        // Remove deleted files, and old versions left by a crash.
-        var written = changed.Select(f => f.Path).ToHashSet(StringComparer.Ordinal);
-        var outdated = stored.Where(f => f.Hash != hashes.GetValueOrDefault(f.Path) && !written.Contains(f.Path));
-        foreach (var path in outdated.Select(f => f.Path).Distinct())
-        {
-            await store.RemoveFileAsync(source, path, hashes.GetValueOrDefault(path), ct);
-        }
-        return [.. results];
+        var known = run.Scopes.SelectMany(run.Files.Within).ToList();
+        var found = scan(run);
+        var unreachable = found.Where(f => f.SkippedBecause == FolderScan.Unreachable).SelectMany(f => run.Files.Within(f.Path));
+        var gone = known.ExceptBy(found.Select(f => f.Path).Concat(unreachable.Select(f => f.Path)), f => f.Path);
+        var changed = found.Where(f => run.Files[f.Path].Stamp != f.Stamp || run.Scopes.Contains(f.Path)).ToList();
+        // A file that may have been renamed is removed last, so that its vectors can be reused.
+        var lengths = changed.Select(f => f.Stamp.Length).ToHashSet();
+        var isLast = gone.ToLookup(f => f.Stamp is not { } stamp || lengths.Contains(stamp.Length), f => (f, (FoundFile?)null));
+        return [.. isLast[false], .. changed.Select(f => (run.Files[f.Path], (FoundFile?)f)), .. isLast[true]];
     }
 
-    private async Task WriteAsync(
-        string source, List<ReadFile> files, HashSet<string> stored, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    /// <summary>Releases the file and returns null if there is nothing to write.</summary>
+    private async Task<LockedChange?> PrepareAsync(
+        IndexRun run, IndexedFile planned, FoundFile? found, IDisposable fileLock, CancellationToken ct)
     {
-        var total = files.Sum(f => f.Passages.Length);
-        var done = 0;
-        var start = Stopwatch.GetTimestamp();
-        var left = files.Count;
-        _pending = new PendingFiles(source, left);
-        var waiting = new List<ReadFile>();
-        foreach (var file in files)
+        var (start, known) = (Stopwatch.GetTimestamp(), run.Files[planned.Path]);
+        try
         {
-            progress?.Report(new IndexingProgress(file.Path, done, total, Left()));
-            waiting.Add(file);
-            if (waiting.Sum(f => f.Passages.Length) >= PassagesAtOnce || file == files[^1])
+            // A file that another run has indexed since the scan is no longer gone.
+            var change = found is null
+                ? new Change(ReferenceEquals(known, planned) ? new(known.Path) : known, [], [])
+                : await ReadAsync(run, known, found, ct);
+            if (change.File.Hash != known.Hash)
             {
-                await WriteTogetherAsync(waiting);
-                waiting.Clear();
+                return new LockedChange(change, fileLock, Stopwatch.GetElapsedTime(start));
             }
+            Record(run, change.File);
         }
-
-        // Small files share a run of the model, large ones take several.
-        async Task WriteTogetherAsync(List<ReadFile> together)
+        catch
         {
-            var embedded = new List<EmbeddedPassage>();
-            foreach (var part in together.SelectMany(f => f.Passages).Chunk(PassagesAtOnce))
-            {
-                embedded.AddRange(await embedder.EmbedAsync(part, ct));
-                done += part.Length;
-                progress?.Report(new IndexingProgress(together[^1].Path, done, total, Left()));
-            }
-            var at = 0;
-            foreach (var file in together)
-            {
-                await store.WriteAsync(source, file.Path, file.Hash, embedded.GetRange(at, file.Passages.Length), ct);
-                if (stored.Contains(file.Path))
-                {
-                    await store.RemoveFileAsync(source, file.Path, file.Hash, ct);
-                }
-                at += file.Passages.Length;
-                _pending = new PendingFiles(source, --left);
-            }
+            fileLock.Dispose();
+            throw;
         }
-
-        TimeSpan? Left() => done == 0 ? null : Stopwatch.GetElapsedTime(start) * ((double)(total - done) / done);
+        Release(run, fileLock);
+        return null;
     }
 
-    private static string HashOf(byte[] bytes)
+    private async Task<Change> ReadAsync(IndexRun run, IndexedFile known, FoundFile found, CancellationToken ct)
     {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData([DocumentReader.Version]);
-        hash.AppendData(bytes);
-        return Convert.ToHexStringLower(hash.GetHashAndReset());
+        var isFull = known.Hash is null && run.Files.Stored >= FilesMax;
+        if (found.SkippedBecause is not null || isFull)
+        {
+            return Keep(found.SkippedBecause ?? $"more than {FilesMax:N0} files: choose a smaller folder", isFull ? null : found.Stamp);
+        }
+        // The wait for a writer is limited because some files, such as logs, are never closed.
+        var busySince = known.BusySince ?? Stopwatch.GetTimestamp();
+        var mayWait = run.Retry is not null && Stopwatch.GetElapsedTime(busySince) < WriterTimeout;
+        FileContent content;
+        try
+        {
+            content = FileContent.Read(found.FullPath);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e is IOException && known.Problem != Locked && mayWait ? Defer() : Keep(Locked, null);
+        }
+        if (content.IsBeingWritten && content.Hash != known.Hash && mayWait)
+        {
+            return Defer();
+        }
+        if (content.Exclusion is not null)
+        {
+            return new(new(known.Path, Problem: content.Exclusion, Stamp: content.Stamp), [], []);
+        }
+        if (content.Hash == known.Hash)
+        {
+            return Keep(null, content.Stamp);
+        }
+        try
+        {
+            var document = DocumentReader.Read(known.Path, content.Bytes);
+            var origin = run.Files.WithHash(content.Hash) ?? known;
+            var previous = origin.Hash is null ? [] : await store.PassagesAsync(run.Source, origin.Path, ct);
+            var passages = Chunker.Cut(known.Path, document, embedder.UnitsMax, previous.Select(p => p.Passage));
+            return new(new(known.Path, content.Hash, passages.Length, null, content.Stamp), passages, previous);
+        }
+        catch (UnreadableFileException e)
+        {
+            return Keep(e.Message, content.Stamp);
+        }
+
+        Change Keep(string? problem, FileStamp? stamp) => new(known with { Problem = problem, Stamp = stamp, BusySince = null }, [], []);
+
+        Change Defer()
+        {
+            run.Retry!(known.Path);
+            return new(known with { Stamp = null, BusySince = busySince }, [], []);
+        }
+    }
+
+    private async Task WriteAsync(IndexRun run, List<LockedChange> batch, Action<string, int> report, CancellationToken ct)
+    {
+        try
+        {
+            var clock = Stopwatch.StartNew();
+            var versions = await EmbedAsync(run, batch.ConvertAll(b => b.Change), report, ct);
+            var embedded = clock.Elapsed;
+            using (await run.Files.Writing.EnterAsync(ct))
+            {
+                if (sources.FilesOf(run.Source) != run.Files)
+                {
+                    return;
+                }
+                versions.ForEach(v => run.Files.Set(run.Files[v.Path] with { Hash = "", Stamp = null }));
+                await store.ReplaceAsync(run.Source, versions, ct);
+                batch.ForEach(b => Record(run, b.Change.File));
+                run.HasWritten = true;
+            }
+            if (run.Retry is not null)
+            {
+                var durable = clock.Elapsed;
+                await store.SourcesAsync(ct); // A Strong read returns once the query node has applied the write.
+                foreach (var (file, version) in batch.Zip(versions))
+                {
+                    ImmutableInterlocked.Update(ref _updates, all => [.. all.TakeLast(UpdatesKept - 1), new FileUpdate(
+                        all.IsEmpty ? 1 : all[^1].Number + 1, run.Source, version.Path, version.Passages.Count,
+                        version.Passages.Count(p => !p.IsReused), file.Read, embedded, durable - embedded, clock.Elapsed - durable)]);
+                }
+            }
+        }
+        finally
+        {
+            batch.ForEach(b => Release(run, b.Lock));
+        }
+    }
+
+    private async Task<List<FileVersion>> EmbedAsync(IndexRun run, List<Change> changes, Action<string, int> report, CancellationToken ct)
+    {
+        using AsyncGate.Turn? turn = run.IsEdit ? null : await _model.EnterAsync(ct);
+        var previous = PassageEmbedder.ByText(changes.SelectMany(c => c.Previous));
+        var embedded = new List<EmbeddedPassage>();
+        foreach (var part in changes.SelectMany(c => c.Passages).Chunk(2 * PassagesAtOnce))
+        {
+            // The built-in model computes on the calling thread, which has the next batch to read.
+            embedded.AddRange(await Task.Run(() => embedder.EmbedAsync(part, previous, ct), ct));
+            report(changes[^1].File.Path, part.Length);
+        }
+        var end = 0;
+        return changes.ConvertAll(c => new FileVersion(c.File.Path, c.File.Hash ?? "", embedded[end..(end += c.Passages.Length)]));
+    }
+
+    private static void Record(IndexRun run, IndexedFile file)
+    {
+        if (file.Problem is not null && file.Problem != run.Files[file.Path].Problem && DocumentReader.Knows(file.Path))
+        {
+            run.Warn?.Invoke($"{file.Path}: {file.Problem}{(file.Passages > 0 ? "; keeping the previous version" : "")}");
+        }
+        run.Files.Set(file);
+    }
+
+    private void Release(IndexRun run, IDisposable fileLock)
+    {
+        run.Files.AddPending(-1);
+        fileLock.Dispose();
+        sources.Changed.Pulse();
     }
 }

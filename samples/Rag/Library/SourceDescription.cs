@@ -10,6 +10,9 @@ internal sealed record SourceDescription(
 {
     private const int CharsMax = 20_000;
 
+    /// <summary>When the source was added.</summary>
+    public DateTime Since { get; init; } = DateTime.UtcNow;
+
     /// <summary>Shortened where a folder has very many files that are not read.</summary>
     public string Encode()
     {

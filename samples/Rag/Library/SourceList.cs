@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Store;
@@ -7,80 +8,68 @@ namespace MiniMilvus.Rag.Library;
 /// <summary>The sources with their files: kept in the database, shown from memory.</summary>
 internal sealed class SourceList(PassageStore store, int dimension)
 {
-    private volatile ImmutableList<(SourceDescription Description, ImmutableArray<SourceFile> Files)> _sources = [];
+    private readonly ConcurrentDictionary<string, (SourceDescription Description, SourceFiles Files)> _sources = new();
     private readonly AsyncGate _turns = new();
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public Task Changed => Volatile.Read(ref _changed).Task;
+    public AsyncSignal Changed { get; } = new();
 
-    public ImmutableArray<Source> All => [.. _sources
+    public ImmutableArray<Source> All => [.. _sources.Values
         .OrderBy(s => s.Description.Id == ProjectDocumentation.Id).ThenBy(s => s.Description.Added)
-        .Select(s => new Source(s.Description.Id, s.Description.Name, s.Description.Folder, s.Description.IsTicked, s.Files))];
+        .Select(s => new Source(s.Description.Id, s.Description.Name, s.Description.Folder, s.Description.IsTicked, s.Files.All()))];
 
-    public IEnumerable<string> Ticked => _sources.Where(s => s.Description.IsTicked).Select(s => s.Description.Id);
+    public IEnumerable<string> Ticked => _sources.Where(s => s.Value.Description.IsTicked).Select(s => s.Key);
 
-    public SourceDescription? Find(string id) => _sources.Find(s => s.Description.Id == id).Description;
+    public SourceDescription? Find(string id) => _sources.GetValueOrDefault(id).Description;
 
-    public long NextNumber => _sources.Select(s => s.Description.Added).DefaultIfEmpty().Max() + 1;
+    public SourceFiles? FilesOf(string id) => _sources.GetValueOrDefault(id).Files;
+
+    public long NextNumber => _sources.Values.Select(s => s.Description.Added).DefaultIfEmpty().Max() + 1;
 
     public async Task LoadAsync(CancellationToken ct)
     {
-        foreach (var text in await store.SourcesAsync(ct))
+        foreach (var description in (await store.SourcesAsync(ct)).Select(SourceDescription.Decode))
         {
-            var description = SourceDescription.Decode(text);
-            var files = await store.FilesAsync(description.Id, ct);
-            var read = files.Select(f => new SourceFile(f.Path, f.Passages, null));
-            Replace(description, [.. read.Concat(description.Skipped).OrderBy(f => f.Path, StringComparer.Ordinal)]);
+            var files = new SourceFiles();
+            foreach (var file in await store.FilesAsync(description.Id, ct))
+            {
+                files.Set(new IndexedFile(file.Path, file.Hash, file.Passages));
+            }
+            foreach (var file in description.Skipped)
+            {
+                files.Set(files[file.Path] with { Problem = file.SkippedBecause });
+            }
+            _sources[description.Id] = (description, files);
         }
     }
 
-    /// <summary>Where it is not there yet.</summary>
+    /// <summary>Adds the source unless it exists.</summary>
     public Task AddAsync(SourceDescription description, CancellationToken ct) =>
-        ChangeAsync(description.Id, known => known is null ? (description, []) : null, ct);
+        ChangeAsync(description.Id, known => known ?? description, ct);
 
-    public Task TickAsync(string id, bool isTicked, CancellationToken ct) => ChangeAsync(
-        id,
-        known => known is { } source && source.Description.IsTicked != isTicked
-            ? (source.Description with { IsTicked = isTicked }, source.Files)
-            : null,
-        ct);
+    public Task TickAsync(string id, bool isTicked, CancellationToken ct) =>
+        ChangeAsync(id, known => known is null ? null : known with { IsTicked = isTicked }, ct);
 
-    public Task SetFilesAsync(string id, ImmutableArray<SourceFile> files, CancellationToken ct) => ChangeAsync(
-        id, known => known is { } source && !source.Files.SequenceEqual(files) ? (source.Description, files) : null, ct);
-
-    /// <summary>Shows the files that are stored.</summary>
-    public async Task ReloadAsync(string id, CancellationToken ct) =>
-        await SetFilesAsync(id, [.. (await store.FilesAsync(id, ct)).Select(f => new SourceFile(f.Path, f.Passages, null))], ct);
+    public Task SaveSkippedAsync(string id, CancellationToken ct) => ChangeAsync(
+        id, known => known is null ? null : known with { Skipped = FilesOf(id)!.All().RemoveAll(f => f.SkippedBecause is null) }, ct);
 
     public async Task RemoveAsync(string id, CancellationToken ct)
     {
         using var turn = await _turns.EnterAsync(ct);
+        using var writing = await _sources[id].Files.Writing.EnterAsync(ct);
         await store.RemoveSourceAsync(id, ct);
-        _sources = _sources.RemoveAll(s => s.Description.Id == id);
-        Pulse();
+        _sources.TryRemove(id, out _);
+        Changed.Pulse();
     }
 
     /// <summary>One change after the other: a tick may come while files are read.</summary>
-    private async Task ChangeAsync(
-        string id, Func<(SourceDescription Description, ImmutableArray<SourceFile> Files)?,
-            (SourceDescription Description, ImmutableArray<SourceFile> Files)?> change, CancellationToken ct)
+    private async Task ChangeAsync(string id, Func<SourceDescription?, SourceDescription?> change, CancellationToken ct)
     {
         using var turn = await _turns.EnterAsync(ct);
-        var known = _sources.Find(s => s.Description.Id == id);
-        if (change(known.Description is null ? null : known) is var (description, files))
+        if (change(Find(id)) is { } description && description.Encode() != Find(id)?.Encode())
         {
-            description = description with { Skipped = [.. files.Where(f => f.SkippedBecause is not null)] };
             await store.WriteSourceAsync(id, description.Encode(), dimension, ct);
-            Replace(description, files);
+            _sources[id] = (description, FilesOf(id) ?? new SourceFiles());
+            Changed.Pulse();
         }
     }
-
-    private void Replace(SourceDescription description, ImmutableArray<SourceFile> files)
-    {
-        _sources = _sources.RemoveAll(s => s.Description.Id == description.Id).Add((description, files));
-        Pulse();
-    }
-
-    private void Pulse() =>
-        Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 }

@@ -2,10 +2,7 @@ using MAB.DotIgnore;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>
-/// The .gitignore rules that apply inside a folder. They separate a repository's own code from its dependencies and build output. They do
-/// not apply to documents, which are often ignored only because they are large or private.
-/// </summary>
+/// <summary>The .gitignore rules that apply inside a folder.</summary>
 internal sealed class GitIgnore(string folder, IgnoreList rules, GitIgnore? parent)
 {
     /// <summary>Adds the .gitignore of <paramref name="folder"/>, if it has one, to the rules of the folders above it.</summary>
@@ -23,7 +20,14 @@ internal sealed class GitIgnore(string folder, IgnoreList rules, GitIgnore? pare
         }
     }
 
-    public bool Excludes(string file) => (!DocumentReader.Knows(file) || SourceCodeReader.Knows(file)) && Matches(file);
+    /// <summary>The last matching rule of the innermost file decides. The caller has already checked the folders above the path.</summary>
+    public bool Excludes(string path, bool isFolder)
+    {
+        var relative = Path.GetRelativePath(folder, path).Replace('\\', '/');
+        return rules.Rules.LastOrDefault(r => r.IsMatch(relative, isFolder)) is { } rule
+            ? !rule.PatternFlags.HasFlag(PatternFlags.NEGATION)
+            : parent?.Excludes(path, isFolder) == true;
+    }
 
     // To Git, a malformed pattern matches nothing.
     private static bool IsValid(string pattern)
@@ -38,7 +42,4 @@ internal sealed class GitIgnore(string folder, IgnoreList rules, GitIgnore? pare
             return false;
         }
     }
-
-    private bool Matches(string file) =>
-        parent?.Matches(file) == true || rules.IsIgnored(Path.GetRelativePath(folder, file).Replace('\\', '/'), pathIsDirectory: false);
 }

@@ -50,12 +50,15 @@ public sealed class LibraryServer : IAsyncLifetime
         return Path.GetDirectoryName(Path.Combine(FolderOf(alias), files[0].Name))!;
     }
 
-    internal async Task<DocumentLibrary> OpenAsync(string alias, string model = "one", bool anew = false, MilvusClient? client = null)
+    internal async Task<DocumentLibrary> OpenAsync(
+        string alias, string model = "one", bool anew = false, MilvusClient? client = null,
+        Func<LibraryOptions, LibraryOptions>? configure = null)
     {
         var embedder = Model.As(model);
         client ??= Client;
+        var options = new LibraryOptions(alias, Path.Combine(FolderOf(alias), "dropped"), anew, HasDocumentation: false);
         return await DocumentLibrary.OpenAsync(
-            new LibraryOptions(alias, Path.Combine(FolderOf(alias), "dropped"), anew, HasDocumentation: false), client, client, embedder,
+            configure?.Invoke(options) ?? options, client, client, embedder,
             new Answerer(embedder, crossEncoder: null, 50, threshold: 0, writer: null), progress: null, default);
     }
 

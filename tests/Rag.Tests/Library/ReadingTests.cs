@@ -12,7 +12,7 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
     private readonly string _alias = server.NewAlias();
 
     [Fact]
-    public async Task A_new_version_takes_the_old_ones_place_before_the_next_file_is_read()
+    public async Task A_new_version_takes_the_old_ones_place_while_the_next_file_is_embedded()
     {
         var folder = server.Write(_alias, ("f/a.md", Chapters("old first")), ("f/b.md", Chapters("old second")));
         using var library = await server.OpenAsync(_alias);
@@ -21,6 +21,7 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
         var (reached, goOn) = HoldAt("new second");
         var reading = library.RefreshAsync(null, default);
         await reached;
+        await WatchTests.UntilAsync(() => library.Status.PendingFiles == 1);
         var text = (await library.OpenAsync(source.Id, "a.md", default))!.Text;
         goOn();
         await reading;

@@ -45,14 +45,14 @@ public sealed class SourceCodeTests
         Assert.Equal(reason, ZipSamples.Reason(name, Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(text, times)))));
 
     [Fact]
-    public void Repository_scan_omits_ignored_code_and_keeps_ignored_documents()
+    public void Repository_scan_omits_ignored_files()
     {
         var folder = new TemporaryFolder();
-        string[] read = ["src/keep.gen.py", "src/main.py", "target/manual.pdf", "web/app.ts"];
+        string[] read = ["src/keep.gen.py", "src/main.py", "web/app.ts", "web/own.gen.py", "web/target/a.md", "web/undist/a.md"];
         string[] omitted =
         [
             ".git/hooks/push.sh", "env/lib/site-packages/six.py", "node_modules/a/index.js", "obj/A.cs", "src/api.gen.py",
-            "target/debug/build.rs", "target/debug/main.o", "web/dist/app.js",
+            "target/debug/build.rs", "target/debug/main.o", "target/manual.pdf", "web/dist/app.js",
         ];
         foreach (var path in read.Concat(omitted).Select(p => Path.Combine(folder.Path, p)))
         {
@@ -60,7 +60,7 @@ public sealed class SourceCodeTests
             File.WriteAllText(path, "x");
         }
         File.WriteAllText(Path.Combine(folder.Path, ".gitignore"), "# output\r\n/target\r\n*.gen.py\r\n!keep.gen.py\r\n[broken\r\n");
-        File.WriteAllText(Path.Combine(folder.Path, "web/.gitignore"), "dist/\n");
+        File.WriteAllText(Path.Combine(folder.Path, "web/.gitignore"), "dist/\n!own.gen.py\n");
         var found = FolderScan.Find(folder.Path);
         folder.Delete();
         Assert.Equal(read.Select(p => (p, (string?)null)), found.Select(f => (f.Path, f.SkippedBecause)));

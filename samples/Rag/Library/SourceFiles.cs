@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using MiniMilvus.Core.Concurrency;
+
+namespace MiniMilvus.Rag.Library;
+
+/// <param name="Hash">The stored version: null if there is none, and empty while the outcome of a write is unknown.</param>
+/// <param name="Stamp">A scan skips the file as long as it has this stamp.</param>
+internal sealed record IndexedFile(
+    string Path, string? Hash = null, int Passages = 0, string? Problem = null, FileStamp? Stamp = null, long? BusySince = null);
+
+/// <summary>The indexing state of one source. Looking up or changing a file takes logarithmic time.</summary>
+internal sealed class SourceFiles
+{
+    private readonly Lock _lock = new();
+    private ImmutableSortedSet<IndexedFile> _byPath = SortedBy(f => f.Path);
+    private ImmutableSortedSet<IndexedFile> _byHash = SortedBy(f => f.Hash + f.Path);
+    private ImmutableArray<SourceFile>? _all;
+    private int _pending;
+
+    /// <summary>Held from reading a file until it is written, so that an older version never overwrites a newer one.</summary>
+    public KeyedGate Paths { get; } = new();
+
+    /// <summary>Keeps writes from overlapping with the removal of the source.</summary>
+    public AsyncGate Writing { get; } = new();
+
+    /// <summary>False before and during a refresh, and after a canceled one, which a rescan must not resume.</summary>
+    public bool IsRefreshed { get; set; }
+
+    public int Pending => _pending;
+
+    public int Stored => _byHash.Count;
+
+    public IndexedFile this[string path] => _byPath.TryGetValue(new(path), out var file) ? file : new(path);
+
+    public void AddPending(int files) => Interlocked.Add(ref _pending, files);
+
+    public ImmutableArray<SourceFile> All()
+    {
+        using var scope = _lock.EnterScope();
+        return _all ??=
+            [.. _byPath.Where(f => f.Passages > 0 || f.Problem is not null).Select(f => new SourceFile(f.Path, f.Passages, f.Problem))];
+    }
+
+    /// <summary>The file with this path, or the files in this folder.</summary>
+    public IEnumerable<IndexedFile> Within(string path) => path is "" or "."
+        ? _byPath
+        : From(_byPath, new(path)).TakeWhile(f => f.Path == path)
+            .Concat(From(_byPath, new(path + '/')).TakeWhile(f => f.Path.StartsWith(path + '/', StringComparison.Ordinal)));
+
+    public IndexedFile? WithHash(string hash) => From(_byHash, new("", hash)).Take(1).FirstOrDefault(f => f.Hash == hash);
+
+    /// <summary>Replaces a file's entry, or removes it if there is nothing to remember.</summary>
+    public void Set(IndexedFile file)
+    {
+        using var scope = _lock.EnterScope();
+        var (byPath, byHash) = (_byPath.Remove(file), _byHash.Remove(this[file.Path]));
+        _byPath = file is { Hash: null, Problem: null, BusySince: null } ? byPath : byPath.Add(file);
+        _byHash = file.Hash is null ? byHash : byHash.Add(file);
+        _all = null;
+    }
+
+    private static IEnumerable<IndexedFile> From(ImmutableSortedSet<IndexedFile> files, IndexedFile first)
+    {
+        var start = files.IndexOf(first) is var index && index < 0 ? ~index : index;
+        return Enumerable.Range(start, files.Count - start).Select(i => files[i]);
+    }
+
+    private static ImmutableSortedSet<IndexedFile> SortedBy(Func<IndexedFile, string> key) =>
+        ImmutableSortedSet.Create<IndexedFile>(Comparer<IndexedFile>.Create((a, b) => string.CompareOrdinal(key(a), key(b))));
+}
