@@ -41,6 +41,7 @@ public sealed class ServerProcessTests(ServerProcessTests.Running running) : ICl
         {
             await earlier.Client.CreateDatabaseAsync("kept");
         }
+        Directory.Delete(Path.Combine(place, data, "locks"), recursive: true); // That version had none.
         await using (var server = await OpenAsync(data))
         {
             Assert.EndsWith($", data in {place}", server.Description, StringComparison.Ordinal);
