@@ -23,6 +23,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
 {
     private readonly TaskCompletionSource _indexed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<int, PageServer> _pages = [];
+    private readonly AsyncGate _openingPage = new();
     private int? _pagePort = options.Ask is null ? options.PagePort : null;
     private bool _hasJoined;
     private ServerConnection? _server;
@@ -174,7 +175,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
 
     private OwnerApi CreateApi(DocumentLibrary library, PageParts parts, ServerConnection server, CancellationToken ct)
     {
-        var (api, joining) = (new OwnerApi(server, ct), new AsyncGate());
+        var api = new OwnerApi(server, ct);
         api.Map<string>("ask", async question => await library.AskAsync(question, ct));
         api.Map<string>("note", async sentence => await library.AddNoteAsync(sentence, ct));
         api.Map<ToolResults.Search>("search", search => ToolResults.SearchAsync(library, search, ct));
@@ -192,7 +193,6 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
                 throw MiniMilvusException.Invalid(
                     $"Process {Environment.ProcessId} is using this store. Stop it before using --refit or another embedding model.");
             }
-            using var turn = await joining.EnterAsync(ct);
             var joined = new Joined(Environment.ProcessId, (await OpenPageAsync(parts, other.PagePort, ct))?.Address, [], []);
             if (!other.Mcp && other.Answering != options.Answering)
             {
@@ -213,10 +213,12 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         return await Task.Run(() => Embedder.BuiltIn(Environment.ProcessorCount), ct);
     }
 
-    private async Task<PageServer?> OpenPageAsync(PageParts parts, int? wanted, CancellationToken ct) => wanted is { } port
-        ? _pages.FirstOrDefault(p => port == p.Key || port == p.Value.Address.Port).Value
-            ?? (_pages[port] = await PageServer.StartAsync(parts, port, ct))
-        : null;
+    private async Task<PageServer?> OpenPageAsync(PageParts parts, int? wanted, CancellationToken ct)
+    {
+        using var turn = await _openingPage.EnterAsync(ct);
+        var open = _pages.FirstOrDefault(p => wanted == p.Key || wanted == p.Value.Address.Port).Value;
+        return open is null && wanted is { } port ? _pages[port] = await PageServer.StartAsync(parts, port, ct) : open;
+    }
 
     private void ShowPage(Uri? page)
     {
@@ -254,6 +256,12 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     private static async Task<List<(string Folder, string Source)>> SelectAsync(
         DocumentLibrary library, RagOptions wanted, Action<string> info, Action<string> error, CancellationToken ct)
     {
+        // An agent does not see warnings, and would search the previous selection.
+        var missing = wanted.Documents.Select(wanted.PathOf).Where(p => !Path.Exists(p)).Except(library.Sources.Select(s => s.Folder));
+        if (wanted.Mcp && missing.FirstOrDefault() is { } path)
+        {
+            throw MiniMilvusException.Invalid($"There is no file or folder {path}.");
+        }
         foreach (var folder in wanted.Remove)
         {
             await TryAsync(error, async () =>

@@ -141,6 +141,8 @@ const scenarios = {
     assert.match((await run('--documents', 'dog.md', '--ask', 'Where does the dog sleep?')).stdout, /in the barn/);
     assert.equal((await hits(web, 'barn'))[0].file, path.resolve('dog.md'));
 
+    await assert.rejects(run('--mcp', '--documents', 'typo'), /no file or folder/);
+
     embedded.length = 0;
     await killOwner(agents);
     await complete(agents[0]);
