@@ -139,7 +139,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         SharedStore store, ServerConnection server, MilvusClient outside, Embedder embedder, Answerer answerer, CancellationToken ct)
     {
         using var library = await screen.ProgressAsync(progress => new RestartRetry(server).RunAsync(again => DocumentLibrary.OpenAsync(
-            new LibraryOptions(options.Collection, Path.Combine(options.DataFolder, "dropped"), Wanted.Refit, DataFolder: options.DataFolder),
+            new(options.Collection, Path.Combine(options.DataFolder, "dropped"), Wanted.Refit, DataFolder: options.DataFolder),
             server.Client, outside, embedder, answerer, progress, again), ct));
         if (!library.HasFullText)
         {
@@ -244,7 +244,8 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         onSelected?.Invoke();
         foreach (var (folder, source) in listed)
         {
-            await TryAsync(screen.Error, () => ReadAsync(page, folder, (progress, turn) => library.RefreshAsync(source, progress, turn), ct));
+            await TryAsync(
+                screen.Error, () => ReadAsync(page, folder, (progress, turn) => library.RefreshAsync(source, progress, turn), ct));
         }
         await ReadAsync(page, library.Sources.IsEmpty ? ProjectDocumentation.Name : "changed files", library.RefreshAsync, ct);
         foreach (var source in library.Sources)
