@@ -32,6 +32,13 @@ public sealed class UpdateTests(Browser browser)
 
             await Expect(page.Locator("#update p")).ToContainTextAsync("manual.md removed");
             await Expect(page.Locator(".unknown")).ToHaveCountAsync(4);
+
+            world.Library.Save("m", "renamed.md", "Use soft water");
+            await Expect(page.Locator("#document-title")).ToContainTextAsync("renamed.md");
+            world.Library.Updates = []; // The page misses a change, as in a large batch.
+            world.Library.Add("m", "m", null, ("renamed.md", "Use soft water\nNever use milk"));
+            world.Library.Save("other", "other.md", "Unrelated");
+            await Expect(page.Locator("#document")).ToContainTextAsync("Never use milk");
         },
         world => world.Library.Add("m", "m", null, ("manual.md", "Rinse the filter weekly\nUse soft water")));
 }

@@ -29,12 +29,7 @@ follow({
   limits: drop.setLimits,
   server: server.showServer,
   jobs: sources.showJobs,
-  updates: value => {
-    const changes = showUpdates(value);
-    const isChanged = ({ source, path }) => changes.some(change => change.source === source && change.path === path);
-    reader.refresh(isChanged);
-    if (changes.length > 0) talk.refresh(isChanged);
-  },
+  updates: value => showUpdates(value, [reader, talk]),
   sources: value => {
     sources.showSources(value);
     server.countPassages();

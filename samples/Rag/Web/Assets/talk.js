@@ -98,12 +98,12 @@ export function mountTalk({ open, log, onAdded }) {
     const content = ({ quotes, nearest, isUnsure, notice }) => JSON.stringify([quotes, nearest, isUnsure, notice]);
     if (content(answer) === content(entry.answer)) return;
     const [before, after] = [entry.answer, answer].map(({ isKnown, quotes }) => isKnown ? quotes.map(quote => quote.text) : ['I don’t know.']);
-    const isReworded = before.join() !== after.join();
+    const [isReworded, isMoved] = [before.join() !== after.join(), answer.quotes[0]?.path !== entry.answer.quotes[0]?.path];
     if (isReworded) entry.replaced = before.filter(text => !after.includes(text));
     entry.answer = answer;
     elements.get(entry).replaceChildren(...answerParts(entry).filter(Boolean));
     keep();
-    if (isReworded && entry === kept.at(-1)) {
+    if ((isReworded || isMoved) && entry === kept.at(-1)) {
       elements.get(entry).scrollIntoView({ block: 'nearest' });
       reveal(answer);
     }

@@ -3,11 +3,14 @@ import { byId, count, duration, el, plural } from './dom.js';
 const KEY = 'minimilvus.last-update';
 const STAGES = ['read', 'embed', 'durable', 'searchable'];
 
-/** Shows the latest file change with the time of each stage, and returns the changes that this tab has not seen yet. */
-export function showUpdates(updates) {
-  const last = updates.at(-1);
-  byId('update').hidden = !last;
-  if (!last) return [];
+/** Shows the latest file change with the time of each stage, and refreshes the views. */
+export function showUpdates(updates, views) {
+  byId('update').hidden = updates.length === 0;
+  if (updates.length === 0) return;
+  const seen = updates.findIndex(update => JSON.stringify(update) === sessionStorage.getItem(KEY)); // Numbers restart with the program.
+  sessionStorage.setItem(KEY, JSON.stringify(updates.at(-1)));
+  const changes = updates.slice(seen + 1);
+  const last = changes.slice(-2).findLast(change => change.passages > 0) ?? updates.at(-1); // A rename shows the new name.
   const outcome = last.passages > 0 ? `saved · ${count(last.embedded)} of ${plural(last.passages, 'passage')} embedded` : 'removed';
   byId('update').replaceChildren(
     el('p', {}, el('strong', {}, last.path), ` ${outcome} · ${duration(STAGES.reduce((sum, stage) => sum + last[stage], 0))}`),
@@ -16,8 +19,7 @@ export function showUpdates(updates) {
       bar.style.flexGrow = last[stage];
       return bar;
     })));
-  // Compared by content, because the numbers restart with the program.
-  const seen = updates.findIndex(update => JSON.stringify(update) === sessionStorage.getItem(KEY));
-  sessionStorage.setItem(KEY, JSON.stringify(last));
-  return updates.slice(seen + 1);
+  // If the last change seen is no longer listed, any file may have changed.
+  const isChanged = ({ source, path }) => seen < 0 || changes.some(change => change.source === source && change.path === path);
+  if (changes.length > 0) views.forEach(view => view.refresh(isChanged));
 }
