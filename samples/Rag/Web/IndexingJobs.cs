@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Server;
 
@@ -19,7 +20,7 @@ internal sealed class IndexingJobs : IAsyncDisposable
     private const string Reading = "Reading";
     private readonly Lock _lock = new();
     private readonly ChangeSignal _changed = new();
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly AsyncGate _turn = new();
     private readonly Dictionary<int, (CancellationTokenSource Stop, Task Work)> _running = [];
     private ImmutableSortedDictionary<int, IndexingJob> _jobs = ImmutableSortedDictionary<int, IndexingJob>.Empty;
     private int _lastId;
@@ -131,7 +132,6 @@ internal sealed class IndexingJobs : IAsyncDisposable
             }
         }
         await Task.WhenAll(left);
-        _turn.Dispose();
     }
 
     /// <summary>False when it had to wait or to give way.</summary>
@@ -152,16 +152,9 @@ internal sealed class IndexingJobs : IAsyncDisposable
         }
         try
         {
-            await _turn.WaitAsync(turn.Token);
-            try
-            {
-                await work(turn.Token);
-                return true;
-            }
-            finally
-            {
-                _turn.Release();
-            }
+            using var _ = await _turn.EnterAsync(turn.Token);
+            await work(turn.Token);
+            return true;
         }
         catch (Exception) when (turn.IsCancellationRequested && !stop.IsCancellationRequested)
         {
@@ -183,15 +176,8 @@ internal sealed class IndexingJobs : IAsyncDisposable
         string? error = null;
         try
         {
-            await _turn.WaitAsync(ct);
-            try
-            {
-                await work(new Reporter(progress => Update(id, job => job with { Progress = progress })), ct);
-            }
-            finally
-            {
-                _turn.Release();
-            }
+            using var _ = await _turn.EnterAsync(ct);
+            await work(new Reporter(progress => Update(id, job => job with { Progress = progress })), ct);
         }
         catch (Exception) when (ct.IsCancellationRequested)
         {
