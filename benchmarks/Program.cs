@@ -3,6 +3,7 @@ using MiniMilvus.Benchmarks.Bucket;
 using MiniMilvus.Benchmarks.Freshness;
 using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Ingest;
+using MiniMilvus.Benchmarks.LiveFolder;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Memory;
 using MiniMilvus.Benchmarks.Recover;
@@ -29,6 +30,7 @@ using MiniMilvus.Storage.Objects;
 //   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
 //   bucket [cold|first|warm|restart|segments|limit|idle …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
 //          [--vectors FILE.fbin --queries FILE.fbin]
+//   folder TEXTS
 //   subscribe [latency|catch-up|writers]
 //   text [rows] [--before OTHER/minimilvus.dll]
 //   bm25 --lucene lucene-core.jar [--before OTHER/minimilvus.dll]
@@ -67,6 +69,7 @@ try
                 int.Parse(Values(args, "--rounds").FirstOrDefault("3"), CultureInfo.InvariantCulture),
                 Values(args, "--plot").FirstOrDefault(Path.Combine(Path.GetTempPath(), "minimilvus-vectors.svg")));
             break;
+        case "folder": await LiveFolderBenchmark.RunAsync(report, Plain(args).FirstOrDefault()); break;
         case "filters": FilterSweep.Run(report); break;
         case "recover": await RecoverBenchmark.RunAsync(report, Sizes(args)); break;
         case "streaming":
@@ -95,7 +98,7 @@ try
         default:
             Console.Error.WriteLine(
                 "expected one of ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, ivf, filters, "
-                + "vectors, recover, streaming, subscribe, upserts, window, memory, bucket, text, bm25, wal; "
+                + "vectors, recover, streaming, subscribe, upserts, window, memory, bucket, text, bm25, folder, wal; "
                 + $"found '{args.FirstOrDefault()}'");
             return 2;
     }
