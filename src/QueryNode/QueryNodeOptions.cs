@@ -11,7 +11,7 @@ public sealed record QueryNodeOptions
     /// <summary>The maximum response size, as in Milvus's proxy.</summary>
     public const int MessageBytesMax = 512 << 20;
 
-    private const int UsualDimension = 128, GraphStepRowsMin = 128;
+    private const int BaseDimension = 128, GraphStepRowsMin = 128;
 
     /// <summary>This node's address. Empty in a single-process server.</summary>
     public string Address { get; init; } = "";
@@ -34,7 +34,7 @@ public sealed record QueryNodeOptions
 
     /// <summary>The step shrinks for high-dimensional vectors, which cost more to scan.</summary>
     public int GraphStepOf(int dimension) =>
-        (int)Math.Clamp((long)GraphStepRows * UsualDimension / dimension, Math.Min(GraphStepRows, GraphStepRowsMin), GraphStepRows);
+        (int)Math.Clamp((long)GraphStepRows * BaseDimension / dimension, Math.Min(GraphStepRows, GraphStepRowsMin), GraphStepRows);
 
     /// <summary>Threads that extend the graphs of growing segments. Usually one processor is left to searches.</summary>
     [Range(1, 1024)]

@@ -27,7 +27,7 @@ internal sealed class ChannelReader(
                 while (await _events.MoveNextAsync())
                 {
                     var next = _events.Current;
-                    if (next.Message is { } message && Repeats(message.Position))
+                    if (next.Message is { } message && IsDuplicate(message.Position))
                     {
                         continue;
                     }
@@ -60,7 +60,7 @@ internal sealed class ChannelReader(
         }
     }
 
-    private bool Repeats(LogPosition position)
+    private bool IsDuplicate(LogPosition position)
     {
         if (_progress.Last is not { } last || position > last)
         {

@@ -25,8 +25,8 @@ internal sealed class ChannelWorker
     private readonly JobSet _jobs;
     private ReadProgress _progress;
     private long? _sweepAt;
-    private int _rung;
-    private long? _pressedAt;
+    private int _timerFired;
+    private long? _memoryPressureAt;
 
     private ChannelWorker(NodeContext context, ChannelLease lease)
     {
@@ -110,7 +110,7 @@ internal sealed class ChannelWorker
         var consumer = new MessageConsumer(_context, _shards, scheduler);
         Log.ChannelAcquired(_context.Log, _lease.Channel, _lease.Term, from, _shards.All.Count);
         await using var reader = new ChannelReader(_context.LogReader, _lease.Channel, from, _context.Options, _context.Time, _context.Log);
-        using var timer = _context.Time.CreateTimer(_ => Ring(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using var timer = _context.Time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         using var cancelled = ct.Register(_wake.Pulse);
         _context.Memory.Join(_wake);
         Task<LogEvent>? pending = null;
@@ -127,17 +127,17 @@ internal sealed class ChannelWorker
                     SweepWithin(_context.Options.CheckpointInterval, now, timer);
                 }
 
-                if (Interlocked.Exchange(ref _rung, 0) != 0)
+                if (Interlocked.Exchange(ref _timerFired, 0) != 0)
                 {
                     Sweep(consumer, scheduler, now, timer);
                 }
 
                 if (_context.Memory.Pressure > 0)
                 {
-                    AskForLargest(scheduler, now);
+                    RequestSealOfLargest(scheduler, now);
                 }
 
-                if (_context.Budget.IsFull && !MakeRoom(consumer, scheduler, now))
+                if (_context.Budget.IsFull && !ReclaimMemory(consumer, scheduler, now))
                 {
                     await woken;
                     continue;
@@ -184,7 +184,7 @@ internal sealed class ChannelWorker
             SweepWithin(_context.Options.CheckpointInterval, now, timer);
             if (_context.Budget.Used >= _context.Options.SealPressureBytes)
             {
-                AskForLargest(scheduler, now);
+                RequestSealOfLargest(scheduler, now);
             }
         }
     }
@@ -229,7 +229,7 @@ internal sealed class ChannelWorker
     /// <summary>
     /// Frees buffer memory by uploading deletes or, if no upload is running, by evicting buffers. Returns true if reading may continue.
     /// </summary>
-    private bool MakeRoom(MessageConsumer consumer, ShardScheduler scheduler, long now)
+    private bool ReclaimMemory(MessageConsumer consumer, ShardScheduler scheduler, long now)
     {
         foreach (var shard in _shards.All.Where(s => s.Deletes.Count > 0))
         {
@@ -248,15 +248,15 @@ internal sealed class ChannelWorker
         return !_context.Budget.IsFull;
     }
 
-    private void AskForLargest(ShardScheduler scheduler, long now)
+    private void RequestSealOfLargest(ShardScheduler scheduler, long now)
     {
         // Rate limited, because scanning the buffers for every message is too expensive.
-        if (_pressedAt is { } at && _context.Time.GetElapsedTime(at, now) < _context.Options.CheckpointInterval)
+        if (_memoryPressureAt is { } at && _context.Time.GetElapsedTime(at, now) < _context.Options.CheckpointInterval)
         {
             return;
         }
 
-        _pressedAt = now;
+        _memoryPressureAt = now;
         if (Largest() is var (shard, buffer))
         {
             scheduler.AskForSeal(shard, buffer, "memory", now);
@@ -321,9 +321,9 @@ internal sealed class ChannelWorker
         }
     }
 
-    private void Ring()
+    private void OnTimer()
     {
-        Interlocked.Exchange(ref _rung, 1);
+        Interlocked.Exchange(ref _timerFired, 1);
         _wake.Pulse();
     }
 

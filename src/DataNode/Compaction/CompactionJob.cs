@@ -167,12 +167,12 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         await gate.WaitAsync(ct);
         var inputs = selection.Inputs.Where(i => i.Kept > 0).ToList();
         var parts = new List<Column>(inputs.Count);
-        var like = (Column?)null;
+        var template = (Column?)null;
         foreach (var input in inputs)
         {
             parts.Add(Has(input, field)
                 ? await ReadAsync(input, field, views, ct)
-                : Columns.Nulls(like ??= await ReadAsync(selection.Inputs.First(i => Has(i, field)), field, views, ct), input.Count));
+                : Columns.Nulls(template ??= await ReadAsync(selection.Inputs.First(i => Has(i, field)), field, views, ct), input.Count));
         }
 
         return await compute.RunAsync(() => ColumnMerge.Merge(parts, [.. inputs.Select(i => i.Rows())], order), ct);

@@ -35,19 +35,19 @@ internal sealed class CompactionWatcher(
     DataNodeOptions options)
 {
     private const string AutomaticProperty = "collection.autocompaction.enabled";
-    private const long WearingDeletesMin = 50_000; // Fewer do not shorten the interval.
+    private const long BusyDeletesMin = 50_000; // Fewer do not shorten the interval.
     private static readonly TimeSpan s_indexWaitMax = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan s_busyInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1); // A shorter delay returns at once, so the wait would spin.
     private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
-    private readonly HashSet<string> _refused = new(StringComparer.Ordinal); // Keyed by manifest, so repaired segments are retried.
-    private long _lookedAt = time.GetTimestamp();
-    private long _lookedTo = -1;
+    private readonly HashSet<string> _excluded = new(StringComparer.Ordinal); // Keyed by manifest, so repaired segments are retried.
+    private long _lastPassAt = time.GetTimestamp();
+    private long _lastPassRevision = -1;
     private Task _leaseAdded = Task.CompletedTask; // A lease can arrive after the catalog change that granted it.
     private long _lastFile;
     private bool _isWaitingForAge;
-    private bool _wasShortOfMemory;
+    private bool _wasOutOfMemory;
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -56,14 +56,14 @@ internal sealed class CompactionWatcher(
         {
             var added = leases.Added;
             var snapshot = catalog.Current;
-            if (Asked(snapshot) is var (lease, request, plan))
+            if (NextManualPlan(snapshot) is var (lease, request, plan))
             {
-                await CarryOutAsync(snapshot, lease, request, plan, ct);
+                await RunManualPlanAsync(snapshot, lease, request, plan, ct);
                 await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
             }
             else if (IsDue(snapshot))
             {
-                await LookAsync(ct);
+                await RunPassAsync(ct);
             }
             else
             {
@@ -74,7 +74,7 @@ internal sealed class CompactionWatcher(
 
     // ---- Manual compaction ----
 
-    private (ChannelLease Lease, CompactionRecord Request, CompactionPlan Plan)? Asked(CatalogSnapshot snapshot)
+    private (ChannelLease Lease, CompactionRecord Request, CompactionPlan Plan)? NextManualPlan(CatalogSnapshot snapshot)
     {
         foreach (var request in snapshot.Compactions.Values)
         {
@@ -90,7 +90,7 @@ internal sealed class CompactionWatcher(
         return null;
     }
 
-    private async Task CarryOutAsync(
+    private async Task RunManualPlanAsync(
         CatalogSnapshot snapshot, ChannelLease lease, CompactionRecord request, CompactionPlan plan, CancellationToken ct)
     {
         var inputs = plan.Inputs.Select(id => snapshot.FindSegment(request.Collection, id)).ToList();
@@ -111,10 +111,10 @@ internal sealed class CompactionWatcher(
 
     // ---- Automatic compaction ----
 
-    private bool IsDue(CatalogSnapshot snapshot) => IsWorthALook(snapshot) && time.GetElapsedTime(_lookedAt) >= IntervalFor(snapshot);
+    private bool IsDue(CatalogSnapshot snapshot) => NeedsPass(snapshot) && time.GetElapsedTime(_lastPassAt) >= IntervalFor(snapshot);
 
-    private bool IsWorthALook(CatalogSnapshot snapshot) => options.Compaction.IsAutomatic
-        && (snapshot.Revision != _lookedTo || _leaseAdded.IsCompleted || _isWaitingForAge || _wasShortOfMemory);
+    private bool NeedsPass(CatalogSnapshot snapshot) => options.Compaction.IsAutomatic
+        && (snapshot.Revision != _lastPassRevision || _leaseAdded.IsCompleted || _isWaitingForAge || _wasOutOfMemory);
 
     /// <summary>The trigger interval, shortened if the deletes since the last pass may have removed a large share of a shard.</summary>
     private TimeSpan IntervalFor(CatalogSnapshot snapshot)
@@ -122,33 +122,33 @@ internal sealed class CompactionWatcher(
         var usual = options.Compaction.TriggerInterval;
         return usual > s_busyInterval
             && snapshot.Collections.Values.Any(c =>
-                c.State == DdlState.Created && IsAutomatic(c) && c.Channels.Any(channel => IsWearing(snapshot, c, channel)))
+                c.State == DdlState.Created && IsAutomatic(c) && c.Channels.Any(channel => HasManyNewDeletes(snapshot, c, channel)))
             ? s_busyInterval
             : usual;
     }
 
-    private bool IsWearing(CatalogSnapshot snapshot, CollectionRecord collection, VChannel channel)
+    private bool HasManyNewDeletes(CatalogSnapshot snapshot, CollectionRecord collection, VChannel channel)
     {
         var deletes = snapshot.DeleteFilesOf(channel).Values.Where(f => f.Id > _lastFile && f.Matched is null).Sum(f => f.Deletes);
-        return deletes >= WearingDeletesMin
+        return deletes >= BusyDeletesMin
             && LeaseOf(channel) is not null
             && deletes >= options.Compaction.DeletedShare * FlushedRows(snapshot, collection.Id, channel);
     }
 
     /// <summary>Runs automatic compactions until no plan is left or a manual request arrives.</summary>
-    private async Task LookAsync(CancellationToken ct)
+    private async Task RunPassAsync(CancellationToken ct)
     {
         var tried = new HashSet<SegmentId>();
-        _wasShortOfMemory = false;
+        _wasOutOfMemory = false;
         while (true)
         {
             await gate.WaitAsync(ct);
             var snapshot = catalog.Current;
-            (_lookedAt, _lookedTo, _leaseAdded, _isWaitingForAge) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
+            (_lastPassAt, _lastPassRevision, _leaseAdded, _isWaitingForAge) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
             share.Keep(snapshot);
             _dying.Keep(snapshot);
             _retention.Keep(snapshot);
-            if (Asked(snapshot) is not null)
+            if (NextManualPlan(snapshot) is not null)
             {
                 return;
             }
@@ -160,7 +160,7 @@ internal sealed class CompactionWatcher(
             }
 
             await RunAsync(lease, plan, 0, snapshot, ct);
-            if (!plan.Inputs.Any(s => _refused.Contains(s.ManifestPath)))
+            if (!plan.Inputs.Any(s => _excluded.Contains(s.ManifestPath)))
             {
                 tried.UnionWith(plan.Inputs.Select(s => s.Id)); // Otherwise, retry without the damaged inputs.
             }
@@ -198,7 +198,7 @@ internal sealed class CompactionWatcher(
                 }
 
                 var segments = snapshot.SegmentsOf(collection.Id).Values.Where(s => s.State == SegmentState.Flushed && s.Channel == channel
-                    && HasPartition(collection, s.Partition) && !s.IsDamaged && !_refused.Contains(s.ManifestPath)
+                    && HasPartition(collection, s.Partition) && !s.IsDamaged && !_excluded.Contains(s.ManifestPath)
                     && !tried.Contains(s.Id)).ToList();
                 if (segments.Count == 0 || await HorizonAsync(lease, collection, ct) is not { } horizon)
                 {
@@ -210,16 +210,17 @@ internal sealed class CompactionWatcher(
                 _lastFile = files.Select(f => f.Id).Append(_lastFile).Max();
                 var expiry = Expiry.Of(snapshot, collection.Id, channel, horizon);
                 _isWaitingForAge |= TimeToLive.Of(collection) is not null && segments.Count > 0;
-                var young = snapshot.DeleteFilesOf(channel).Values.Except(files).ToList();
-                _isWaitingForAge |= young.Exists(f => segments.Exists(s => CompactionPlanner.Concerns(f, s)));
-                var worn = await WornAsync(lease, segments, files, young, ct);
-                worn.UnionWith(segments.Where(s => expiry.ShareOf(s) >= options.Compaction.DeletedShare).Select(s => s.Id));
-                var ready = segments.Where(s => !_refused.Contains(s.ManifestPath) && (worn.Contains(s.Id) || !_dying.Contains(s, young)));
+                var recent = snapshot.DeleteFilesOf(channel).Values.Except(files).ToList();
+                _isWaitingForAge |= recent.Exists(f => segments.Exists(s => CompactionPlanner.Concerns(f, s)));
+                var toPurge = await FindPurgeCandidatesAsync(lease, segments, files, recent, ct);
+                toPurge.UnionWith(segments.Where(s => expiry.ShareOf(s) >= options.Compaction.DeletedShare).Select(s => s.Id));
+                var ready = segments.Where(s =>
+                    !_excluded.Contains(s.ManifestPath) && (toPurge.Contains(s.Id) || !_dying.Contains(s, recent)));
                 var now = horizon.Plus(_retention.PeriodOf(collection));
                 var homeOf = CompactionPlanner.HomesOf(collection, options.Compaction, now, horizon);
                 _isWaitingForAge |= segments.Exists(s => homeOf(s.Partition).IsPart);
                 var plans = CompactionPlanner.Plan(
-                    ready, options.Compaction.For(collection), s => worn.Contains(s.Id), isForced: false, homeOf);
+                    ready, options.Compaction.For(collection), s => toPurge.Contains(s.Id), isForced: false, homeOf);
                 if (plans.FirstOrDefault() is { } plan)
                 {
                     return (lease, plan);
@@ -239,30 +240,30 @@ internal sealed class CompactionWatcher(
         && segment.CompactedAt > horizon.Plus(_retention.PeriodOf(collection)).Minus(s_indexWaitMax)
         && collection.Indexes.Any(i => MissingIndex.IsMissing(collection.Schema, segment, i));
 
-    private async ValueTask<HashSet<SegmentId>> WornAsync(
-        ChannelLease lease, List<SegmentRecord> segments, List<DeleteFileRecord> files, List<DeleteFileRecord> young, CancellationToken ct)
+    private async ValueTask<HashSet<SegmentId>> FindPurgeCandidatesAsync(
+        ChannelLease lease, List<SegmentRecord> segments, List<DeleteFileRecord> files, List<DeleteFileRecord> recent, CancellationToken ct)
     {
-        var worn = new HashSet<SegmentId>();
+        var toPurge = new HashSet<SegmentId>();
         foreach (var segment in segments)
         {
             await GuardAsync(lease, async token =>
             {
                 try
                 {
-                    var shareMin = _dying.Contains(segment, young) ? DyingSegments.PurgedShareMin : 0;
+                    var shareMin = _dying.Contains(segment, recent) ? DyingSegments.PurgedShareMin : 0;
                     if (await share.IsWorthAsync(segment, files, token, shareMin))
                     {
-                        worn.Add(segment.Id);
+                        toPurge.Add(segment.Id);
                     }
                 }
                 catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Corrupted)
                 {
-                    await RefuseAsync(lease, [segment], e, token);
+                    await HandleFailureAsync(lease, [segment], e, token);
                 }
             }, ct);
         }
 
-        return worn;
+        return toPurge;
     }
 
     // ---- Shared ----
@@ -284,7 +285,7 @@ internal sealed class CompactionWatcher(
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Conflict or ErrorKind.NotFound or ErrorKind.Corrupted)
             {
                 state = CompactionPlanState.Failed;
-                await RefuseAsync(lease, plan.Inputs, e, token);
+                await HandleFailureAsync(lease, plan.Inputs, e, token);
             }
             catch (OutOfMemoryException)
             {
@@ -301,7 +302,8 @@ internal sealed class CompactionWatcher(
             .Where(p => p.Id != plan.Partition && plan.Inputs.Any(s => s.Partition == p.Id))
             .Aggregate(Timestamp.Zero, (last, p) => Timestamp.Later(last, p.CreatedAt)) ?? Timestamp.Zero;
 
-    private async Task RefuseAsync(ChannelLease lease, ImmutableArray<SegmentRecord> segments, MiniMilvusException e, CancellationToken ct)
+    private async Task HandleFailureAsync(
+        ChannelLease lease, ImmutableArray<SegmentRecord> segments, MiniMilvusException e, CancellationToken ct)
     {
         var isDamaged = e.Kind is not ErrorKind.Conflict && await ReportDamagedAsync(lease, segments, ct);
         if (!isDamaged && e.Kind is not ErrorKind.Corrupted)
@@ -313,7 +315,7 @@ internal sealed class CompactionWatcher(
 
         if (!isDamaged)
         {
-            _refused.UnionWith(segments.Select(s => s.ManifestPath)); // The damage is in one of their delete files.
+            _excluded.UnionWith(segments.Select(s => s.ManifestPath)); // The damage is in one of their delete files.
         }
 
         Log.NotCompacted(log, segments[0].Channel, e.Message);
@@ -331,7 +333,7 @@ internal sealed class CompactionWatcher(
             if (!await job.IsWholeAsync(segment, ct))
             {
                 isAny = true;
-                _refused.Add(segment.ManifestPath);
+                _excluded.Add(segment.ManifestPath);
                 await lease.CommitAsync(
                     new ReportDamage(segment.Channel, lease.Term, segment.Id, segment.Collection, segment.ManifestPath), ct);
             }
@@ -353,7 +355,7 @@ internal sealed class CompactionWatcher(
         }
         catch (OutOfMemoryException)
         {
-            _wasShortOfMemory = true;
+            _wasOutOfMemory = true;
             Log.CompactionPostponed(log, lease.Channel);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
@@ -366,9 +368,9 @@ internal sealed class CompactionWatcher(
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var tasks = new List<Task> { catalog.ChangedAsync(snapshot.Revision, wait.Token).AsTask(), added.WaitAsync(wait.Token) };
-        if (IsWorthALook(snapshot))
+        if (NeedsPass(snapshot))
         {
-            var left = IntervalFor(snapshot) - time.GetElapsedTime(_lookedAt);
+            var left = IntervalFor(snapshot) - time.GetElapsedTime(_lastPassAt);
             tasks.Add(Task.Delay(left > Tick ? left : Tick, time, wait.Token));
         }
 

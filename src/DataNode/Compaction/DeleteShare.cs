@@ -21,19 +21,19 @@ internal sealed class DeleteShare(IObjectStore objects, IComputePool compute, Co
     public async ValueTask<bool> IsWorthAsync(
         SegmentRecord segment, IReadOnlyList<DeleteFileRecord> files, CancellationToken ct, double shareMin = 0)
     {
-        var enough = Math.Max(1, (int)Math.Ceiling(Math.Max(options.DeletedShare, shareMin) * segment.Rows));
-        var concerned = files.Where(f => CompactionPlanner.Concerns(f, segment)).ToList();
+        var threshold = Math.Max(1, (int)Math.Ceiling(Math.Max(options.DeletedShare, shareMin) * segment.Rows));
+        var applicable = files.Where(f => CompactionPlanner.Concerns(f, segment)).ToList();
         var known = _measured.GetValueOrDefault(segment.Id);
-        var fresh = concerned.Where(f => f.Until > known.Until).Sum(f => f.Deletes);
-        if (known.Deleted >= enough || fresh == 0 || known.Deleted + fresh < enough || 2 * fresh < known.Compared)
+        var fresh = applicable.Where(f => f.Until > known.Until).Sum(f => f.Deletes);
+        if (known.Deleted >= threshold || fresh == 0 || known.Deleted + fresh < threshold || 2 * fresh < known.Compared)
         {
-            return known.Deleted >= enough; // Rows that are gone stay gone.
+            return known.Deleted >= threshold; // Rows that are gone stay gone.
         }
 
-        var selection = await RowSelection.MakeAsync(objects, compute, [segment], concerned, ct, enough: enough);
+        var selection = await RowSelection.MakeAsync(objects, compute, [segment], applicable, ct, enough: threshold);
         _measured[segment.Id] = new Measure(
-            segment.Collection, concerned[^1].Until, concerned.Sum(f => f.Deletes), selection.Inputs[0].Dropped);
-        return selection.Inputs[0].Dropped >= enough;
+            segment.Collection, applicable[^1].Until, applicable.Sum(f => f.Deletes), selection.Inputs[0].Dropped);
+        return selection.Inputs[0].Dropped >= threshold;
     }
 
     public void Keep(CatalogSnapshot snapshot)

@@ -43,11 +43,11 @@ internal sealed class RowSelection
 
         foreach (var file in files)
         {
-            var concerned = inputs.Where(i => i.Kept > 0 && CompactionPlanner.Concerns(file, i.Segment)).ToList();
-            if (concerned.Count > 0 && inputs.Sum(i => i.Dropped) < enough)
+            var affected = inputs.Where(i => i.Kept > 0 && CompactionPlanner.Concerns(file, i.Segment)).ToList();
+            if (affected.Count > 0 && inputs.Sum(i => i.Dropped) < enough)
             {
                 var batch = await DeleteFile.ReadAsync(objects, file, ct);
-                var last = await compute.RunAsync(() => Apply(batch, concerned), ct);
+                var last = await compute.RunAsync(() => Apply(batch, affected), ct);
                 purged = Timestamp.Later(purged, last);
             }
         }

@@ -21,7 +21,7 @@ internal static class DeleteMergePlanner
     public const int FilesMax = 100;
 
     private const int RowsPerDelete = 10;
-    private const long DeletesWorthMatching = 10_000; // Fewer wait until there are enough files.
+    private const long DeletesToMatchMin = 10_000; // Fewer wait until there are enough files.
 
     /// <param name="checkpoint">Deletes above it are not merged, because their rows may be unflushed.</param>
     /// <param name="horizon">Deletes up to this timestamp are old enough to purge their rows.</param>
@@ -32,15 +32,16 @@ internal static class DeleteMergePlanner
         var settled = files.OrderBy(f => f.From).ThenBy(f => f.Until).TakeWhile(f => f.Until <= checkpoint).ToList();
         var unmatched = settled.Where(f => !f.IsDamaged).Sum(f => f.Deletes - (f.Matched ?? 0));
         if (unmatched > 0 && RowsPerDelete * unmatched >= rows
-            && (unmatched >= DeletesWorthMatching || settled.Count >= options.DeleteFilesMin))
+            && (unmatched >= DeletesToMatchMin || settled.Count >= options.DeleteFilesMin))
         {
             return [
-                .. Split(settled, AgeOf, f => f.IsDamaged).SelectMany(s => Fit(s, options)).Select(s => new PlannedMerge([.. s], true))];
+                .. Split(settled, AgeOf, f => f.IsDamaged).SelectMany(s => SplitByLimits(s, options))
+                    .Select(s => new PlannedMerge([.. s], true))];
         }
 
         // A file that is more than half full is not worth rewriting.
         return [
-            .. Split(settled, AgeOf, f => f.IsDamaged || 2 * f.Deletes > options.SegmentRowsMax).Select(s => Outgrown(s, options))
+            .. Split(settled, AgeOf, f => f.IsDamaged || 2 * f.Deletes > options.SegmentRowsMax).Select(s => PickSizeTiered(s, options))
                 .Where(s => s.Count > 1).Take(1).Select(s => new PlannedMerge([.. s], false))];
 
         // The newest delete of a file delays the purge of all its rows, so merge only within a tenth of the retention period.
@@ -50,12 +51,12 @@ internal static class DeleteMergePlanner
     }
 
     private static List<List<DeleteFileRecord>> Split(
-        List<DeleteFileRecord> files, Func<DeleteFileRecord, long> ageOf, Func<DeleteFileRecord, bool> isLeft)
+        List<DeleteFileRecord> files, Func<DeleteFileRecord, long> ageOf, Func<DeleteFileRecord, bool> isSkipped)
     {
         var (parts, last) = (new List<List<DeleteFileRecord>>(), default(long?));
         foreach (var file in files)
         {
-            long? age = isLeft(file) ? null : ageOf(file);
+            long? age = isSkipped(file) ? null : ageOf(file);
             if (age is not null && age != last)
             {
                 parts.Add([]);
@@ -76,7 +77,7 @@ internal static class DeleteMergePlanner
     /// Selects the files starting at the first that has no more deletes than all newer ones together, or none if they are too few. If they
     /// are too many for one merge, selects the consecutive files with the fewest deletes.
     /// </summary>
-    private static List<DeleteFileRecord> Outgrown(List<DeleteFileRecord> files, CompactionOptions options)
+    private static List<DeleteFileRecord> PickSizeTiered(List<DeleteFileRecord> files, CompactionOptions options)
     {
         var (first, newer) = (0, files.Skip(1).Sum(f => f.Deletes));
         while (first < files.Count - 1 && files[first].Deletes > newer)
@@ -102,11 +103,11 @@ internal static class DeleteMergePlanner
             }
         }
 
-        return Fit(files.GetRange(start, width), options).First();
+        return SplitByLimits(files.GetRange(start, width), options).First();
     }
 
     /// <summary>Groups files so that no merged file has more deletes than a full segment has rows.</summary>
-    private static IEnumerable<List<DeleteFileRecord>> Fit(List<DeleteFileRecord> files, CompactionOptions options)
+    private static IEnumerable<List<DeleteFileRecord>> SplitByLimits(List<DeleteFileRecord> files, CompactionOptions options)
     {
         var (part, deletes) = (new List<DeleteFileRecord>(), 0L);
         foreach (var file in files)

@@ -77,7 +77,7 @@ internal sealed class GarbageCollector(
     public async Task<int?> CollectAsync(ChannelLease lease, CancellationToken ct)
     {
         var horizon = await lease.AllocateIdAsync(ct);
-        if (live.Numbers() is not { } under)
+        if (live.Numbers() is not { } active)
         {
             return null;
         }
@@ -97,7 +97,7 @@ internal sealed class GarbageCollector(
         {
             var filled = new HashSet<SegmentId>();
             var settled = _tolerance.Of(snapshot, shared, collection.Id, lease.Channel, now);
-            var isPast = (long number) => number < horizon && !under.Contains(number);
+            var isPast = (long number) => number < horizon && !active.Contains(number);
             var unused = await GarbageOfAsync(collection, snapshot, lease.Channel, isPast, settled, filled, ct);
             // A shared file keeps its segment's record in the catalog, so a later pass finds the file again (F3).
             foreach (var key in unused.Where(key => !shared.Contains(key)))
@@ -137,7 +137,7 @@ internal sealed class GarbageCollector(
         var garbage = new List<string>();
         await foreach (var (key, _, _) in objects.ListAsync(ObjectPaths.CollectionPrefix(collection.Id), ct))
         {
-            if (ObjectPaths.IsGrowingGraph(key) && !IsOfUse(key, collection, snapshot))
+            if (ObjectPaths.IsGrowingGraph(key) && !IsGraphNeeded(key, collection, snapshot))
             {
                 garbage.Add(key);
             }
@@ -152,7 +152,7 @@ internal sealed class GarbageCollector(
 
             filled.Add(segment.Id);
             var file = ObjectPaths.IndexFileOf(key); // A cold index lives as long as its index file.
-            if (ObjectPaths.ParseAttempt(file) is { } number && isPast(number) && !IsNamed(segment, file, number, settled))
+            if (ObjectPaths.ParseAttempt(file) is { } number && isPast(number) && !IsReferenced(segment, file, number, settled))
             {
                 garbage.Add(key);
             }
@@ -175,7 +175,7 @@ internal sealed class GarbageCollector(
     }
 
     /// <summary>Whether a saved graph can still be resumed: its segment is growing or is waiting for an index.</summary>
-    private static bool IsOfUse(string savedGraph, CollectionRecord collection, CatalogSnapshot snapshot) =>
+    private static bool IsGraphNeeded(string savedGraph, CollectionRecord collection, CatalogSnapshot snapshot) =>
         ObjectPaths.ParseSegment(savedGraph) is { } path && collection.Partitions.Any(p => p.Id == path.Partition)
         && snapshot.FindSegment(path.Collection, path.Segment) is { } segment
         && (segment.State == SegmentState.Growing || (segment.State == SegmentState.Flushed
@@ -252,7 +252,7 @@ internal sealed class GarbageCollector(
         && segment.CompactedAt <= until;
 
     // A manifest and its column files share one attempt number; each index has its own.
-    private static bool IsNamed(SegmentRecord segment, string key, long number, Timestamp settled) =>
+    private static bool IsReferenced(SegmentRecord segment, string key, long number, Timestamp settled) =>
         (segment.State is SegmentState.Flushed || (segment.State is SegmentState.Compacted && !IsSettled(segment, settled)))
         && (segment.Indexes.Any(i => i.Path == key)
             || (segment.ManifestPath.Length > 0 && !ObjectPaths.IsIndexFile(key)

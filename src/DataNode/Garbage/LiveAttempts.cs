@@ -4,7 +4,7 @@ namespace MiniMilvus.DataNode.Garbage;
 internal sealed class LiveAttempts
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<Attempt> _under = [];
+    private readonly HashSet<Attempt> _active = [];
 
     /// <summary>Call before allocating the attempt's number. Dispose the attempt once it is committed or abandoned.</summary>
     public Attempt Begin()
@@ -12,7 +12,7 @@ internal sealed class LiveAttempts
         var attempt = new Attempt(this);
         lock (_gate)
         {
-            _under.Add(attempt);
+            _active.Add(attempt);
         }
 
         return attempt;
@@ -23,7 +23,7 @@ internal sealed class LiveAttempts
     {
         lock (_gate)
         {
-            return _under.Any(a => a.Number is null) ? null : _under.Select(a => a.Number!.Value).ToHashSet();
+            return _active.Any(a => a.Number is null) ? null : _active.Select(a => a.Number!.Value).ToHashSet();
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed class LiveAttempts
     {
         lock (_gate)
         {
-            _under.Remove(attempt);
+            _active.Remove(attempt);
         }
     }
 

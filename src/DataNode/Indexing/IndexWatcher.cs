@@ -20,11 +20,11 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
     TimeProvider time, ILogger log, DataNodeOptions options)
 {
     /// <summary>Builds that each shrink by this factor together need at most a third more memory than the largest.</summary>
-    private const int SmallerBy = 4;
+    private const int SizeRatioMin = 4;
 
     private sealed record Build(MissingIndex Index, CancellationTokenSource Stop, Task Ended);
 
-    private readonly ConcurrentDictionary<(string Manifest, long Index), bool> _refused = [];
+    private readonly ConcurrentDictionary<(string Manifest, long Index), bool> _excluded = [];
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
     private readonly PostponedBuilds _postponed = new(options.RetryDelayMax, time);
 
@@ -95,7 +95,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
 
     /// <summary>A build needs a free slot, unless it is much smaller than every running one and would otherwise wait for those.</summary>
     private bool CanStart(MissingIndex missing, IReadOnlyCollection<Build> running) =>
-        running.Count < options.IndexConcurrency || running.All(b => SmallerBy * missing.Values <= b.Index.Values);
+        running.Count < options.IndexConcurrency || running.All(b => SizeRatioMin * missing.Values <= b.Index.Values);
 
     private static async Task EndAsync(IEnumerable<Task> builds)
     {
@@ -129,7 +129,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
                 var segment = missing.Segment;
-                _refused.TryAdd((segment.ManifestPath, missing.Index.Id), true);
+                _excluded.TryAdd((segment.ManifestPath, missing.Index.Id), true);
                 Log.IndexNotBuilt(log, segment.Id, missing.Index.Id, e.Message);
                 await missing.Lease.CommitAsync(
                     new ReportDamage(segment.Channel, missing.Lease.Term, segment.Id, segment.Collection, segment.ManifestPath),
@@ -145,7 +145,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
             catch (Exception e) when (e is not (MiniMilvusException or OperationCanceledException))
             {
                 // The index is too large for a file, or this is a bug. Failing the node would only repeat the error after a restart.
-                _refused.TryAdd((missing.Segment.ManifestPath, missing.Index.Id), true);
+                _excluded.TryAdd((missing.Segment.ManifestPath, missing.Index.Id), true);
                 Log.IndexGivenUp(log, missing.Segment.Id, missing.Index.Id, e);
                 return;
             }
@@ -181,7 +181,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 foreach (var index in indexes)
                 {
                     if (lease is not null && MissingIndex.IsMissing(collection.Schema, segment, index)
-                        && !_refused.ContainsKey((segment.ManifestPath, index.Id))
+                        && !_excluded.ContainsKey((segment.ManifestPath, index.Id))
                             && !(options.Compaction.IsAutomatic && !IsAwaited(collection, segment)
                                 && _dying.Contains(segment, snapshot.DeleteFilesOf(segment.Channel).Values)))
                     {

@@ -9,7 +9,7 @@ namespace MiniMilvus.DataNode.Indexing;
 /// </summary>
 internal sealed class PostponedBuilds(TimeSpan pauseFirst, TimeProvider time)
 {
-    private const int PausesMax = 64;
+    private const int BackoffFactorMax = 64;
 
     private readonly ConcurrentDictionary<(SegmentId Segment, long Index), (long Since, TimeSpan Pause)> _builds = [];
 
@@ -17,7 +17,7 @@ internal sealed class PostponedBuilds(TimeSpan pauseFirst, TimeProvider time)
     public TimeSpan Add(MissingIndex build)
     {
         var pause = _builds.TryGetValue(KeyOf(build), out var before) ? 2 * before.Pause : pauseFirst;
-        pause = pause < PausesMax * pauseFirst ? pause : PausesMax * pauseFirst;
+        pause = pause < BackoffFactorMax * pauseFirst ? pause : BackoffFactorMax * pauseFirst;
         _builds[KeyOf(build)] = (time.GetTimestamp(), pause);
         return pause;
     }

@@ -16,27 +16,27 @@ internal sealed class CrowdedNode(
     ILogger logger)
 {
     /// <summary>Consecutive checks that must find a shard waiting for memory. A handoff usually frees some before then.</summary>
-    private const int LooksMin = 2;
+    private const int ChecksMin = 2;
 
     public async Task RunAsync(long node, CancellationToken ct)
     {
-        var said = (ReportReplica?)null;
-        for (var looks = 0; ;)
+        var reported = (ReportReplica?)null;
+        for (var checks = 0; ;)
         {
             await Task.Delay(options.ReportInterval, time, ct);
-            (looks, said) = budget.IsWaitedFor ? (looks + 1, said) : (0, null);
-            if ((FindWithoutFiles(node) ?? (looks >= LooksMin ? FindLargest(node) : null)) is { } report)
+            (checks, reported) = budget.IsWaitedFor ? (checks + 1, reported) : (0, null);
+            if ((FindWithoutFiles(node) ?? (checks >= ChecksMin ? FindLargest(node) : null)) is { } report)
             {
-                looks = 0;
+                checks = 0;
                 try
                 {
                     await coordinator.CommitAsync(report, ct);
-                    if (report != said)
+                    if (report != reported)
                     {
                         Log.NodeCrowded(logger, report.Channel, budget.Used, budget.BytesMax);
                     }
 
-                    said = report; // Log once: the request repeats if no other node is available.
+                    reported = report; // Log once: the request repeats if no other node is available.
                 }
                 catch (MiniMilvusException e)
                 {

@@ -14,7 +14,7 @@ namespace MiniMilvus.QueryNode.Channels;
 internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<VChannel, (SafeTime SafeTime, TaskCompletionSource<LogPosition> Turn)> _waiting = [];
+    private readonly Dictionary<VChannel, (SafeTime SafeTime, TaskCompletionSource<LogPosition> Resume)> _waiting = [];
     private int _shards;
     private volatile string? _reader;
 
@@ -71,9 +71,9 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
                 return null;
             }
 
-            var turn = new TaskCompletionSource<LogPosition>(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiting.Add(shard, (safeTime, turn));
-            return turn.Task;
+            var resume = new TaskCompletionSource<LogPosition>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waiting.Add(shard, (safeTime, resume));
+            return resume.Task;
         }
     }
 
@@ -101,10 +101,10 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
                     return;
                 }
 
-                if (message.Channel is { } shard && _waiting.TryGetValue(shard, out var its) && message.CommitTick > its.SafeTime.Value)
+                if (message.Channel is { } shard && _waiting.TryGetValue(shard, out var idle) && message.CommitTick > idle.SafeTime.Value)
                 {
                     _waiting.Remove(shard);
-                    its.Turn.SetResult(_from);
+                    idle.Resume.SetResult(_from);
                 }
             }
 
@@ -124,11 +124,11 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     private void HandOver()
     {
         _reader = null;
-        foreach (var (shard, (_, turn)) in _waiting)
+        foreach (var (shard, (_, resume)) in _waiting)
         {
             _reader = shard.Name;
             _waiting.Remove(shard);
-            turn.SetResult(_from);
+            resume.SetResult(_from);
             return;
         }
     }

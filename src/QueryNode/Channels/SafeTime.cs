@@ -31,7 +31,7 @@ internal sealed class SafeTime
                 if (node.Value.Guarantee <= tick)
                 {
                     _waiters.Remove(node);
-                    node.Value.Turn.TrySetResult();
+                    node.Value.Completion.TrySetResult();
                 }
 
                 node = next;
@@ -51,7 +51,7 @@ internal sealed class SafeTime
             _failure ??= failure;
             foreach (var waiter in _waiters)
             {
-                waiter.Turn.TrySetException(failure);
+                waiter.Completion.TrySetException(failure);
             }
 
             _waiters.Clear();
@@ -79,8 +79,8 @@ internal sealed class SafeTime
         try
         {
             using var cancel = ct.UnsafeRegister(
-                static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), node.Value.Turn);
-            await node.Value.Turn.Task;
+                static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), node.Value.Completion);
+            await node.Value.Completion.Task;
         }
         finally
         {
@@ -94,5 +94,5 @@ internal sealed class SafeTime
         }
     }
 
-    private readonly record struct Waiter(Timestamp Guarantee, TaskCompletionSource Turn);
+    private readonly record struct Waiter(Timestamp Guarantee, TaskCompletionSource Completion);
 }

@@ -238,9 +238,9 @@ internal sealed class ShardRunner(
         idle.Enter();
         try
         {
-            while (await ReadAsync(shard, from, caughtUp, ct) is { } turn)
+            while (await ReadAsync(shard, from, caughtUp, ct) is { } resume)
             {
-                from = await turn.WaitAsync(ct);
+                from = await resume.WaitAsync(ct);
             }
         }
         finally
@@ -276,9 +276,9 @@ internal sealed class ShardRunner(
                     Log.CaughtUp(logger, channel);
                 }
 
-                if (next.Tick.Tick > busyAt.Plus(s_idleDelay) && idle.TryWait(channel, shard.SafeTime, from) is { } turn)
+                if (next.Tick.Tick > busyAt.Plus(s_idleDelay) && idle.TryWait(channel, shard.SafeTime, from) is { } resume)
                 {
-                    return turn;
+                    return resume;
                 }
 
                 continue;

@@ -16,7 +16,7 @@ internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> cre
 {
     private readonly ConcurrentDictionary<VChannel, ShardRunner> _runners = [];
     private readonly Dictionary<VChannel, (WantedShard As, CancellationTokenSource Stop, Task Task)> _running = [];
-    private readonly Dictionary<VChannel, Task> _ending = [];
+    private readonly Dictionary<VChannel, Task> _stopping = [];
 
     public IEnumerable<ShardRunner> All => _runners.Values;
 
@@ -30,28 +30,28 @@ internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> cre
         {
             _running.Remove(channel);
             _runners.TryRemove(channel, out _);
-            _ending[channel] = StopAsync(stop, task);
+            _stopping[channel] = StopAsync(stop, task);
         }
 
         foreach (var (channel, shard) in wanted.Where(w => !_running.ContainsKey(w.Key)))
         {
             var runner = create(channel, shard.Collection);
             var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            _ending.Remove(channel, out var previous);
+            _stopping.Remove(channel, out var previous);
             _runners[channel] = runner;
             _running[channel] = (shard, stop, RunAsync(runner, previous, stop.Token));
         }
 
-        foreach (var (channel, _) in _ending.Where(e => e.Value.IsCompleted).ToList())
+        foreach (var (channel, _) in _stopping.Where(e => e.Value.IsCompleted).ToList())
         {
-            _ending.Remove(channel);
+            _stopping.Remove(channel);
         }
     }
 
     /// <summary>Waits for all runners. The caller must first cancel the token that they were started with.</summary>
     public async Task WhenEndedAsync()
     {
-        await Task.WhenAll([.. _running.Values.Select(r => r.Task), .. _ending.Values]);
+        await Task.WhenAll([.. _running.Values.Select(r => r.Task), .. _stopping.Values]);
         foreach (var (_, stop, _) in _running.Values)
         {
             stop.Dispose();

@@ -13,11 +13,11 @@ internal readonly record struct GrowingSearch(MetricType Metric, HnswOptions? Gr
     public static GrowingSearch Of(FieldSchema field, IndexRecord index, QueryNodeOptions options)
     {
         var format = IndexFormat.Of(field, index);
-        var asked = format?.GrowingGraph?.Invoke(IndexKind.Of(field, index));
-        return new GrowingSearch(index.Metric, asked is null ? null : asked with
+        var requested = format?.GrowingGraph?.Invoke(IndexKind.Of(field, index));
+        return new GrowingSearch(index.Metric, requested is null ? null : requested with
         {
-            M = Math.Min(asked.M, options.GrowingMMax),
-            EfConstruction = Math.Min(asked.EfConstruction, options.GrowingEfConstructionMax),
+            M = Math.Min(requested.M, options.GrowingMMax),
+            EfConstruction = Math.Min(requested.EfConstruction, options.GrowingEfConstructionMax),
         }, format?.GrowsInFullPrecision == true);
     }
 }

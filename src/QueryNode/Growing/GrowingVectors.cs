@@ -46,7 +46,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     private readonly AsyncSignal _freed = new();
     private GrowingIndex? _graph;
     private int _isGraphLocked;
-    private int _isBeingCoded;
+    private int _isQuantizing;
     private int _holds;
     private Func<CancellationToken, ValueTask<GrowingGraph?>>? _findSaved;
     private GrowingGraph? _saved;
@@ -116,7 +116,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// </summary>
     public void EncodeWaiting(CancellationToken ct)
     {
-        if (HasGraph && Interlocked.Exchange(ref _isBeingCoded, 1) == 0)
+        if (HasGraph && Interlocked.Exchange(ref _isQuantizing, 1) == 0)
         {
             try
             {
@@ -124,7 +124,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
             }
             finally
             {
-                Volatile.Write(ref _isBeingCoded, 0);
+                Volatile.Write(ref _isQuantizing, 0);
             }
         }
     }
@@ -172,7 +172,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
 
         using var turn = await turns.EnterAsync(ct);
-        if (await pool.RunAsync(() => TryGoOnFrom(saved), ct) is not { } graph)
+        if (await pool.RunAsync(() => TryResumeFrom(saved), ct) is not { } graph)
         {
             return null;
         }
@@ -219,16 +219,16 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
 
         Interlocked.Increment(ref _holds);
-        var isGiven = false;
+        var isExported = false;
         try
         {
-            var given = await WriteAsync(isLast: true, pool, ct);
-            isGiven = true;
-            return given;
+            var exported = await WriteAsync(isLast: true, pool, ct);
+            isExported = true;
+            return exported;
         }
         finally
         {
-            Interlocked.Add(ref _holds, isGiven ? 0 : -1);
+            Interlocked.Add(ref _holds, isExported ? 0 : -1);
         }
     }
 
@@ -252,7 +252,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     }
 
     /// <summary>Opens a saved graph if its checksum matches the segment's first rows.</summary>
-    private GrowingIndex? TryGoOnFrom(GrowingGraph saved)
+    private GrowingIndex? TryResumeFrom(GrowingGraph saved)
     {
         try
         {

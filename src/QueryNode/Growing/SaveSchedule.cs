@@ -9,14 +9,14 @@ internal sealed class SaveSchedule(int rowsMin)
 {
     private int _saved;
     private long _seen;
-    private int _quietLooks;
+    private int _idleChecks;
 
     /// <summary>Called once a second with the row counts of the graph and the segment.</summary>
     public bool IsDue(int linked, int rows)
     {
-        _quietLooks = (long)linked + rows == _seen ? Math.Min(_quietLooks + 1, 30) : 0;
+        _idleChecks = (long)linked + rows == _seen ? Math.Min(_idleChecks + 1, 30) : 0;
         _seen = (long)linked + rows;
-        return linked - _saved >= Math.Max(rowsMin, (_saved / 2) >> _quietLooks);
+        return linked - _saved >= Math.Max(rowsMin, (_saved / 2) >> _idleChecks);
     }
 
     /// <summary>Records a save, whether or not it succeeded.</summary>

@@ -19,7 +19,7 @@ internal sealed class SavedGraphs(
     IObjectStore objects, IComputePool pool, GraphBuilder builder, MemoryBudget memory, TimeProvider time, QueryNodeOptions options,
     ILogger logger)
 {
-    private readonly ConcurrentDictionary<string, Followed> _followed = [];
+    private readonly ConcurrentDictionary<string, TrackedGraph> _tracked = [];
 
     /// <summary>Saves the segment's graphs periodically until it is released. Call this before adding rows.</summary>
     /// <param name="isReplayed">Whether the segment is being replayed, and so may have a saved graph.</param>
@@ -29,7 +29,7 @@ internal sealed class SavedGraphs(
         {
             var path = ObjectPaths.GrowingGraph(collection, segment.Partition, segment.Id, vectors.Field);
             var schedule = new SaveSchedule(options.GraphSaveRowsMin);
-            _followed[path] = new Followed(segment, vectors, schedule);
+            _tracked[path] = new TrackedGraph(segment, vectors, schedule);
             if (isReplayed)
             {
                 vectors.LookForSaved(async ct =>
@@ -45,9 +45,9 @@ internal sealed class SavedGraphs(
     /// <summary>Drops the references to a released segment at once, so that its graphs can be collected.</summary>
     public void Forget(GrowingSegment segment)
     {
-        foreach (var followed in _followed.Where(f => f.Value.Segment == segment))
+        foreach (var tracked in _tracked.Where(f => f.Value.Segment == segment))
         {
-            _followed.TryRemove(followed);
+            _tracked.TryRemove(tracked);
         }
     }
 
@@ -57,20 +57,20 @@ internal sealed class SavedGraphs(
         {
             await Task.Delay(options.GraphSaveInterval, time, ct);
             // Copy first, because sorting a dictionary fails if it grows concurrently.
-            foreach (var (path, followed) in _followed.ToArray().OrderBy(f => f.Key, StringComparer.Ordinal))
+            foreach (var (path, tracked) in _tracked.ToArray().OrderBy(f => f.Key, StringComparer.Ordinal))
             {
-                if (!followed.Segment.IsReleased && followed.Schedule.IsDue(followed.Vectors.LinkedRows, followed.Segment.Rows)
+                if (!tracked.Segment.IsReleased && tracked.Schedule.IsDue(tracked.Vectors.LinkedRows, tracked.Segment.Rows)
                     && memory.Pressure == 0)
                 {
-                    await SaveAsync(path, followed, ct);
+                    await SaveAsync(path, tracked, ct);
                 }
             }
         }
     }
 
-    private async Task SaveAsync(string path, Followed followed, CancellationToken ct)
+    private async Task SaveAsync(string path, TrackedGraph tracked, CancellationToken ct)
     {
-        var (segment, vectors, schedule) = followed;
+        var (segment, vectors, schedule) = tracked;
         if (!segment.TryAcquire())
         {
             return;
@@ -120,5 +120,5 @@ internal sealed class SavedGraphs(
         }
     }
 
-    private sealed record Followed(GrowingSegment Segment, GrowingVectors Vectors, SaveSchedule Schedule);
+    private sealed record TrackedGraph(GrowingSegment Segment, GrowingVectors Vectors, SaveSchedule Schedule);
 }

@@ -22,7 +22,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     private const int ShortagesMax = 3;
 
     /// <summary>A prewarm request stays in the catalog. A node that loads the shard later than this does not repeat it.</summary>
-    private static readonly TimeSpan s_prewarmLife = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_prewarmTtl = TimeSpan.FromMinutes(5);
 
     private readonly PrewarmRecord? _prewarmAtLoad = catalog.Current.FindCollection(collection)?.Prewarm;
     private volatile PrewarmProgress _prewarm = new(default, 100, null);
@@ -90,7 +90,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         var now = Eviction.Now;
         if (record.Prewarm is { } prewarm && prewarm.At != _prewarm.At)
         {
-            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < s_prewarmLife
+            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < s_prewarmTtl
                 || parts.Store.IsLocal;
             _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} was reloaded later; prewarm it again");
             shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));

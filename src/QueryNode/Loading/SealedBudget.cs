@@ -52,12 +52,12 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
             var settled = _settled.Next;
             lock (_reserving)
             {
-                if (HeapShort() > 0 || DiskShort() > 0)
+                if (HeapDeficit() > 0 || DiskDeficit() > 0)
                 {
-                    eviction.FindVictims(_residents, residency, HeapShort(), DiskShort(), isPrewarm).ForEach(v => v.Shard!.Evict(v));
+                    eviction.FindVictims(_residents, residency, HeapDeficit(), DiskDeficit(), isPrewarm).ForEach(v => v.Shard!.Evict(v));
                 }
 
-                if (HeapShort() <= 0 && DiskShort() <= 0)
+                if (HeapDeficit() <= 0 && DiskDeficit() <= 0)
                 {
                     residency.Heap.Add(heap);
                     residency.Disk.Add(disk);
@@ -76,8 +76,8 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
             await settled.WaitAsync(ct); // A local load in progress may need less than it reserved.
         }
 
-        long HeapShort() => heap == 0 ? 0 : Heap.Used + (residency.Stored.WasEvicted ? 0 : Evicted.Used) + heap - BytesMax;
-        long DiskShort() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
+        long HeapDeficit() => heap == 0 ? 0 : Heap.Used + (residency.Stored.WasEvicted ? 0 : Evicted.Used) + heap - BytesMax;
+        long DiskDeficit() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
     }
 
     /// <summary>Adjusts a reservation to what was loaded. A bucket's segment keeps its estimate, which covers later deletes.</summary>

@@ -34,7 +34,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
 
     public long MappedBytesMax => Cache?.MappedBytesMax ?? (objects.MapsViews ? long.MaxValue : 0);
 
-    private int DeleteFilesAtOnce => IsLocal ? 1 : 8;
+    private int DeleteReadConcurrency => IsLocal ? 1 : 8;
 
     public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
 
@@ -149,9 +149,9 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     public async Task ApplyDeletesAsync(
         Task<SealedSegment>[] loading, IEnumerable<DeleteFileRecord> files, ReadOnlyMemory<LoggedDelete> buffered, CancellationToken ct)
     {
-        foreach (var some in files.Chunk(DeleteFilesAtOnce))
+        foreach (var chunk in files.Chunk(DeleteReadConcurrency))
         {
-            var batches = await Task.WhenAll(some.Select(file => ReadDeletesAsync(file, ct)));
+            var batches = await Task.WhenAll(chunk.Select(file => ReadDeletesAsync(file, ct)));
             await RunAsync(await Task.WhenAll(loading), segment => Array.ForEach(batches, batch => segment.Delete(batch, ct)));
         }
 

@@ -15,14 +15,14 @@ internal sealed class KeyFilter(int keys)
     public void Add(PrimaryKey key)
     {
         var hash = HashOf(key);
-        _words[PlaceOf(hash)] |= BitsOf(hash);
+        _words[WordIndexOf(hash)] |= BitsOf(hash);
     }
 
     public bool MayHave(PrimaryKey key)
     {
         var hash = HashOf(key);
         var bits = BitsOf(hash);
-        return (_words[PlaceOf(hash)] & bits) == bits;
+        return (_words[WordIndexOf(hash)] & bits) == bits;
     }
 
     // Remix the hash, because sharding leaves the stable hashes of a shard's keys correlated.
@@ -36,5 +36,5 @@ internal sealed class KeyFilter(int keys)
 
     private static ulong BitAt(ulong hash) => 1UL << (int)(hash & 63);
 
-    private int PlaceOf(ulong hash) => (int)(((hash >> 32) * (ulong)_words.Length) >> 32);
+    private int WordIndexOf(ulong hash) => (int)(((hash >> 32) * (ulong)_words.Length) >> 32);
 }

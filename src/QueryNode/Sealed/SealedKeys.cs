@@ -94,29 +94,29 @@ internal sealed class SealedKeys
         }
 
         Interlocked.Increment(ref _searches);
-        var first = FirstAtOrAbove(key, 0, orBehind: false);
-        return first == _order.Length || Compare(first, key) != 0 ? (first, first) : (first, FirstAtOrAbove(key, first, orBehind: true));
+        var first = FirstAtOrAbove(key, 0, skipEqual: false);
+        return first == _order.Length || Compare(first, key) != 0 ? (first, first) : (first, FirstAtOrAbove(key, first, skipEqual: true));
     }
 
     private bool MayHave(PrimaryKey key) =>
         _order.Length > 0 && Compare(0, key) <= 0 && Compare(_order.Length - 1, key) >= 0 && _filter?.MayHave(key) != false;
 
-    private int FirstAtOrAbove(PrimaryKey key, int low, bool orBehind)
+    private int FirstAtOrAbove(PrimaryKey key, int low, bool skipEqual)
     {
         for (var high = _order.Length; low < high;)
         {
             var middle = (low + high) >>> 1;
             var compared = Compare(middle, key);
-            (low, high) = compared < 0 || (orBehind && compared == 0) ? (middle + 1, high) : (low, middle);
+            (low, high) = compared < 0 || (skipEqual && compared == 0) ? (middle + 1, high) : (low, middle);
         }
 
         return low;
     }
 
-    private int Compare(int place, PrimaryKey key) =>
+    private int Compare(int position, PrimaryKey key) =>
         _numbers.Length > 0
-            ? _numbers[place].CompareTo(key.Number)
-            : Utf8Order.Compare(((StringColumn)_column).Values.Span[_order[place]], key.Text ?? "");
+            ? _numbers[position].CompareTo(key.Number)
+            : Utf8Order.Compare(((StringColumn)_column).Values.Span[_order[position]], key.Text ?? "");
 
     // Needed because Array.Sort is not stable.
     private void SortTies(IComparer<int> byAge)

@@ -91,7 +91,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             verified.ForEach(s => parts.Damage.Suspects.TryRemove(s.Id, out _));
         }
 
-        ReleaseGone(view, record, lineage);
+        ReleaseObsolete(view, record, lineage);
         return new TargetDamage([.. damaged], _damagedDeletes);
     }
 
@@ -135,7 +135,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
         shard.IndexValues(ValueIndexes.Of(record));
         var lineage = LineageOf(view);
-        ReleaseGone(view, record, lineage);
+        ReleaseObsolete(view, record, lineage);
         // A record may now name a repaired file. Until then, its deletes exist only in the log.
         _damagedDeletes = await parts.Damage.FindAsync(view.DeleteFilesOf(channel).Values.Where(IsDamaged), ct);
         await parts.Damage.ReportAsync(_damagedDeletes, ct);
@@ -189,7 +189,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         var ancestors = lineage.AncestorsOf(output);
-        var shown = shard.Snapshot.Sealed.Where(s => ancestors.Contains(s.Id)).ToList();
+        var resident = shard.Snapshot.Sealed.Where(s => ancestors.Contains(s.Id)).ToList();
         var cold = shard.Snapshot.Cold.Where(s => ancestors.Contains(s.Id) && s.EmptyFrom == Timestamp.Max).ToList();
         if (cold.Exists(s => s.Files.Deletes.Any()))
         {
@@ -198,7 +198,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
         var coldIndexes = cold.SelectMany(s => s.Record.Indexes).Where(i => i.ColdBytes > 0);
         return !record.Indexes.Any(i => output.Indexes.All(has => has.IndexId != i.Id)
-            && (shown.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(has => has.IndexId == i.Id)));
+            && (resident.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(has => has.IndexId == i.Id)));
     }
 
     /// <returns>Whether the segment has all its indexes.</returns>
@@ -356,7 +356,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// Releases dropped segments. A compacted segment stays until its output replaces it. If the view no longer identifies that output,
     /// this throws and the shard is reloaded.
     /// </summary>
-    private void ReleaseGone(CatalogSnapshot view, CollectionRecord record, Lineage lineage)
+    private void ReleaseObsolete(CatalogSnapshot view, CollectionRecord record, Lineage lineage)
     {
         var known = view.SegmentsOf(collection);
         foreach (var dropped in known.Values.Where(

@@ -122,13 +122,15 @@ internal sealed class ByteVectorSearch
     /// <returns>NaN if the row is not a hit: an empty list, or a sparse vector without a common term.</returns>
     private float Score(int query, ReadOnlySpan<byte> vector)
     {
-        var asked = _request.ByteQueries[query].Span;
+        var queryBytes = _request.ByteQueries[query].Span;
         return _request.Metric switch
         {
             _ when _lists is not null => _lists[query].MaxSim(MemoryMarshal.Cast<byte, float>(vector)),
-            MetricType.Hamming => BinaryVector.Hamming(asked, vector),
-            MetricType.Jaccard => BinaryVector.Jaccard(asked, vector),
-            _ => (_bm25?.Score(asked, vector) ?? SparseVector.InnerProduct(asked, vector)) is > 0 and var score ? score : float.NaN,
+            MetricType.Hamming => BinaryVector.Hamming(queryBytes, vector),
+            MetricType.Jaccard => BinaryVector.Jaccard(queryBytes, vector),
+            _ => (_bm25?.Score(queryBytes, vector) ?? SparseVector.InnerProduct(queryBytes, vector)) is > 0 and var score
+                ? score
+                : float.NaN,
         };
     }
 

@@ -57,7 +57,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     {
         if (pageBytes > 0)
         {
-            Cut(rows, pageBytes, _ => _fixedBytes);
+            Truncate(rows, pageBytes, _ => _fixedBytes);
         }
 
         CheckRows(rows.Count);
@@ -66,12 +66,12 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         await node.Messages.EnterAsync(Check(rows.Count, bytes), ct);
         return rows.Count <= FewRows && bytes <= MessageRoom.SmallBytes ? Gather() : await view.RunAsync(node.Pool, false, Gather, ct);
 
-        long Measure() => Cut(rows, pageBytes > 0 ? pageBytes : long.MaxValue, row => BytesOf(row, runOf));
+        long Measure() => Truncate(rows, pageBytes > 0 ? pageBytes : long.MaxValue, row => BytesOf(row, runOf));
         ImmutableArray<Column> Gather() => [.. fields.Select(field => ColumnOf(field, rows, runOf))];
     }
 
     /// <returns>The size of the rows that remain.</returns>
-    private static long Cut(List<FoundRow> rows, long bytesMax, Func<FoundRow, long> bytesOf)
+    private static long Truncate(List<FoundRow> rows, long bytesMax, Func<FoundRow, long> bytesOf)
     {
         var (bytes, kept) = (0L, 0);
         while (kept < rows.Count && (bytes < bytesMax || rows[kept].Key == rows[kept - 1].Key))

@@ -32,9 +32,9 @@ internal sealed class SearchJobs(
         return result with { Columns = await _output.ReadAsync(rows, 0, ct) };
     }
 
-    private async Task<HitCollector> CollectAsync(SearchRequest asked, CancellationToken ct)
+    private async Task<HitCollector> CollectAsync(SearchRequest search, CancellationToken ct)
     {
-        var hits = NewCollector(asked);
+        var hits = NewCollector(search);
         await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, null, token), ct);
         return hits;
     }
@@ -61,8 +61,8 @@ internal sealed class SearchJobs(
         }
     }
 
-    private HitCollector NewCollector(SearchRequest asked) =>
-        new(asked, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK)));
+    private HitCollector NewCollector(SearchRequest search) =>
+        new(search, hits => _output.CheckRows(Math.Min(hits, (long)request.QueryCount * request.TopK)));
 
     private Task SearchAsync(ReadView part, HitCollector hits, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
         TimeSlicedWork.RunAsync(part, keys is null && part.IsShort, () =>

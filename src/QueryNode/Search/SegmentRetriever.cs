@@ -143,7 +143,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             var key = segment.KeyOf(row);
             keys += key == last ? 0 : 1;
             last = key;
-            if (keys > _end || (until is { } behind && key.CompareTo(behind) > 0))
+            if (keys > _end || (until is { } upperBound && key.CompareTo(upperBound) > 0))
             {
                 return;
             }

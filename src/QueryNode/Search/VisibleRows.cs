@@ -56,8 +56,8 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
 
         if (filter is not null)
         {
-            var few = among is null ? filter.FindFew(segment.Postings.FindValues, rows) : allowed;
-            var passing = Filter(segment, rows, filter, few, at.Value ^ ((ulong)segment.Id.Value << 32), ct);
+            var candidates = among is null ? filter.FindFew(segment.Postings.FindValues, rows) : allowed;
+            var passing = Filter(segment, rows, filter, candidates, at.Value ^ ((ulong)segment.Id.Value << 32), ct);
             allowed = allowed is null ? passing : passing.And(allowed);
         }
 
@@ -69,19 +69,19 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
         ? this with { Allowed = Allowed is null ? present : Allowed.Clone().And(present) }
         : this;
 
-    private static BitSet Filter(Segment segment, int rows, ColumnPredicate filter, BitSet? few, ulong seed, CancellationToken ct)
+    private static BitSet Filter(Segment segment, int rows, ColumnPredicate filter, BitSet? candidates, ulong seed, CancellationToken ct)
     {
-        if (few is not null)
+        if (candidates is not null)
         {
-            var picked = new PickedRows(filter, few, seed, segment.FindWords);
-            for (var row = few.NextSet(0); row >= 0;)
+            var picked = new PickedRows(filter, candidates, seed, segment.FindWords);
+            for (var row = candidates.NextSet(0); row >= 0;)
             {
                 var run = segment.RunOf(row);
                 picked.Test(run.Columns, run.FirstRow, run.Rows, ct);
-                row = few.NextSet(run.FirstRow + run.Rows);
+                row = candidates.NextSet(run.FirstRow + run.Rows);
             }
 
-            return few;
+            return candidates;
         }
 
         var bitmap = new PredicateBitmap(filter, rows, seed, segment.FindWords);
