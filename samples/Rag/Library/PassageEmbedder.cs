@@ -30,7 +30,8 @@ internal sealed class PassageEmbedder(Embedder embedder)
             : Below(vectors[HeadingOf(passage)].Span, vectors[passage.TextOf(unit)].Span);
     }
 
-    public static ILookup<string, StoredPassage> ByText(IEnumerable<StoredPassage> stored) => stored.ToLookup(p => KeyOf(p.Passage));
+    public static ILookup<string, StoredPassage> ByText(IEnumerable<StoredPassage> stored) =>
+        stored.DistinctBy(p => (p.Passage.Heading, KeyOf(p.Passage))).ToLookup(p => KeyOf(p.Passage));
 
     /// <summary>
     /// Embeds only passages whose text is new. The others keep their vectors, even if the file name or a heading above them has changed.

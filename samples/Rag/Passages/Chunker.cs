@@ -18,8 +18,8 @@ internal static partial class Chunker
     public static ImmutableArray<Passage> Cut(
         string path, DocumentView document, int unitsMax = UnitsMax, IEnumerable<Passage>? previous = null)
     {
-        var byFirstUnit = (previous ?? []).Where(p => p.Units.Length > 0)
-            .ToLookup(p => p.Text.Substring(p.Units[0].Start, p.Units[0].Length));
+        var old = (previous ?? []).Where(p => p.Units.Length > 0).ToDictionary(p => p.Ordinal);
+        var byFirstUnit = old.Values.ToLookup(p => p.Text.Substring(p.Units[0].Start, p.Units[0].Length));
         var (keptOrdinal, keptEnd) = (-1, 0);
         var passages = ImmutableArray.CreateBuilder<Passage>();
         var trail = new string?[7];
@@ -77,12 +77,11 @@ internal static partial class Chunker
         // Cuts before and after an unchanged passage. Where text repeats, the one that came next in the previous version wins.
         void Resynchronize(Unit unit)
         {
-            var kept = byFirstUnit[document.Text.Substring(unit.Start, unit.Length)]
-                .Where(p => unit.Start - p.Units[0].Start is var at && at >= start
-                    && document.Text.AsSpan(at).StartsWith(p.Text, StringComparison.Ordinal))
-                .MaxBy(p => (p.Ordinal == keptOrdinal + 1, p.Text.Length));
+            var kept = old.TryGetValue(keptOrdinal + 1, out var next) && IsAt(unit, next)
+                ? next
+                : byFirstUnit[document.Text.Substring(unit.Start, unit.Length)].Where(p => IsAt(unit, p)).MaxBy(p => p.Text.Length);
             // A passage that ended the document has no trailing space. It stays open, so that appended lines fill it.
-            if (units.Count > 0 && (kept is not null || (start < keptEnd && keptEnd == unit.Start)))
+            if (units.Count > 0 && (kept is not null || keptEnd == unit.Start))
             {
                 Close(unit.Start);
             }
@@ -91,6 +90,9 @@ internal static partial class Chunker
                 (keptOrdinal, keptEnd) = (kept.Ordinal, unit.Start - kept.Units[0].Start + kept.Text.Length);
             }
         }
+
+        bool IsAt(Unit first, Passage passage) => first.Start - passage.Units[0].Start is var at && at >= start
+            && document.Text.AsSpan(at).StartsWith(passage.Text, StringComparison.Ordinal);
 
         // "Can I bring my dog?" stays with its answer.
         void CloseBefore(Unit unit)

@@ -20,7 +20,7 @@ internal sealed partial class PassageStore
         foreach (var group in files.Chunk(FilesPerCommit))
         {
             var heads = await HeadsAsync(source, group.Select(f => f.Path), ct);
-            await DeleteAsync(heads.Where(h => h.Kind == PassageSchema.MarkerKind).SelectMany(RowsOf), ct); // left by a failed attempt
+            await DeleteAsync(heads.Where(h => h.Kind == PassageSchema.MarkerKind).SelectMany(RowsOf)); // left by a failed attempt
             var current = heads.FindAll(h => h.Kind == PassageSchema.DocumentKind);
             var outdated = current.FindAll(h => !group.Any(f => IsHeadOf(h, f)));
             var rows = group.Where(f => !current.Exists(h => IsHeadOf(h, f))).SelectMany(f => f.Passages.Select(p => new Row(
@@ -30,7 +30,9 @@ internal sealed partial class PassageStore
             var batches = rows.Where(r => r.Content.Passage.Ordinal > 0).Chunk(WriteRowsMax).DefaultIfEmpty([]).ToList();
             foreach (var batch in batches[..^1])
             {
-                await UpsertAsync([.. batch, .. newHeads.Select(MarkerFor)], ct);
+                // Writes are not canceled in flight: an abandoned one could overtake the next attempt.
+                ct.ThrowIfCancellationRequested();
+                await UpsertAsync([.. batch, .. newHeads.Select(MarkerFor)], CancellationToken.None);
             }
             if (batches is [[var first, ..], _, ..]
                 && await collection.CountAsync(In(PassageSchema.Id, [first.Id]), ConsistencyLevel.Strong, ct) == 0)
@@ -39,9 +41,9 @@ internal sealed partial class PassageStore
             }
             if (newHeads.Count + outdated.Count > 0)
             {
-                await UpsertAsync([.. batches[^1], .. newHeads, .. outdated.Select(MarkerFor)], ct); // the commit
+                await UpsertAsync([.. batches[^1], .. newHeads, .. outdated.Select(MarkerFor)], CancellationToken.None); // the commit
             }
-            await DeleteAsync(outdated.SelectMany(RowsOf), ct);
+            await DeleteAsync(outdated.SelectMany(RowsOf));
         }
 
         static bool IsHeadOf(Row head, FileVersion file) => head.Path == file.Path && head.Hash == file.Hash && file.Passages.Count > 0;
@@ -68,7 +70,7 @@ internal sealed partial class PassageStore
                 Total: page.Column<long>(PassageSchema.FilePassages).Data[i]))).ToListAsync(ct);
         var kept = rows.Where(r => r.Source != PassageSchema.MarkersSource).GroupBy(r => VersionOf(r.Id))
             .Where(v => v.Count() == v.First().Total).DistinctBy(v => (v.First().Source, v.First().Path)).Select(v => v.Key).ToHashSet();
-        await DeleteAsync(rows.Select(r => r.Id).Where(id => !kept.Contains(VersionOf(id))).Reverse(), ct);
+        await DeleteAsync(rows.Select(r => r.Id).Where(id => !kept.Contains(VersionOf(id))).Reverse());
     }
 
     private static string VersionOf(string id) => id.Split('#')[0];
@@ -87,11 +89,11 @@ internal sealed partial class PassageStore
     }
 
     /// <param name="ids">A marker must come after the rows that it hides.</param>
-    private async Task DeleteAsync(IEnumerable<string> ids, CancellationToken ct)
+    private async Task DeleteAsync(IEnumerable<string> ids)
     {
         foreach (var part in ids.Chunk(PassagesAtOnce))
         {
-            await collection.DeleteAsync(In(PassageSchema.Id, part), cancellationToken: ct);
+            await collection.DeleteAsync(In(PassageSchema.Id, part), cancellationToken: CancellationToken.None);
         }
     }
 }
