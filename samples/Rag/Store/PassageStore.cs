@@ -160,14 +160,6 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         return UpsertAsync([new Row(key, PassageSchema.SourcesSource, id, "", PassageSchema.SourceKind, 0, embedded)], ct);
     }
 
-    /// <summary>Removes a file, or all versions of it but one.</summary>
-    public Task RemoveFileAsync(string source, string path, string? keepHash, CancellationToken ct)
-    {
-        var filter = $"{IsDocument} and {PassageSchema.Source} == {Filter.Quote(source)} and {PassageSchema.Path} == {Filter.Quote(path)}";
-        return collection.DeleteAsync(
-            keepHash is null ? filter : $"{filter} and {PassageSchema.FileHash} != \"{keepHash}\"", cancellationToken: ct);
-    }
-
     /// <summary>
     /// Removes a source and its passages. The description is deleted first, so a crash leaves unused rows rather than an empty source.
     /// </summary>
