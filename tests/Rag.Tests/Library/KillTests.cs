@@ -22,7 +22,7 @@ namespace MiniMilvus.Rag.Tests.Library;
 public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
 {
     internal static readonly bool IsLong = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1";
-    private static readonly (int Edits, int EditsPerKill) Plan = IsLong ? (1_000, 50) : (6, 3);
+    private static readonly (int Files, int Edits, int EditsPerKill) Plan = IsLong ? (10, 100, 5) : (2, 4, 2); // edits of each file
     private static readonly float[] Query = [1, .. new float[15]];
 
     private readonly TemporaryFolder _folder = new();
@@ -50,7 +50,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task Readers_see_one_whole_version_across_edits_and_kills()
     {
         Save(0);
-        await StartSampleAsync();
+        _sample = await StartSampleAsync();
         var port = new Uri($"http://{_server.GrpcAddress}").Port;
         using var client = new MilvusClient("127.0.0.1", port);
         var collection = client.GetCollection("killed");
@@ -58,9 +58,9 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         var source = (await store.SourcesAsync(default)).Select(SourceDescription.Decode).Single(s => s.Folder is not null).Id;
         Task<int>[] readers =
         [
-            ReadAsync(1_000, () => store.PassagesAsync(source, "a.md", default)),
-            ReadAsync(1_000, () => store.FuseAsync(Query, "kiwi", [source], (10, 1_000), 1_000, default)),
-            ReadAsync(2, () => store.SearchAsync(Query, [source], 2, default)),
+            ReadAsync(wholeFiles: 1, () => store.PassagesAsync(source, "0.md", default)),
+            ReadAsync(Plan.Files, () => store.FuseAsync(Query, "kiwi", [source], (10, 1_000), 1_000, default)),
+            ReadAsync(wholeFiles: 0, () => store.SearchAsync(Query, [source], 20, default)),
         ];
         var interrupted = 0;
         for (var edit = 1; edit <= Plan.Edits; edit++)
@@ -70,14 +70,14 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
             {
                 // Alternately while the new version is staged, and around its commit.
                 var kill = edit / Plan.EditsPerKill;
-                var marker = $"kind == \"marker\" and file_passages == {SizeOf(kill % 4 < 2 ? edit : edit - 1)}";
+                var marker = $"kind == \"marker\" and path == \"0.md\" and file_passages == {SizeOf(0, kill % 4 < 2 ? edit : edit - 1)}";
                 await UntilAsync(async () => _seen == edit || await collection.CountAsync(marker, ConsistencyLevel.Strong) > 0);
                 if (kill % 2 == 0)
                 {
                     _sample!.Process.Kill();
                     await _sample.DisposeAsync();
-                    interrupted += await store.CountPassagesAsync(default) == SizeOf(edit) ? 0 : 1;
-                    await StartSampleAsync();
+                    interrupted += await collection.CountAsync("kind == \"marker\"", ConsistencyLevel.Strong) > 0 ? 1 : 0;
+                    _sample = await StartSampleAsync();
                 }
                 else
                 {
@@ -92,7 +92,8 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
             await UntilAsync(() => Task.FromResult(_seen == edit));
         }
         output.WriteLine($"{(await Task.WhenAll(readers)).Sum()} reads; {interrupted} kills of the sample left an unfinished update");
-        await UntilAsync(async () => await store.CountPassagesAsync(default) == SizeOf(Plan.Edits));
+        var total = Enumerable.Range(0, Plan.Files).Sum(file => SizeOf(file, Plan.Edits));
+        await UntilAsync(async () => await store.CountPassagesAsync(default) == total);
 
         Task UntilAsync(Func<Task<bool>> condition) => BackgroundProcess.WaitAsync(
             [_sample!],
@@ -101,12 +102,12 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
                 await Task.WhenAll(readers.Where(r => r.IsCompleted));
                 return (await condition() ? 0 : 1, $"version {_seen} is visible");
             },
-            limitSeconds: 120, intervalMilliseconds: 5);
+            limitSeconds: 120, intervalMilliseconds: 15);
     }
 
     private static bool IsKilled(int edit) => edit % Plan.EditsPerKill == Plan.EditsPerKill - 1;
 
-    private static int SizeOf(int edit) => IsKilled(edit) ? 520 : 2 + (edit * 7 % 11);
+    private static int SizeOf(int file, int edit) => file == 0 && IsKilled(edit) ? 300 : 2 + ((file + (edit * 3)) % 7);
 
     private static WebApplication Model()
     {
@@ -129,39 +130,49 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     private void Save(int edit)
     {
         Directory.CreateDirectory(PathOf("docs"));
-        File.WriteAllLines(
-            PathOf("draft"), Enumerable.Range(0, SizeOf(edit)).Select(i => $"# Part {i}\n\nThe kiwi is of version {edit}\n"));
-        File.Move(PathOf("draft"), PathOf("docs/a.md"), overwrite: true);
+        for (var file = 0; file < Plan.Files; file++)
+        {
+            var parts = Enumerable.Range(0, SizeOf(file, edit)).Select(i => $"# Part {i}\n\nThe kiwi is of version {edit}\n");
+            File.WriteAllLines(PathOf("draft"), parts);
+            File.Move(PathOf("draft"), PathOf($"docs/{file}.md"), overwrite: true);
+        }
     }
 
-    private async Task StartSampleAsync()
+    private async Task<BackgroundProcess> StartSampleAsync()
     {
         string[] arguments =
         [
             typeof(PassageStore).Assembly.Location, "--no-page", "--address", _server.GrpcAddress, "--collection", "killed",
             "--data", PathOf("data"), "--documents", PathOf("docs"), "--embeddings-url", _model.Urls.Single() + "/v1/",
         ];
-        _sample = new BackgroundProcess(
+        var sample = new BackgroundProcess(
             "the sample",
             new ProcessStartInfo("dotnet", arguments) { RedirectStandardInput = true, Environment = { ["RAG_API_KEY"] = "" } });
-        await _sample.WaitUntilReadyAsync(line => line.Contains("Ask a question", StringComparison.Ordinal), TimeSpan.FromMinutes(2));
+        await sample.WaitUntilReadyAsync(line => line.Contains("Ask a question", StringComparison.Ordinal), TimeSpan.FromMinutes(2));
+        return sample;
     }
 
     /// <returns>The number of reads until the last version appeared.</returns>
-    private async Task<int> ReadAsync(int limit, Func<Task<IReadOnlyList<StoredPassage>>> read)
+    private async Task<int> ReadAsync(int wholeFiles, Func<Task<IReadOnlyList<StoredPassage>>> read)
     {
         var reads = 0;
-        for (; _seen < Plan.Edits; await Task.Delay(IsLong ? 10 : 50))
+        for (; _seen < Plan.Edits; await Task.Delay(100))
         {
             var (outages, oldest) = (Volatile.Read(ref _outages), _seen);
             try
             {
-                var passages = await read();
-                var edit = int.Parse(
-                    Assert.Single(passages.Select(p => p.Passage.Text.Trim().Split(' ')[^1]).Distinct()), CultureInfo.InvariantCulture);
-                Assert.Equal(Math.Min(limit, SizeOf(edit)), passages.Count);
-                Assert.InRange(edit, oldest, Plan.Edits);
-                Interlocked.CompareExchange(ref _seen, edit, edit - 1);
+                var files = (await read()).ToLookup(
+                    p => p.Path, p => int.Parse(p.Passage.Text.Split(' ')[^1], CultureInfo.InvariantCulture));
+                Assert.NotEmpty(files);
+                Assert.All(files, edits => Assert.InRange(Assert.Single(edits.Distinct()), oldest, Plan.Edits));
+                for (var file = 0; file < wholeFiles; file++)
+                {
+                    Assert.Equal(SizeOf(file, files[$"{file}.md"].FirstOrDefault()), files[$"{file}.md"].Count());
+                }
+                if (wholeFiles == Plan.Files)
+                {
+                    _seen = files.Min(edits => edits.First());
+                }
                 reads++;
             }
             catch (Exception e) when (e is RpcException or MilvusException && (outages % 2 == 1 || outages != Volatile.Read(ref _outages)))
