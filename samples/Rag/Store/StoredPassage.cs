@@ -9,20 +9,14 @@ namespace MiniMilvus.Rag.Store;
 /// <param name="Score">The inner product of the question's vector and the passage's.</param>
 internal sealed record StoredPassage(
     string Id, string Source, string Path, Passage Passage, ImmutableArray<float[]> UnitVectors, float Score,
-    ReadOnlyMemory<float> Vector = default)
-{
-    public bool IsNote => Source.Length == 0;
-}
+    ReadOnlyMemory<float> Vector = default);
 
 /// <summary>A passage to be written.</summary>
 internal sealed record EmbeddedPassage(
     Passage Passage, ReadOnlyMemory<float> Vector, IReadOnlyList<ReadOnlyMemory<float>> UnitVectors, bool IsReused = false);
 
-/// <summary>A version of a file to be written.</summary>
-internal sealed record FileVersion(string Path, string Hash, IReadOnlyList<EmbeddedPassage> Passages)
-{
-    public static FileVersion Removed(string path) => new(path, "", []);
-}
+/// <summary>A version of a file to be written. Without passages, the file is removed.</summary>
+internal sealed record FileVersion(string Path, string Hash, IReadOnlyList<EmbeddedPassage> Passages);
 
 /// <summary>A version of a file in the store.</summary>
 internal readonly record struct StoredFile(string Path, string Hash, int Passages);
