@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Library;
-using MiniMilvus.Rag.Server;
 
 namespace MiniMilvus.RagPage.Tests;
 
@@ -9,7 +9,7 @@ namespace MiniMilvus.RagPage.Tests;
 internal sealed class FakeLibrary : ILibrary
 {
     private const int WordLengthMin = 5;
-    private readonly ChangeSignal _changed = new();
+    private readonly AsyncSignal _changed = new();
     private readonly ConcurrentDictionary<(string Source, string Path), string> _texts = [];
     private ImmutableArray<Source> _sources = [];
 
@@ -51,7 +51,7 @@ internal sealed class FakeLibrary : ILibrary
         var passages = Add(id, id, null, text is null ? [] : [(path, text)]).Files.Sum(f => f.Passages);
         var ms = TimeSpan.FromMilliseconds(1);
         Updates = Updates.Add(new FileUpdate(Updates.Length + 1, id, path, passages, Math.Min(1, passages), 2 * ms, 40 * ms, 5 * ms, ms));
-        _changed.Raise();
+        _changed.Pulse();
     }
 
     public Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
@@ -147,6 +147,6 @@ internal sealed class FakeLibrary : ILibrary
     private void Set(ImmutableArray<Source> sources)
     {
         _sources = sources;
-        _changed.Raise();
+        _changed.Pulse();
     }
 }

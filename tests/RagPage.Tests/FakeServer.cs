@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Server;
 
 namespace MiniMilvus.RagPage.Tests;
@@ -6,7 +7,7 @@ namespace MiniMilvus.RagPage.Tests;
 internal sealed class FakeServer : IDatabaseServer
 {
     private const int FirstProcess = 4711;
-    private readonly ChangeSignal _changed = new();
+    private readonly AsyncSignal _changed = new();
     private ServerState _state = new("127.0.0.1:19530", "", FirstProcess, IsUp: true, null, null);
 
     public ServerState State
@@ -15,7 +16,7 @@ internal sealed class FakeServer : IDatabaseServer
         set
         {
             Volatile.Write(ref _state, value);
-            _changed.Raise();
+            _changed.Pulse();
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using MiniMilvus.Core.Concurrency;
 
 namespace MiniMilvus.Rag.Server;
 
@@ -12,7 +13,7 @@ internal sealed class FoundServer : IDatabaseServer, IAsyncDisposable
     private readonly string _host;
     private readonly int _port;
     private readonly CancellationTokenSource _stop = new();
-    private readonly ChangeSignal _changed = new();
+    private readonly AsyncSignal _changed = new();
     private readonly Task _watching;
     private ServerState _state;
 
@@ -66,7 +67,7 @@ internal sealed class FoundServer : IDatabaseServer, IAsyncDisposable
                 if (isUp != State.IsUp)
                 {
                     Volatile.Write(ref _state, State with { IsUp = isUp });
-                    _changed.Raise();
+                    _changed.Pulse();
                 }
             }
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using MiniMilvus.Core.Concurrency;
 
 namespace MiniMilvus.Rag.Server;
 
@@ -11,7 +12,7 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
 
     private readonly string _folder;
     private readonly CancellationTokenSource _stop = new();
-    private readonly ChangeSignal _changed = new();
+    private readonly AsyncSignal _changed = new();
     private readonly Task _keeping;
     private ServerProcess _process;
     private ServerState _state;
@@ -114,6 +115,6 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
     private void Set(ServerState state)
     {
         Volatile.Write(ref _state, state);
-        _changed.Raise();
+        _changed.Pulse();
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Library;
-using MiniMilvus.Rag.Server;
 
 namespace MiniMilvus.Rag.Web;
 
@@ -19,7 +18,7 @@ internal sealed class IndexingJobs : IAsyncDisposable
 {
     private const string Reading = "Reading";
     private readonly Lock _lock = new();
-    private readonly ChangeSignal _changed = new();
+    private readonly AsyncSignal _changed = new();
     private readonly AsyncGate _turn = new();
     private readonly Dictionary<int, (CancellationTokenSource Stop, Task Work)> _running = [];
     private ImmutableSortedDictionary<int, IndexingJob> _jobs = ImmutableSortedDictionary<int, IndexingJob>.Empty;
@@ -216,13 +215,13 @@ internal sealed class IndexingJobs : IAsyncDisposable
     private void Set(IndexingJob job)
     {
         _jobs = _jobs.SetItem(job.Id, job);
-        _changed.Raise();
+        _changed.Pulse();
     }
 
     private void Remove(int id)
     {
         _jobs = _jobs.Remove(id);
-        _changed.Raise();
+        _changed.Pulse();
     }
 
     /// <summary>At once and in order, which the framework's own does not promise.</summary>
