@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using MiniMilvus.Client;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Embedding;
@@ -29,7 +30,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private const int NotLoaded = 101;
     private static readonly TimeSpan VisibleTimeMax = TimeSpan.FromSeconds(30);
 
-    private readonly SemaphoreSlim _changing = new(1, 1);
+    private readonly AsyncGate _changing = new();
     private readonly MilvusClient _client;
     private readonly PassageStore _store;
     private readonly PassageStore _byMeaning;
@@ -43,7 +44,6 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private readonly bool _hasDocumentation;
     private readonly LibraryOptions _options;
     private readonly ConcurrentDictionary<string, FolderWatcher> _watchers = new();
-    private int _failingRuns;
 
     private DocumentLibrary(
         LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords)
@@ -66,7 +66,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public Task Changed => _sources.Changed.Next;
 
     public IndexingStatus Status => _watchers.Values.Select(w => w.Status)
-        .Concat(TickedFiles.Select(f => new IndexingStatus(f is { IsRefreshed: true, Pending: 0 } && _failingRuns == 0, f.Pending)))
+        .Concat(TickedFiles.Select(f => new IndexingStatus(f is { IsRefreshed: true, Pending: 0, Failures: 0 }, f.Pending)))
         .Aggregate(new IndexingStatus(true, 0), (a, b) => new(a.IsComplete && b.IsComplete, a.PendingFiles + b.PendingFiles));
 
     public ImmutableArray<FileUpdate> Updates => _indexer.Updates;
@@ -122,7 +122,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     /// </summary>
     public async Task RefreshAsync(IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        using var _ = await ChangeAsync(ct);
+        using var _ = await _changing.EnterAsync(ct);
         if (_hasDocumentation && _sources.Find(ProjectDocumentation.Id) is null)
         {
             var isAlone = !_sources.All.Any(s => s.Files.Length > 0);
@@ -139,7 +139,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     public async Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        using var _ = await ChangeAsync(ct);
+        using var _ = await _changing.EnterAsync(ct);
         if (_sources.Find(source) is { } description) // else it was removed meanwhile
         {
             await ReadAsync(description, progress, ct);
@@ -168,7 +168,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         var full = Existing(path);
-        using var _ = await ChangeAsync(ct);
+        using var _ = await _changing.EnterAsync(ct);
         return await AddAsync(Describe(full), progress, ct);
     }
 
@@ -187,7 +187,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     public async Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        using var _ = await ChangeAsync(ct);
+        using var _ = await _changing.EnterAsync(ct);
         foreach (var file in files)
         {
             await _dropped.AddAsync(file, ct);
@@ -210,7 +210,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     public async Task RemoveAsync(string source, CancellationToken ct)
     {
-        using var _ = await ChangeAsync(ct);
+        using var _ = await _changing.EnterAsync(ct);
         Require(source);
         if (source == ProjectDocumentation.Id)
         {
@@ -318,7 +318,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         await versions.DropAllAsync(ct);
     }
 
-    public void Dispose() => _changing.Dispose();
+    public void Dispose() => _watchers.Clear();
 
     private async Task<Source> AddAsync(SourceDescription description, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
@@ -345,7 +345,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         files.IsRefreshed = false;
         try
         {
-            await _indexer.UpdateAsync(new IndexRun(source.Id, files, [""], progress), ct);
+            await UpdateAsync(new(source.Id, files, [""], progress, _watchers.TryGetValue(source.Id, out var w) ? w.Retry : null), ct);
             await _sources.SaveSkippedAsync(source.Id, ct);
         }
         finally
@@ -364,7 +364,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         var isFile = run.Files.Within("").Where(f => f.Path != ".").Take(2).Select(f => f.Path).SequenceEqual([Path.GetFileName(place)]);
         var folder = new DirectoryInfo(FolderScan.RealPath(isFile ? Path.GetDirectoryName(place)! : place));
         // Deleting files updates a folder's timestamp, so an empty folder that predates the source is a bare mount point.
-        var isUnmounted = found.Count == 0 && run.Files.Stored > 0 && folder.LastWriteTimeUtc < source.Since
+        var isUnmounted = found.Count == 0 && run.Files.Stored > 0 && folder.LastWriteTimeUtc < source.Since?.AddSeconds(-2)
             && folder.Exists && !folder.EnumerateFileSystemInfos().Any();
         return isUnmounted || !Path.Exists(folder.FullName) ? [new FoundFile(".", place, FolderScan.Unreachable)]
             : isFile && !Path.Exists(place) ? []
@@ -375,7 +375,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private async Task FollowAsync(string folder, IndexRun whole, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var watcher = _watchers[whole.Source] = new FolderWatcher(folder, whole, run => RetryAsync(run, stop.Token), _options);
+        var watcher = _watchers[whole.Source] = new FolderWatcher(folder, whole, run => UpdateAsync(run, stop.Token), _options);
         var running = Task.Run(() => watcher.RunAsync(stop.Token), CancellationToken.None);
         for (var changed = Changed; !ct.IsCancellationRequested && TickedFiles.Contains(whole.Files); changed = Changed)
         {
@@ -387,33 +387,24 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         _sources.Changed.Pulse();
     }
 
-    /// <summary>Repeats a run until it succeeds. It polls a server that is down, and backs off only from other failures.</summary>
-    private async Task RetryAsync(IndexRun run, CancellationToken ct)
+    /// <summary>After a failure, the source is incomplete until a run over all of it succeeds.</summary>
+    private async Task UpdateAsync(IndexRun run, CancellationToken ct)
     {
-        var hasFailed = false;
-        for (var attempts = 0; !ct.IsCancellationRequested;)
+        var failures = run.Files.Failures;
+        try
         {
-            try
-            {
-                if (hasFailed)
-                {
-                    await Task.Delay(TimeSpan.FromMilliseconds(125 << Math.Min(attempts, 9)), ct);
-                    await CollectionVersions.LoadAsync(_collection, ct);
-                }
-                attempts++;
-                await _indexer.UpdateAsync(run, ct);
-                break;
-            }
-            catch (Exception e)
-            {
-                if (!hasFailed && Interlocked.Increment(ref _failingRuns) == 1 && !ct.IsCancellationRequested)
-                {
-                    run.Warn?.Invoke($"indexing failed and will be retried: {RagApplication.MessageOf(e)}");
-                }
-                hasFailed = true;
-            }
+            await (failures > 0 ? CollectionVersions.LoadAsync(_collection, ct) : Task.CompletedTask); // The server may have restarted.
+            await _indexer.UpdateAsync(run, ct);
+            Interlocked.CompareExchange(ref run.Files.Failures, run.Scopes.Contains("") ? 0 : failures, failures);
         }
-        Interlocked.Add(ref _failingRuns, hasFailed ? -1 : 0);
+        catch (Exception e) when (!ct.IsCancellationRequested)
+        {
+            if (Interlocked.Increment(ref run.Files.Failures) == 1)
+            {
+                run.Warn?.Invoke($"indexing failed and will be retried: {RagApplication.MessageOf(e)}");
+            }
+            throw;
+        }
     }
 
     private SourceDescription Require(string id) =>
@@ -438,16 +429,5 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         var name = Path.GetFileName(folder) is { Length: > 0 } own ? own : folder;
         return _sources.All.Any(s => s.Name == name) ? $"{Path.GetFileName(Path.GetDirectoryName(folder))}/{name}" : name;
-    }
-
-    private async Task<IDisposable> ChangeAsync(CancellationToken ct)
-    {
-        await _changing.WaitAsync(ct);
-        return new Changing(_changing);
-    }
-
-    private sealed class Changing(SemaphoreSlim semaphore) : IDisposable
-    {
-        public void Dispose() => semaphore.Release();
     }
 }

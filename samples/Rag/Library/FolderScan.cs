@@ -11,12 +11,12 @@ internal readonly record struct FileStamp(long Length, DateTime Modified)
 }
 
 /// <summary>
-/// Lists the files of a folder in path order. Hidden and ignored files and build output are omitted. So are links: a target inside the
-/// folder is listed under its own name. Any other file that cannot be indexed is listed with the reason.
+/// Lists the files of a folder in path order. Hidden and ignored files and build output are omitted. Links are not followed.
+/// Any other file that cannot be indexed is listed with the reason.
 /// </summary>
 internal static class FolderScan
 {
-    public const string Unreachable = "a folder that cannot be opened";
+    public const string Unreachable = "a folder that cannot be opened", TooMany = "too many files to scan", Link = "a symbolic link";
     private const int ListedMax = 100_000;
 
     private static readonly HashSet<string> SkippedFolders =
@@ -33,14 +33,14 @@ internal static class FolderScan
             return [Examine(Path.GetFileName(place), new FileInfo(root), isNamed: true)];
         }
         var files = new List<FoundFile>();
-        Visit(root, [.. scopes ?? [""]], null);
+        Visit(root, [.. scopes ?? [""]], GitIgnore.Above(root));
         return [.. files.OrderBy(f => f.Path, StringComparer.Ordinal)];
 
         void Visit(string folder, string[] within, GitIgnore? ignore)
         {
             if (folder == excluded || files.Count > ListedMax)
             {
-                files.Add(new(Relative(root, folder), folder, folder == excluded ? "the store's own folder" : "too many files to scan"));
+                files.Add(new(Relative(root, folder), folder, folder == excluded ? "the store's own folder" : TooMany));
                 return;
             }
             try
@@ -52,7 +52,6 @@ internal static class FolderScan
                     // Attributes throws if access is denied, and has every flag set if the entry does not exist.
                     var entry = new FileInfo(Path.Combine(folder, child.Key));
                     if (IsOmitted(child.Key) || entry.Attributes.HasFlag(FileAttributes.Hidden) || entry.FullName == excluded
-                        || (entry.Attributes.HasFlag(FileAttributes.ReparsePoint) && entry.LinkTarget is not null)
                         || ignore?.Excludes(entry.FullName, isFolder: !entry.Exists) == true)
                     {
                         continue;
@@ -61,7 +60,7 @@ internal static class FolderScan
                     {
                         files.Add(Examine(Relative(root, entry.FullName), entry, isNamed: false));
                     }
-                    else
+                    else if (entry.LinkTarget is null)
                     {
                         Visit(entry.FullName, [.. child], ignore);
                     }
@@ -95,6 +94,7 @@ internal static class FolderScan
     private static FoundFile Examine(string path, FileInfo file, bool isNamed) => new(
         path, file.FullName,
         !isNamed && !DocumentReader.Knows(path) ? $"{Path.GetExtension(path)} files are not read"
+        : file.Attributes.HasFlag(FileAttributes.ReparsePoint) && file.LinkTarget is not null ? Link
         : FileStamp.Of(file).Length > DocumentReader.BytesMax ? $"larger than {DocumentReader.BytesMax >> 20} MB"
         : null,
         FileStamp.Of(file));

@@ -49,6 +49,8 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
         }
     }
 
+    public void Retry(string path) => Mark(path, RetryMs);
+
     private void Dispatch()
     {
         _runs.RemoveAll(r => r.Task.IsCompleted);
@@ -94,9 +96,12 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
 
     private void Start(IndexRun run, bool isRescan = false) => _runs.Add((run, Task.Run(async () =>
     {
-        var started = run with { Retry = path => Mark(path, RetryMs) };
-        await update(started);
-        if (isRescan)
+        var started = run with { Retry = Retry };
+        if (await Task.WhenAny(update(started)) is { IsCompletedSuccessfully: false })
+        {
+            _rescanAt = Now + (QuietMs << Math.Min(run.Files.Failures, 7)); // The update has reported its failure.
+        }
+        else if (isRescan)
         {
             var pause = Math.Clamp((long)started.ScanTime.TotalMilliseconds * IdlePerScan, RescanMs, RescanMaxMs);
             Interlocked.CompareExchange(ref _rescanAt, Now + (_isPolling ? pause / 3 : pause), Rescanning);

@@ -9,7 +9,7 @@ namespace MiniMilvus.Rag.Library;
 
 /// <summary>One pass over a source, or over some of its paths.</summary>
 /// <param name="Scopes">Relative paths of files or folders; the empty path is the whole source.</param>
-/// <param name="Retry">Set by the watcher. Receives the files that are locked or still being written.</param>
+/// <param name="Retry">For a watched source: receives the files that are locked or still being written.</param>
 /// <param name="IsEdit">Does not queue for the model behind bulk loads.</param>
 internal sealed record IndexRun(
     string Source, SourceFiles Files, HashSet<string> Scopes, IProgress<IndexingProgress>? Progress = null,
@@ -47,7 +47,8 @@ internal sealed class Indexer(
     public async Task UpdateAsync(IndexRun run, CancellationToken ct)
     {
         var start = Stopwatch.GetTimestamp();
-        var work = Plan(run);
+        // Files of a failed batch go last and one by one, so that a file that is always rejected does not block others.
+        var work = Plan(run).OrderBy(w => w.Known.FailedAt).ToList();
         run.ScanTime = Stopwatch.GetElapsedTime(start);
         var (batch, batches) = (new List<LockedChange>(), new List<Task>());
         var (unread, changed, read, embedded) = (work.Count, 0, 0, 0);
@@ -63,7 +64,7 @@ internal sealed class Indexer(
                 }
                 // Waiting for a file while holding others could deadlock with another run.
                 var entering = run.Files.Paths.EnterAsync(known.Path, ct).AsTask();
-                SubmitIf(!entering.IsCompleted);
+                SubmitIf(!entering.IsCompleted || known.FailedAt is not null);
                 if (await PrepareAsync(run, known, found, await entering, ct) is { } next)
                 {
                     batch.Add(next);
@@ -103,7 +104,8 @@ internal sealed class Indexer(
     {
         var known = run.Scopes.SelectMany(run.Files.Within).ToList();
         var found = scan(run);
-        var unreachable = found.Where(f => f.SkippedBecause == FolderScan.Unreachable).SelectMany(f => run.Files.Within(f.Path));
+        var unreachable = found.Where(f => f.SkippedBecause is FolderScan.Unreachable or FolderScan.TooMany)
+            .SelectMany(f => run.Files.Within(f.Path));
         var gone = known.ExceptBy(found.Select(f => f.Path).Concat(unreachable.Select(f => f.Path)), f => f.Path);
         var changed = found.Where(f => run.Files[f.Path].Stamp != f.Stamp || run.Scopes.Contains(f.Path)).ToList();
         // A file that may have been renamed is removed last, so that its vectors can be reused.
@@ -143,6 +145,7 @@ internal sealed class Indexer(
         var isFull = known.Hash is null && run.Files.Stored >= FilesMax;
         if (found.SkippedBecause is not null || isFull)
         {
+            known = found.SkippedBecause == FolderScan.Link ? new(known.Path) : known;
             return Keep(found.SkippedBecause ?? $"more than {FilesMax:N0} files: choose a smaller folder", isFull ? null : found.Stamp);
         }
         // The wait for a writer is limited because some files, such as logs, are never closed.
@@ -209,7 +212,7 @@ internal sealed class Indexer(
                 batch.ForEach(b => Record(run, b.Change.File));
                 run.HasWritten = true;
             }
-            if (run.Retry is not null)
+            if (run.Warn is not null)
             {
                 var durable = clock.Elapsed;
                 await store.SourcesAsync(ct); // A Strong read returns once the query node has applied the write.
@@ -220,6 +223,11 @@ internal sealed class Indexer(
                         version.Passages.Count(p => !p.IsReused), file.Read, embedded, durable - embedded, clock.Elapsed - durable)]);
                 }
             }
+        }
+        catch (Exception) when (!ct.IsCancellationRequested)
+        {
+            batch.ForEach(b => run.Files.Set(run.Files[b.Change.File.Path] with { Stamp = null, FailedAt = Stopwatch.GetTimestamp() }));
+            throw;
         }
         finally
         {

@@ -10,8 +10,8 @@ internal sealed record SourceDescription(
 {
     private const int CharsMax = 20_000;
 
-    /// <summary>When the source was added.</summary>
-    public DateTime Since { get; init; } = DateTime.UtcNow;
+    /// <summary>When the source was first scanned.</summary>
+    public DateTime? Since { get; init; }
 
     /// <summary>Shortened where a folder has very many files that are not read.</summary>
     public string Encode()

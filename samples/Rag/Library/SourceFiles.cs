@@ -6,7 +6,8 @@ namespace MiniMilvus.Rag.Library;
 /// <param name="Hash">The stored version: null if there is none, and empty while the outcome of a write is unknown.</param>
 /// <param name="Stamp">A scan skips the file as long as it has this stamp.</param>
 internal sealed record IndexedFile(
-    string Path, string? Hash = null, int Passages = 0, string? Problem = null, FileStamp? Stamp = null, long? BusySince = null);
+    string Path, string? Hash = null, int Passages = 0, string? Problem = null, FileStamp? Stamp = null, long? BusySince = null,
+    long? FailedAt = null);
 
 /// <summary>The indexing state of one source. Looking up or changing a file takes logarithmic time.</summary>
 internal sealed class SourceFiles
@@ -15,7 +16,7 @@ internal sealed class SourceFiles
     private ImmutableSortedSet<IndexedFile> _byPath = SortedBy(f => f.Path);
     private ImmutableSortedSet<IndexedFile> _byHash = SortedBy(f => f.Hash + f.Path);
     private ImmutableArray<SourceFile>? _all;
-    private int _pending;
+    private int _pending, _failures;
 
     /// <summary>Held from reading a file until it is written, so that an older version never overwrites a newer one.</summary>
     public KeyedGate Paths { get; } = new();
@@ -25,6 +26,8 @@ internal sealed class SourceFiles
 
     /// <summary>False before and during a refresh, and after a canceled one, which a rescan must not resume.</summary>
     public bool IsRefreshed { get; set; }
+
+    public ref int Failures => ref _failures;
 
     public int Pending => _pending;
 
@@ -54,7 +57,7 @@ internal sealed class SourceFiles
     {
         using var scope = _lock.EnterScope();
         var (byPath, byHash) = (_byPath.Remove(file), _byHash.Remove(this[file.Path]));
-        _byPath = file is { Hash: null, Problem: null, BusySince: null } ? byPath : byPath.Add(file);
+        _byPath = file is { Hash: null, Problem: null, BusySince: null, FailedAt: null } ? byPath : byPath.Add(file);
         _byHash = file.Hash is null ? byHash : byHash.Add(file);
         _all = null;
     }

@@ -49,8 +49,10 @@ internal sealed class SourceList(PassageStore store, int dimension)
     public Task TickAsync(string id, bool isTicked, CancellationToken ct) =>
         ChangeAsync(id, known => known is null ? null : known with { IsTicked = isTicked }, ct);
 
-    public Task SaveSkippedAsync(string id, CancellationToken ct) => ChangeAsync(
-        id, known => known is null ? null : known with { Skipped = FilesOf(id)!.All().RemoveAll(f => f.SkippedBecause is null) }, ct);
+    public Task SaveSkippedAsync(string id, CancellationToken ct) => ChangeAsync(id, known => known is null ? null : known with
+    {
+        Skipped = FilesOf(id)!.All().RemoveAll(f => f.SkippedBecause is null), Since = known.Since ?? DateTime.UtcNow,
+    }, ct);
 
     public async Task RemoveAsync(string id, CancellationToken ct)
     {

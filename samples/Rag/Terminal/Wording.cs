@@ -27,7 +27,7 @@ internal static class Wording
 
     public static string Of(Source source)
     {
-        var read = source.Files.Count(f => f.SkippedBecause is null);
+        var read = source.Files.Count(f => f.Passages > 0);
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{source.Name}: {source.Files.Sum(f => f.Passages):N0} passages of {read:N0} {(read == 1 ? "file" : "files")}"

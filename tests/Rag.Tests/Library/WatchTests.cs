@@ -83,6 +83,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         {
             await file.WriteAsync("The code "u8.ToArray());
             await PassAnotherEditAsync();
+            await _library.RefreshAsync(null, default);
             Assert.Equal(Old, await TextAsync("a.txt"));
             await file.WriteAsync("is 2222."u8.ToArray());
         }
@@ -186,8 +187,10 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     public async Task Hidden_ignored_key_linked_and_store_files_are_not_indexed()
     {
         Write(".gitignore", "private/\n");
+        Write("../.git", "");
+        Write("../.gitignore", "*.log\n");
         await StartAsync();
-        foreach (var path in (string[])[".env", ".git/a.txt", "private/a.md", "store/a.txt", "../outside/a.txt", "server.pem"])
+        foreach (var path in (string[])[".env", ".git/a.txt", "private/a.md", "store/a.txt", "../outside/a.txt", "a.pem", "a.log"])
         {
             Write(path, New);
         }
@@ -199,6 +202,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         await PassAnotherEditAsync();
         await _library.RefreshAsync(null, default);
         Assert.Equal(["a.txt", "other.txt"], Indexed);
+        Assert.Contains(new SourceFile("link.txt", 0, FolderScan.Link), _library.Sources[0].Files);
         Write(".gitignore", "a.txt\n");
         await UntilAsync(() => Indexed.SequenceEqual(["other.txt", "private/a.md"]));
     }
@@ -217,6 +221,18 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         network.IsDown = false;
         await UntilAsync(() => _library.Status.IsComplete);
         Assert.Equal(New, await TextAsync("a.txt"));
+        Assert.Single(_warnings);
+    }
+
+    [Fact]
+    public async Task File_that_the_model_rejects_does_not_block_its_batch()
+    {
+        await StartAsync();
+        server.Model.BeforeEmbedding = texts => texts.Contains("Bad.") ? throw new IOException("rejected") : Task.CompletedTask;
+        server.Write(_alias, ("young/a.txt", "Bad."), ("young/b.txt", New));
+        Directory.Move(At("../young"), At("young"));
+        await UntilTextAsync("young/b.txt", New);
+        Assert.False(_library.Status.IsComplete);
         Assert.Single(_warnings);
     }
 
