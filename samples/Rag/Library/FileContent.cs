@@ -1,8 +1,8 @@
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Reading;
+using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -30,20 +30,8 @@ internal sealed partial record FileContent(byte[] Bytes, FileStamp? Stamp, bool 
         }
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         file.ReadExactly(bytes);
-        return new(bytes, isRecent ? null : stamp, HasWriter(file) || FileStamp.Of(new FileInfo(path)) != stamp);
+        return new(bytes, isRecent ? null : stamp, NativeMethods.HasWriter(file) || FileStamp.Of(new FileInfo(path)) != stamp);
     }
-
-    /// <summary>Linux denies a read lease on a file that is open for writing. SIGURG replaces SIGIO, which would be fatal.</summary>
-    private static bool HasWriter(FileStream file)
-    {
-        const int setSignal = 10, sigUrg = 23, setLease = 1024, readLease = 0, tryAgain = 11;
-        return OperatingSystem.IsLinux() && Control(file.SafeFileHandle, setSignal, sigUrg) == 0
-            && Control(file.SafeFileHandle, setLease, readLease) != 0 && Marshal.GetLastPInvokeError() == tryAgain
-            && new DriveInfo(file.Name).DriveType != DriveType.Network; // NFS and SMB deny leases for other reasons too.
-    }
-
-    [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static extern int Control(SafeHandle file, int command, int argument);
 
     [GeneratedRegex(@"BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)? ?-{4,5}(\r|\n|\\n)|PuTTY-User-Key-File-\d: |AGE-SECRET-KEY-1\w{50}")]
     private static partial Regex PrivateKey();

@@ -153,6 +153,15 @@ internal static partial class NativeMethods
         }
     }
 
+    /// <summary>Linux denies a read lease on a file that is open for writing. SIGURG replaces SIGIO, which would be fatal.</summary>
+    public static bool HasWriter(FileStream file)
+    {
+        const int setSignal = 10, sigUrg = 23, setLease = 1024, readLease = 0, tryAgain = 11;
+        return OperatingSystem.IsLinux() && FileControl(file.SafeFileHandle, setSignal, sigUrg) == 0
+            && FileControl(file.SafeFileHandle, setLease, readLease) != 0 && Marshal.GetLastPInvokeError() == tryAgain
+            && new DriveInfo(file.Name).DriveType != DriveType.Network; // NFS and SMB deny leases for other reasons too.
+    }
+
     /// <summary>
     /// Makes the calling thread wait for busier ones. .NET's thread priorities do nothing on Linux, where niceness is a thread's own; and
     /// there even a nice thread keeps a processor for its slice of some milliseconds while others wake up, so its slice becomes the
@@ -240,6 +249,9 @@ internal static partial class NativeMethods
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     private static partial int FileControl(SafeFileHandle file, int command);
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int FileControl(SafeFileHandle file, int command, int argument);
 
     [LibraryImport("kernel32", SetLastError = true)]
     [return: MarshalAs(UnmanagedType.Bool)]
