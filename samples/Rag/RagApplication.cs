@@ -28,6 +28,8 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     private bool _hasJoined;
     private ServerConnection? _server;
 
+    private sealed record Ask(string Question, string[] Folders);
+
     private sealed record Joined(int Process, Uri? Page, List<string> Lines, List<string> Errors);
 
     private bool IsEvaluation => options.Evaluate || options.Calibrate || options.EvaluationFolder is not null;
@@ -176,7 +178,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
     private OwnerApi CreateApi(DocumentLibrary library, PageParts parts, ServerConnection server, CancellationToken ct)
     {
         var api = new OwnerApi(server, ct);
-        api.Map<string>("ask", async question => await library.AskAsync(question, ct));
+        api.Map<Ask>("ask", async ask => await library.AskAsync(ask.Question, ask.Folders, ct));
         api.Map<string>("note", async sentence => await library.AddNoteAsync(sentence, ct));
         api.Map<ToolResults.Search>("search", search => ToolResults.SearchAsync(library, search, ct));
         api.Map<ToolResults.Read>("read", read => ToolResults.ReadAsync(library, read, ct));
@@ -347,7 +349,8 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         await _indexed.Task.WaitAsync(ct);
         if (options.Ask is { } question)
         {
-            screen.Show(question, await store.CallAsync<Answer>("ask", question, ct));
+            var ask = new Ask(question, [.. options.Documents.Select(options.PathOf)]);
+            screen.Show(question, await store.CallAsync<Answer>("ask", ask, ct));
             return;
         }
         screen.Info("Ask a question. '+ some sentence' adds a sentence, an empty line exits.");
@@ -363,7 +366,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
             {
                 if (!asked.StartsWith('+'))
                 {
-                    screen.Show(asked, await store.CallAsync<Answer>("ask", asked, ct));
+                    screen.Show(asked, await store.CallAsync<Answer>("ask", new Ask(asked, []), ct));
                 }
                 else if (asked[1..].Trim() is { Length: > 0 } sentence)
                 {

@@ -228,11 +228,17 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         }
     }
 
-    public async Task<Answer> AskAsync(string question, CancellationToken ct)
+    public Task<Answer> AskAsync(string question, CancellationToken ct) => AskAsync(question, [], ct);
+
+    /// <param name="folders">If any of these are sources, only they are searched.</param>
+    public async Task<Answer> AskAsync(string question, string[] folders, CancellationToken ct)
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
         var pending = TickedFiles.Sum(f => f.Pending);
-        return (await AskWithRankingAsync(question, ct)).Answer.WithNotice(pending switch
+        var named = folders.SelectMany(folder => Sources.Where(s => s.Folder == folder)).Select(s => s.Id).ToList();
+        var sources = named is [] ? _sources.Ticked : named;
+        var (answer, _) = await WhenLoadedAsync(() => _answerer.AnswerAsync(question, _store, sources, ct), ct);
+        return answer.WithNotice(pending switch
         {
             0 => null,
             1 => "1 file is still being indexed.",
@@ -240,7 +246,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         });
     }
 
-    /// <summary>As <see cref="AskAsync"/>, with all sentences that were considered, best first.</summary>
+    /// <summary>As <see cref="ILibrary.AskAsync"/>, with all sentences that were considered, best first.</summary>
     /// <param name="byMeaning">Use vector search only.</param>
     public Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AskWithRankingAsync(
         string question, CancellationToken ct, bool byMeaning = false) =>

@@ -139,6 +139,7 @@ const scenarios = {
 
     write('dog.md', 'The dog sleeps in the barn.\n');
     assert.match((await run('--documents', 'dog.md', '--ask', 'Where does the dog sleep?')).stdout, /in the barn/);
+    assert.doesNotMatch((await run('--documents', 'dog.md', '--ask', 'Where is the boat?')).stdout, /pier four/);
     assert.equal((await hits(web, 'barn'))[0].file, path.resolve('dog.md'));
 
     await assert.rejects(run('--mcp', '--documents', 'typo'), /no file or folder/);
