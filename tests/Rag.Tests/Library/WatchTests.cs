@@ -190,7 +190,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         Write("../.git", "");
         Write("../.gitignore", "*.log\n");
         await StartAsync();
-        foreach (var path in (string[])[".env", ".git/a.txt", "private/a.md", "store/a.txt", "../outside/a.txt", "a.pem", "a.log"])
+        foreach (var path in (string[])[".env", ".svn/a.txt", "private/a.md", "store/a.txt", "../outside/a.txt", "a.pem", "a.log"])
         {
             Write(path, New);
         }
