@@ -366,15 +366,18 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         {
             return run.Source == ProjectDocumentation.Id ? ProjectDocumentation.Files() : _dropped.Files();
         }
-        var found = FolderScan.Find(place, run.Scopes, _options.DataFolder is { } data ? FolderScan.RealPath(data) : null);
+        var found = FolderScan.Find(place, run.Scopes, _options.DataFolder is { } data ? FolderScan.RealPath(data) : null, IsUnmounted);
         var isFile = run.Files.Within("").Where(f => f.Path != ".").Take(2).Select(f => f.Path).SequenceEqual([Path.GetFileName(place)]);
-        var folder = new DirectoryInfo(FolderScan.RealPath(isFile ? Path.GetDirectoryName(place)! : place));
-        // Deleting files updates a folder's timestamp, so an empty folder that predates the source is a bare mount point.
-        var isUnmounted = found.Count == 0 && run.Files.Stored > 0 && folder.LastWriteTimeUtc < source.Since?.AddSeconds(-2)
-            && folder.Exists && !folder.EnumerateFileSystemInfos().Any();
-        return isUnmounted || !Path.Exists(folder.FullName) ? [new FoundFile(".", place, FolderScan.Unreachable)]
+        var folder = FolderScan.RealPath(isFile ? Path.GetDirectoryName(place)! : place);
+        return !Path.Exists(folder) || (isFile && !Path.Exists(place) && IsUnmounted(".", folder))
+            ? [new FoundFile(".", place, FolderScan.Unreachable)]
             : isFile && !Path.Exists(place) ? []
             : found;
+
+        // Deleting files updates a folder's timestamp, so an empty folder that predates the source is a bare mount point.
+        bool IsUnmounted(string relative, string full) => Directory.Exists(full)
+            && Directory.GetLastWriteTimeUtc(full) < source.Since?.AddSeconds(-2) && !Directory.EnumerateFileSystemEntries(full).Any()
+            && run.Files.Within(relative).Any(f => f.Hash is not null);
     }
 
     /// <summary>Watches one source until it is deselected or removed.</summary>

@@ -25,7 +25,9 @@ internal static class FolderScan
     /// <param name="place">A folder, or a single file, which is read regardless of its name.</param>
     /// <param name="scopes">Relative paths that limit the scan; the empty path is the whole folder.</param>
     /// <param name="excluded">The <see cref="RealPath"/> of a folder to omit.</param>
-    public static IReadOnlyList<FoundFile> Find(string place, IEnumerable<string>? scopes = null, string? excluded = null)
+    /// <param name="isUnmounted">Is given the relative and the full path of each folder.</param>
+    public static IReadOnlyList<FoundFile> Find(
+        string place, IEnumerable<string>? scopes = null, string? excluded = null, Func<string, string, bool>? isUnmounted = null)
     {
         var root = RealPath(place);
         if (File.Exists(root))
@@ -45,6 +47,11 @@ internal static class FolderScan
             }
             try
             {
+                if (isUnmounted?.Invoke(Relative(root, folder), folder) == true)
+                {
+                    files.Add(new(Relative(root, folder), folder, Unreachable));
+                    return;
+                }
                 ignore = GitIgnore.Enter(folder, ignore);
                 var paths = within.Contains("") ? Directory.GetFileSystemEntries(folder).Select(e => Path.GetFileName(e)) : within;
                 foreach (var child in paths.Select(p => p.Split('/', 2)).GroupBy(p => p[0], p => p.ElementAtOrDefault(1) ?? ""))

@@ -184,6 +184,22 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     }
 
     [Fact]
+    public async Task Unmounted_subfolder_is_kept_but_an_emptied_one_is_not()
+    {
+        Write("volume/b.txt", New);
+        await StartAsync();
+        await _stop.CancelAsync();
+        await _watching;
+        File.Delete(At("volume/b.txt"));
+        Directory.SetLastWriteTimeUtc(At("volume"), DateTime.UnixEpoch);
+        await _library.RefreshAsync(null, default);
+        Assert.Equal(New, await TextAsync("volume/b.txt"));
+        Directory.SetLastWriteTimeUtc(At("volume"), DateTime.UtcNow);
+        await _library.RefreshAsync(null, default);
+        Assert.Equal(["a.txt"], Indexed);
+    }
+
+    [Fact]
     public async Task Hidden_ignored_key_linked_and_store_files_are_not_indexed()
     {
         Write(".gitignore", "private/\n");
