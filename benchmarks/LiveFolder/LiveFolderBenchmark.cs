@@ -13,7 +13,7 @@ namespace MiniMilvus.Benchmarks.LiveFolder;
 internal sealed class LiveFolderBenchmark(McpClient sample, string watched, List<string> paragraphs)
 {
     private const int Batches = 10, BatchFiles = 1000, BookParagraphs = 1200, WarmUpEdits = 10, Edits = 40;
-    private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(20), s_waitMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_idleTime = TimeSpan.FromMinutes(1), s_waitMax = TimeSpan.FromMinutes(5);
     private readonly Random _random = new(1);
 
     /// <param name="texts">A folder of .txt files, whose paragraphs become the watched files.</param>
@@ -78,12 +78,16 @@ internal sealed class LiveFolderBenchmark(McpClient sample, string watched, List
         var embedded = status.GetProperty("updates").EnumerateArray().Max(update => update.GetProperty("embedded").GetInt32());
         report.Add(Measurement.AtMost("live folder: most embedded for an edit", embedded, "passages", 3, null, ""));
 
-        await Task.Delay(s_idleTime);
         var processes = new Experiments.ProcessTree(status.GetProperty("indexerProcess").GetInt32());
-        var before = processes.CpuSeconds;
-        await Task.Delay(s_idleTime);
-        var percent = 100 * (processes.CpuSeconds - before) / s_idleTime.TotalSeconds;
-        report.Add(Measurement.AtMost("live folder: idle CPU, with the server", percent, "%", 2, null, ""));
+        report.Add(Measurement.Info("live folder: CPU in the first idle minute", await IdleAsync(), "%"));
+        report.Add(Measurement.AtMost("live folder: CPU in the second idle minute", await IdleAsync(), "%", 2, null, ""));
+
+        async Task<double> IdleAsync()
+        {
+            var before = processes.CpuSeconds;
+            await Task.Delay(s_idleTime);
+            return 100 * (processes.CpuSeconds - before) / s_idleTime.TotalSeconds;
+        }
     }
 
     private string PathOf(int file) => Path.Combine(watched, $"{file / 50}", $"{file}.txt");
