@@ -20,5 +20,6 @@ internal static class Runs
 
 public sealed class LongTheoryAttribute : TheoryAttribute
 {
-    public LongTheoryAttribute() => Skip = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? null : "Set MINIMILVUS_LONG=1.";
+    public LongTheoryAttribute() =>
+        Skip = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? null : "long test: set MINIMILVUS_LONG=1";
 }
