@@ -66,7 +66,13 @@ public sealed class RestTests(RestServer server) : IClassFixture<RestServer>
                 "params": {"shardsNum": 1, "consistencyLevel": "Strong", "ttlSeconds": 86400}
             }
             """);
-        var seen = await server.GetAsync("collections/describe", """{"collectionName": "customized"}""");
+        JsonElement seen;
+        while ((seen = await server.GetAsync("collections/describe", """{"collectionName": "customized"}"""))
+            .GetProperty("load").GetString() == "LoadStateLoading")
+        {
+            await Task.Delay(10);
+        }
+
         Assert.Equal("LoadStateLoaded Strong True", $"{seen.GetProperty("load")} {seen.GetProperty("consistencyLevel")} "
             + seen.GetProperty("enableDynamicField"));
         Assert.Equal("""[{"key":"collection.ttl.seconds","value":"86400"}]""", seen.GetProperty("properties").GetRawText());

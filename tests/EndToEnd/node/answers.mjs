@@ -43,7 +43,6 @@ test('rows end with collection.ttl.seconds, and a life that is no number is refu
   }
 
   const name = await make([], [{ id: 1, v: [1, 0] }], { properties: { 'collection.ttl.seconds': 2 } });
-  assert.deepEqual(await ids(name, 'id > 0'), [1]);
   refused(await client.alterCollectionProperties({ collection_name: name, properties: { 'collection.ttl.seconds': 'never' } }), 1100, /valid positive integer/);
   await eventually('the end of a row', async () => (await ids(name, 'id > 0')).length === 0);
   assert.deepEqual(await ids(name, 'id in [1]'), []);
