@@ -84,6 +84,12 @@ internal sealed class DdlExecutor(
             }
             catch (MiniMilvusException e)
             {
+                // A concurrent drop removes the shards before the collection's record.
+                if (e.Reason == ErrorReason.ChannelNotFound && record.State != DdlState.Dropping && await IsDroppedAsync(record, ct))
+                {
+                    return;
+                }
+
                 lock (failures)
                 {
                     failures.Add(e);
@@ -91,6 +97,10 @@ internal sealed class DdlExecutor(
             }
         }
     }
+
+    private async Task<bool> IsDroppedAsync(CollectionRecord record, CancellationToken ct) =>
+        (await context.Meta.RangeAsync(CatalogKeys.CollectionPrefix, ct)).Entries.Select(e => CatalogCodec.Collection(e))
+            .All(current => current.Id != record.Id || current.State == DdlState.Dropping);
 
     private static bool IsHalfDone(CollectionRecord record) =>
         record.State != DdlState.Created || record.NextSchema is not null || record.Partitions.Any(IsHalfDone);
