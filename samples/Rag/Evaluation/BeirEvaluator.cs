@@ -22,7 +22,7 @@ internal sealed class BeirEvaluator(MilvusClient client, Embedder embedder, Answ
     {
         var versions = new CollectionVersions(client, alias);
         await versions.DropAllAsync(ct); // A killed run may have left another corpus.
-        var store = await versions.OpenAsync(embedder, anew: false, ct);
+        var store = await versions.OpenAsync(embedder, refit: false, ct);
         await versions.SwitchToAsync(store.Name, ct);
         try
         {

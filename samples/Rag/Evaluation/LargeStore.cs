@@ -26,7 +26,7 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
         IReadOnlyList<EvaluationCollection> collections, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         var versions = new CollectionVersions(client, alias);
-        var store = await versions.OpenAsync(embedder, anew: false, ct);
+        var store = await versions.OpenAsync(embedder, refit: false, ct);
         await versions.SwitchToAsync(store.Name, ct);
         try
         {

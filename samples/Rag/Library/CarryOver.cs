@@ -6,7 +6,7 @@ using MiniMilvus.Rag.Store;
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>
-/// Copies everything into another collection. For another model it is embedded anew from the stored texts: the files themselves need not
+/// Copies everything into another collection. For another model it is embedded again from the stored texts: the files themselves need not
 /// be there any more. From collections of earlier versions, whose columns were others, typed sentences come along; documents are
 /// read again from their folders.
 /// </summary>

@@ -14,11 +14,11 @@ namespace MiniMilvus.Rag.Library;
 
 /// <param name="Alias">Name under which the passages are kept.</param>
 /// <param name="DroppedFolder">Where copies of dropped files are kept.</param>
-/// <param name="EmbedAnew">Embed everything again, although the model is the same.</param>
+/// <param name="Refit">Embed everything again, although the model is the same.</param>
 /// <param name="HasDocumentation">Whether the project's own documentation is one of the sources.</param>
 /// <param name="DataFolder">The store's own folder, which is never indexed.</param>
 internal sealed record LibraryOptions(
-    string Alias, string DroppedFolder, bool EmbedAnew = false, bool HasDocumentation = true, string? DataFolder = null)
+    string Alias, string DroppedFolder, bool Refit = false, bool HasDocumentation = true, string? DataFolder = null)
 {
     public Func<string, FileSystemWatcher> CreateWatcher { get; init; } = folder => new(folder);
 }
@@ -91,14 +91,14 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         ThreadPool.SetMinThreads(4 * Environment.ProcessorCount + 4, 1);
         var versions = new CollectionVersions(client, options.Alias);
         var current = await versions.CurrentAsync(ct);
-        var target = await versions.OpenAsync(embedder, options.EmbedAnew, ct);
+        var target = await versions.OpenAsync(embedder, options.Refit, ct);
         if (current is not null && current != target.Name)
         {
             var old = client.GetCollection(current);
             await CollectionVersions.LoadAsync(old, ct);
             var copy = new CarryOver(new PassageStore(old), target, new PassageEmbedder(embedder));
             var description = (await versions.SchemaAsync(current, ct)).Description;
-            if (PassageSchema.IsFor(description, embedder.ModelHash) && !options.EmbedAnew)
+            if (PassageSchema.IsFor(description, embedder.ModelHash) && !options.Refit)
             {
                 await copy.CopyAsStoredAsync(embedder.Dimension, progress, ct);
             }

@@ -42,7 +42,8 @@ internal sealed class PassageEmbedder(Embedder embedder)
         var matches = passages.Select(p => (New: p, Old: previous[KeyOf(p)].MaxBy(old => old.Passage.Heading == p.Heading))).ToList();
         var changed = matches.Where(m => m.Old is null).Select(m => m.New).ToList();
         var embedded = new Queue<EmbeddedPassage>(changed.Count == 0 ? [] : await EmbedAsync(changed, ct));
-        return [.. matches.Select(m => m.Old is null ? embedded.Dequeue() : new(m.New, m.Old.Vector, [.. m.Old.UnitVectors], true))];
+        return [.. matches.Select(m => m.Old is null ? embedded.Dequeue()
+            : new(m.New, m.Old.Vector, [.. m.Old.UnitVectors], true, m.Old.Passage.Heading == m.New.Heading ? m.Old.Terms : null))];
     }
 
     /// <summary>Without sentences: enough to find passages, and not to answer from them.</summary>

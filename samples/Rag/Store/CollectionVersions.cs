@@ -31,23 +31,23 @@ internal sealed class CollectionVersions(MilvusClient client, string alias)
     /// The collection for this model, made if need be, loaded either way. Where the database has full-text search it can be searched by
     /// words.
     /// </summary>
-    /// <param name="anew">Another one than the current, although that is of the same model.</param>
-    public async Task<PassageStore> OpenAsync(Embedder embedder, bool anew, CancellationToken ct)
+    /// <param name="refit">Creates a new collection even if the current one has the same model.</param>
+    public async Task<PassageStore> OpenAsync(Embedder embedder, bool refit, CancellationToken ct)
     {
         var current = await CurrentAsync(ct);
         var schema = current is null ? null : await SchemaAsync(current, ct);
         var isCurrent = schema is not null && PassageSchema.IsFor(schema.Description, embedder.ModelHash);
-        if (isCurrent && !anew && PassageSchema.HasWords(schema!))
+        if (isCurrent && !refit && PassageSchema.HasWords(schema!))
         {
             return await OpenAsync(current!, hasWords: true, ct);
         }
-        var after = isCurrent && anew ? current! : "";
+        var after = isCurrent && refit ? current! : "";
         var withWords = PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: true, after);
         if (await MakeWithWordsAsync(withWords, embedder, ct))
         {
             return await OpenAsync(withWords, hasWords: true, ct);
         }
-        var name = isCurrent && !anew ? current! : PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: false, after);
+        var name = isCurrent && !refit ? current! : PassageSchema.CollectionName(alias, embedder.ModelHash, hasWords: false, after);
         if (!await client.HasCollectionAsync(name, ct))
         {
             await CreateAsync(name, embedder, hasWords: false, ct);

@@ -116,10 +116,11 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     public async Task<IReadOnlyList<StoredPassage>> PassagesAsync(string source, string path, CancellationToken ct)
     {
         var file = $"{IsDocument} and {PassageSchema.Source} == {Filter.Quote(source)} and {PassageSchema.Path} == {Filter.Quote(path)}";
+        string[] fields = hasWords ? [.. PassageSchema.StoredFields, PassageSchema.Terms] : PassageSchema.StoredFields;
         // Compaction can take an iterator's snapshot away between two pages.
         for (var attempt = 0; attempt < ReadAttemptsMax; attempt++)
         {
-            var rows = await ScanAsync(file, PassageSchema.StoredFields, PassagesAtOnce, ct)
+            var rows = await ScanAsync(file, fields, PassagesAtOnce, ct)
                 .SelectMany(page => Read(page).Zip(page.Column<long>(PassageSchema.FilePassages).Data, (p, n) => (Row: p, Total: n)))
                 .ToListAsync(ct);
             if (rows.GroupBy(r => VersionOf(r.Row.Id)).FirstOrDefault(v => v.Count() == v.First().Total) is { } complete)
@@ -183,7 +184,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             var rows = await QueryAsync(In(PassageSchema.Id, part), PassageSchema.StoredFields, ct);
             if (rows.Count > 0 && rows[0].RowCount > 0)
             {
-                await to.UpsertAsync(rows, ct);
+                await to.UpsertAsync(rows, _ => null, ct);
             }
         }
     }
@@ -218,15 +219,16 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         collection.QueryWithIteratorAsync(
             filter, pageRows, new() { OutputFields = [.. fields], ConsistencyLevel = ConsistencyLevel.Strong }, ct);
 
-    private Task UpsertAsync(IReadOnlyList<FieldData> columns, CancellationToken ct) =>
-        collection.UpsertAsync(hasWords ? [.. columns, TermsOf(columns)] : columns, cancellationToken: ct);
+    private Task UpsertAsync(IReadOnlyList<FieldData> columns, Func<int, string?> knownTerms, CancellationToken ct) =>
+        collection.UpsertAsync(hasWords ? [.. columns, TermsOf(columns, knownTerms)] : columns, cancellationToken: ct);
 
-    private static FieldData TermsOf(IReadOnlyList<FieldData> columns)
+    private static FieldData TermsOf(IReadOnlyList<FieldData> columns, Func<int, string?> known)
     {
         var texts = columns.Column<string>(PassageSchema.Text).Data;
         var (kinds, headings) = (columns.Column<string>(PassageSchema.Kind).Data, columns.Column<string>(PassageSchema.Heading).Data);
         return FieldData.CreateVarChar(
-            PassageSchema.Terms, [.. texts.Select((text, i) => kinds[i] == PassageSchema.SourceKind ? "" : Terms(headings[i], text))]);
+            PassageSchema.Terms,
+            [.. texts.Select((text, i) => kinds[i] == PassageSchema.SourceKind ? "" : known(i) ?? Terms(headings[i], text))]);
 
         static string Terms(string heading, string text)
         {
@@ -253,7 +255,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             Text(PassageSchema.Units, r => UnitVectors.Encode(r.Content.Passage.Units, r.Content.UnitVectors)),
             FieldData.CreateFloatVector(PassageSchema.Vector, [.. rows.Select(r => r.Content.Vector)]),
         ],
-        ct);
+        i => rows[i].Content.Terms, ct);
 
         FieldData Text(string name, Func<Row, string> value) => FieldData.CreateVarChar(name, [.. rows.Select(value)]);
 
@@ -270,7 +272,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     private static StoredPassage[] Read(IReadOnlyList<FieldData> rows)
     {
         var passageVectors = rows.OfType<FloatVectorFieldData>().Single().Data;
-        var ids = Strings(PassageSchema.Id);
+        var (ids, terms) = (Strings(PassageSchema.Id), rows.FirstOrDefault(c => c.FieldName == PassageSchema.Terms) as FieldData<string>);
         var (sources, paths, headings) = (Strings(PassageSchema.Source), Strings(PassageSchema.Path), Strings(PassageSchema.Heading));
         var (texts, blocks, units) = (Strings(PassageSchema.Text), Strings(PassageSchema.Blocks), Strings(PassageSchema.Units));
         var (ordinals, starts) = (rows.Column<long>(PassageSchema.Ordinal).Data, rows.Column<long>(PassageSchema.Start).Data);
@@ -278,7 +280,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         {
             var (places, vectors) = UnitVectors.Decode(units[i]);
             var passage = new Passage((int)ordinals[i], headings[i], (int)starts[i], texts[i], places, DecodeBlocks(blocks[i]));
-            return new StoredPassage(ids[i], sources[i], paths[i], passage, vectors, Score: 0, passageVectors[i]);
+            return new StoredPassage(ids[i], sources[i], paths[i], passage, vectors, Score: 0, passageVectors[i], terms?.Data[i]);
         })];
 
         IReadOnlyList<string> Strings(string name) => rows.Column<string>(name).Data;

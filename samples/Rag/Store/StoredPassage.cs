@@ -9,11 +9,13 @@ namespace MiniMilvus.Rag.Store;
 /// <param name="Score">The inner product of the question's vector and the passage's.</param>
 internal sealed record StoredPassage(
     string Id, string Source, string Path, Passage Passage, ImmutableArray<float[]> UnitVectors, float Score,
-    ReadOnlyMemory<float> Vector = default);
+    ReadOnlyMemory<float> Vector = default, string? Terms = null);
 
 /// <summary>A passage to be written.</summary>
+/// <param name="Terms">The stored BM25 terms of an unchanged passage. Deriving them costs more than writing the row.</param>
 internal sealed record EmbeddedPassage(
-    Passage Passage, ReadOnlyMemory<float> Vector, IReadOnlyList<ReadOnlyMemory<float>> UnitVectors, bool IsReused = false);
+    Passage Passage, ReadOnlyMemory<float> Vector, IReadOnlyList<ReadOnlyMemory<float>> UnitVectors, bool IsReused = false,
+    string? Terms = null);
 
 /// <summary>A version of a file to be written. Without passages, the file is removed.</summary>
 internal sealed record FileVersion(string Path, string Hash, IReadOnlyList<EmbeddedPassage> Passages);

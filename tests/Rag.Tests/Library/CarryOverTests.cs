@@ -44,7 +44,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         {
             Assert.Equal(before, server.Model.Embedded);
         }
-        using var library = await server.OpenAsync(_alias, anew: true);
+        using var library = await server.OpenAsync(_alias, refit: true);
         Assert.Equal(before + 3, server.Model.Embedded);
         Assert.Equal("One sentence.", (await library.AskAsync("sentence", default)).Quotes[0].Text);
     }

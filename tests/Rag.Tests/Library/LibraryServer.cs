@@ -51,12 +51,12 @@ public sealed class LibraryServer : IAsyncLifetime
     }
 
     internal async Task<DocumentLibrary> OpenAsync(
-        string alias, string model = "one", bool anew = false, MilvusClient? client = null,
+        string alias, string model = "one", bool refit = false, MilvusClient? client = null,
         Func<LibraryOptions, LibraryOptions>? configure = null)
     {
         var embedder = Model.As(model);
         client ??= Client;
-        var options = new LibraryOptions(alias, Path.Combine(FolderOf(alias), "dropped"), anew, HasDocumentation: false);
+        var options = new LibraryOptions(alias, Path.Combine(FolderOf(alias), "dropped"), refit, HasDocumentation: false);
         return await DocumentLibrary.OpenAsync(
             configure?.Invoke(options) ?? options, client, client, embedder,
             new Answerer(embedder, crossEncoder: null, 50, threshold: 0, writer: null), progress: null, default);

@@ -102,7 +102,7 @@ public sealed class ReplaceTests(LibraryServer server) : IClassFixture<LibrarySe
     }
 
     private Task<PassageStore> OpenAsync(string? alias = null) =>
-        new CollectionVersions(server.Client, alias ?? _alias).OpenAsync(server.Model.As("one"), anew: false, default);
+        new CollectionVersions(server.Client, alias ?? _alias).OpenAsync(server.Model.As("one"), refit: false, default);
 
     private async Task<PassageStore> InterruptedAsync(int writes)
     {

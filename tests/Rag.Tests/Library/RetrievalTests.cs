@@ -77,7 +77,7 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
     }
 
     private Task<PassageStore> OpenAsync(MilvusClient client) =>
-        new CollectionVersions(client, _alias).OpenAsync(server.Model.As("one"), anew: false, default);
+        new CollectionVersions(client, _alias).OpenAsync(server.Model.As("one"), refit: false, default);
 
     /// <summary>Writes a passage beside twenty that are near.</summary>
     private static Task WriteAsync(PassageStore store, string text, bool near) => store.WriteAsync(

@@ -63,8 +63,9 @@ public sealed class ReuseTests : IDisposable
         var passages = Chunker.Cut(path, document, previous: _stored.Select(p => p.Passage));
         Assert.Equal(document.Text, string.Concat(passages.Select(p => p.Text)));
         var embedded = await new PassageEmbedder(_model.As("one")).EmbedAsync(passages, PassageEmbedder.ByText(_stored), default);
+        Assert.All(embedded, p => Assert.Equal(p.Passage.Heading, p.Terms ?? p.Passage.Heading)); // The terms include the heading.
         _stored = [.. embedded.Select(p =>
-            new StoredPassage("", "s", path, p.Passage, [.. p.UnitVectors.Select(v => v.ToArray())], 0, p.Vector))];
+            new StoredPassage("", "s", path, p.Passage, [.. p.UnitVectors.Select(v => v.ToArray())], 0, p.Vector, p.Passage.Heading))];
         return embedded.Count(p => !p.IsReused);
     }
 }
