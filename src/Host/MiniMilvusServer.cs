@@ -112,7 +112,10 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         messages.AddServices(builder.Services);
         var heap = new HeapMeter(new RuntimeHeap(), memoryBytes, TimeProvider.System);
         var budget = new MemoryBudget(memoryBytes, heap.UsedBytes) { Messages = messages.Room, Released = heap.Released };
-        var roles = new RoleHost(options, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls) { Hooks = hooks };
+        var roles = new RoleHost(options, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
+        {
+            Hooks = hooks with { WarmUpStandby = StandbyWarmUp.RunAsync },
+        };
         var grpc = builder.Services.AddGrpc(g =>
             (g.MaxReceiveMessageSize, g.MaxSendMessageSize) = (TransportLimits.RequestBytesMax, TransportLimits.ResponseBytesMax));
         if (options.Security.AuthorizationEnabled)
@@ -140,7 +143,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             app.Use(messages.InvokeAsync);
             app.Use(GrpcFailures.InvokeAsync);
             DiscoveryServices.Map(app);
-            roles.MapServices(app);
+            RoleEndpoints.Map(app, options);
             if (options.Has(Roles.Proxy))
             {
                 RestEndpoint.Map(app, roles);

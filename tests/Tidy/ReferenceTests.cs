@@ -6,7 +6,7 @@ namespace MiniMilvus.Tidy;
 /// <summary>Who may know whom, and where versions come from.</summary>
 public sealed class ReferenceTests
 {
-    /// <summary>ARCHITECTURE.md's table. A project may reference fewer, never more; Host references everything.</summary>
+    /// <summary>ARCHITECTURE.md's table. A project may reference fewer, never more.</summary>
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
         ["Core"] = [],
@@ -28,10 +28,11 @@ public sealed class ReferenceTests
         ["Import"] = ["Core", "Contracts"],
         ["Client"] = ["Core", "Contracts"],
         ["Maintenance"] = ["Core", "Contracts", "Storage", "Segments", "Woodpecker"],
-        ["Host"] = ["Core", "Contracts", "Storage", "Segments", "Index", "Woodpecker", "Coordinator", "Proxy", "StreamingNode", "QueryNode",
-            "DataNode", "Maintenance", "Analysis", "Transport", "LiveView", "Import"],
+        ["Engine"] = ["Core", "Contracts", "Storage", "Segments", "Index", "Woodpecker", "Coordinator", "Proxy", "StreamingNode",
+            "QueryNode", "DataNode", "Maintenance", "Analysis", "Transport", "LiveView", "Import"],
+        ["Host"] = ["Engine"],
         ["VectorData"] = ["Client"],
-        ["Embedded"] = ["Client", "Woodpecker", "Host"],
+        ["Embedded"] = ["Client", "Woodpecker", "Engine"],
     };
 
     private static readonly string[] Trees = ["src", "tests", "samples", "benchmarks", "course"];
@@ -80,8 +81,9 @@ public sealed class ReferenceTests
     public void Embedded_package_contains_every_role_and_declares_its_dependencies()
     {
         var embedded = XDocument.Load(Repository.Full("src/Embedded/Embedded.csproj"));
-        var roles = Allowed["Host"].Where(p => !Repository.Read($"src/{p}/{p}.csproj").Contains("<IsPackable>", StringComparison.Ordinal));
-        Assert.Equal(roles.Order(), ((string)embedded.Descendants("_Role").Single().Attribute("Include")!).Split(';').Order());
+        var roles = Allowed["Engine"].Append("Engine")
+            .Where(p => !Repository.Read($"src/{p}/{p}.csproj").Contains("<IsPackable>", StringComparison.Ordinal));
+        Assert.Equal(roles.Order(), embedded.Descendants("_Role").SelectMany(e => ((string)e.Attribute("Include")!).Split(';')).Order());
         Repository.None(
             roles.SelectMany(Packages).Except(Packages("Embedded")).Except(Packages("Client")).Except(Packages("Contracts")),
             "src/Embedded/Embedded.csproj lacks:");

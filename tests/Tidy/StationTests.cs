@@ -33,7 +33,8 @@ public sealed class StationTests
     public void Every_station_is_reported()
     {
         var reported = Repository.Sources("src")
-            .Where(f => !f.StartsWith("src/Core/Events/", StringComparison.Ordinal) && !f.StartsWith("src/Host/", StringComparison.Ordinal))
+            .Where(f => !f.StartsWith("src/Core/Events/", StringComparison.Ordinal))
+            .Where(f => !f.StartsWith("src/Engine/", StringComparison.Ordinal))
             .SelectMany(f => Regex.Matches(Repository.Read(f), @"\bStation\.(\w+)").Select(m => m.Groups[1].Value)).ToHashSet();
         Repository.None(Enum.GetNames<Station>().Where(s => !reported.Contains(s)), "No role reports:");
     }

@@ -399,7 +399,7 @@ internal sealed class SimCluster(int generation, SimProcess process, IDisk disk,
         }
     }
 
-    /// <summary>As Host/Wiring/AssignmentResolver.</summary>
+    /// <summary>As Engine/Wiring/AssignmentResolver.</summary>
     private sealed class Resolver(CatalogView catalog, TimeProvider time) : IAssignmentResolver
     {
         private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);

@@ -85,7 +85,7 @@ internal sealed class Stores(
                 {
                     hooks.StandingBy();
                     Log.StandingBy(logger, e.Message.Split(": expected")[0]); // The rest advises whoever did not want to wait.
-                    resources.Add(new BackgroundTask(token => StandbyWarmUp.RunAsync(options, time, logger, token))).Start();
+                    resources.Add(new BackgroundTask(token => hooks.WarmUpStandby(options, time, logger, token))).Start();
                 }
             }
 

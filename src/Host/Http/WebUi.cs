@@ -157,7 +157,7 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
 
     private static FrozenDictionary<string, byte[]> Read()
     {
-        var assembly = Assembly.GetExecutingAssembly();
+        var assembly = typeof(EventHub).Assembly;
         return assembly.GetManifestResourceNames().Where(n => n.StartsWith(Prefix, StringComparison.Ordinal))
             .ToFrozenDictionary(n => n[Prefix.Length..], n => Content(assembly, n), StringComparer.Ordinal);
     }

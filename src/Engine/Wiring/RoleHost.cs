@@ -100,8 +100,10 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
     /// <summary>Who may do what; known once the stores are open.</summary>
     public AccessControl Access { get; private set; } = null!;
 
-    /// <summary>The API for those who send JSON; null until the proxy has started.</summary>
-    public RestApi? Rest { get; private set; }
+    /// <summary>Null until the proxy has started. Created on first use, because it needs ASP.NET Core.</summary>
+    public RestApi? Rest => _proxy is null ? null : LazyInitializer.EnsureInitialized(ref field, () => new RestApi(
+        _proxy.Service, options.Security.AuthorizationEnabled ? new AccessInterceptor(Access) : null, memory.Messages,
+        TransportLimits.RequestBytesMax, _time, _logs.CreateLogger<RestApi>()));
 
     public MilvusGrpcService Service => Started(_proxy).Service;
 
@@ -117,38 +119,6 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         services.AddSingleton(_ => Service);
         services.AddSingleton(_ => Service.Subscriptions!);
         services.AddSingleton(new ClusterGrpcService(Cluster));
-    }
-
-    public void MapServices(IEndpointRouteBuilder endpoints)
-    {
-        endpoints.MapGrpcService<ClusterGrpcService>().WithMetadata(RoleService.Mark);
-        if (options.Has(Roles.Coordinator))
-        {
-            endpoints.MapGrpcService<MetaGrpcService>().WithMetadata(RoleService.Mark);
-            endpoints.MapGrpcService<CoordinatorGrpcService>().WithMetadata(RoleService.Mark);
-            endpoints.MapGrpcService<AssignmentGrpcService>().WithMetadata(RoleService.Mark);
-        }
-
-        if (options.Has(Roles.StreamingNode))
-        {
-            endpoints.MapGrpcService<HandlerGrpcService>().WithMetadata(RoleService.Mark);
-        }
-
-        if (options.Has(Roles.QueryNode))
-        {
-            endpoints.MapGrpcService<QueryNodeGrpcService>().WithMetadata(RoleService.Mark);
-        }
-
-        if (options.Has(Roles.LogStore))
-        {
-            endpoints.MapGrpcService<LogStoreGrpcService>().WithMetadata(RoleService.Mark);
-        }
-
-        if (options.Has(Roles.Proxy))
-        {
-            endpoints.MapGrpcService<MilvusGrpcService>();
-            endpoints.MapGrpcService<SubscriptionGrpcService>();
-        }
     }
 
     /// <summary>Takes the ownership of what the roles of this process own, and opens the stores.</summary>
@@ -331,9 +301,6 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
                     MeasureProcess = new ProcessMeter(ownAddress, address, _coordinatorRole is not null, _disk, _time).Measure,
                 }));
             runner.Start("proxy", _proxy.RunAsync);
-            var access = options.Security.AuthorizationEnabled ? new AccessInterceptor(Access) : null;
-            Rest = new RestApi(
-                _proxy.Service, access, memory.Messages, TransportLimits.RequestBytesMax, _time, _logs.CreateLogger<RestApi>());
         }
 
         var pipeline = new RolePipelineSource(_catalog, _meta, _woodpecker, _streamingNode, _queryNode, queryReads, dataReads);

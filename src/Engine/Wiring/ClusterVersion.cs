@@ -1,6 +1,5 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Http;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
@@ -75,23 +74,13 @@ internal sealed class ClusterVersion
         }
     }
 
-    public Task InvokeAsync(HttpContext context, RequestDelegate next)
-    {
-        if (context.GetEndpoint()?.Metadata.GetMetadata<RoleService>() is null)
-        {
-            return next(context);
-        }
+    /// <summary>Serves or rejects a call from another process, given the values of its <see cref="CallerHeaders"/>.</summary>
+    public Task AdmitAsync(string cluster, int version, Func<Task> serve, Func<string, Task> reject) =>
+        cluster.Length > 0 && cluster != _cluster ? reject($"expected deployment {_cluster}, found {cluster}")
+        : version >= ProtocolVersion.Current ? serve()
+        : ServeOlderAsync(version, serve, reject);
 
-        if (context.Request.Headers[CallerHeaders.Cluster].ToString() is { Length: > 0 } cluster && cluster != _cluster)
-        {
-            return RejectAsync(context, $"expected deployment {_cluster}, found {cluster}");
-        }
-
-        var version = CallerHeaders.ParseVersion(context.Request.Headers[CallerHeaders.Version]);
-        return version >= ProtocolVersion.Current ? next(context) : ServeOlderAsync(context, next, version);
-    }
-
-    private async Task ServeOlderAsync(HttpContext context, RequestDelegate next, int version)
+    private async Task ServeOlderAsync(int version, Func<Task> serve, Func<string, Task> reject)
     {
         int required;
         lock (_lock)
@@ -102,13 +91,13 @@ internal sealed class ClusterVersion
 
         if (version < required)
         {
-            await RejectAsync(context, $"expected protocol version {required} or later, found {version}; upgrade this process");
+            await reject($"expected protocol version {required} or later, found {version}; upgrade this process");
             return;
         }
 
         try
         {
-            await next(context);
+            await serve();
         }
         finally
         {
@@ -138,20 +127,5 @@ internal sealed class ClusterVersion
         await DeploymentMark.RaiseVersionAsync(_meta, ct);
         _stored = ProtocolVersion.Current;
         Log.ClusterVersionRaised(_logger, _stored);
-    }
-
-    /// <summary>With the kind Invalid, on which every release exits instead of retrying.</summary>
-    private static Task RejectAsync(HttpContext context, string reason)
-    {
-        var connection = context.Connection;
-        var rejection = RpcErrors.ToRpc(MiniMilvusException.Invalid($"coordinator at {connection.LocalIpAddress}:{connection.LocalPort} "
-            + $"rejected the process at {connection.RemoteIpAddress}: {reason}"));
-        GrpcRefusal.Write(context.Response, rejection.StatusCode, rejection.Status.Detail);
-        foreach (var trailer in rejection.Trailers)
-        {
-            context.Response.Headers[trailer.Key] = trailer.Value;
-        }
-
-        return Task.CompletedTask;
     }
 }
