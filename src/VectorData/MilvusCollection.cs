@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.VectorData;
 using Microsoft.Extensions.VectorData.ProviderServices;
 using MiniMilvus.Client;
@@ -23,6 +24,7 @@ public partial class MilvusCollection<TKey, TRecord> : VectorStoreCollection<TKe
     /// <param name="client">The connection. Disposing the collection does not dispose it.</param>
     /// <param name="name">The name of the collection.</param>
     /// <param name="options">Without a definition, the attributes of <typeparamref name="TRecord"/> define the schema.</param>
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     public MilvusCollection(MilvusClient client, string name, MilvusCollectionOptions? options = null)
         : this(client, name, options, BuildModel(options))
     {
@@ -46,9 +48,10 @@ public partial class MilvusCollection<TKey, TRecord> : VectorStoreCollection<TKe
         _remote.ExistsAsync(cancellationToken);
 
     /// <summary>
-    /// Creates the collection and its indexes if they are missing, and waits until it is loaded. Concurrent calls are safe.
+    /// Creates the collection and its indexes if they are missing, adds fields for new nullable properties, and waits until the
+    /// collection is loaded. Concurrent calls are safe.
     /// </summary>
-    /// <exception cref="VectorStoreException">The collection exists with a schema that does not fit the record.</exception>
+    /// <exception cref="VectorStoreException">The collection exists with a schema that cannot be extended to fit the record.</exception>
     public override Task EnsureCollectionExistsAsync(CancellationToken cancellationToken = default) =>
         _remote.RunAsync("CreateCollection", _ => _setup.EnsureExistsAsync(cancellationToken), cancellationToken);
 
@@ -64,10 +67,11 @@ public partial class MilvusCollection<TKey, TRecord> : VectorStoreCollection<TKe
     {
         ArgumentNullException.ThrowIfNull(serviceType);
         var metadata = new VectorStoreCollectionMetadata { VectorStoreSystemName = StoreErrors.SystemName, CollectionName = Name };
-        object[] services = [this, _client, _client.GetCollection(Name), metadata];
+        object[] services = [this, _client, _client.GetCollection(StoredNames.OfCollection(Name)), metadata];
         return serviceKey is null ? services.FirstOrDefault(serviceType.IsInstanceOfType) : null;
     }
 
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     private static CollectionModel BuildModel(MilvusCollectionOptions? options) => typeof(TRecord) == typeof(Dictionary<string, object?>)
         ? throw new NotSupportedException(VectorDataStrings.NonDynamicCollectionWithDictionaryNotSupported(typeof(MilvusDynamicCollection)))
         : new ModelBuilder().Build(typeof(TRecord), typeof(TKey), options?.Definition, options?.EmbeddingGenerator);

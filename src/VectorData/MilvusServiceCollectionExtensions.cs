@@ -1,8 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.AI;
 using Microsoft.Extensions.VectorData;
 using MiniMilvus.Client;
 using MiniMilvus.VectorData;
+using MiniMilvus.VectorData.Mapping;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -38,6 +40,7 @@ public static class MilvusServiceCollectionExtensions
         AddStore(services, serviceKey, AddClient(services, endpoint), options, lifetime);
 
     /// <summary>Registers a collection and its search interfaces. It uses the container's <see cref="MilvusClient"/>.</summary>
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     public static IServiceCollection AddMilvusCollection<TKey, TRecord>(
         this IServiceCollection services, string name, MilvusCollectionOptions? options = null,
         ServiceLifetime lifetime = ServiceLifetime.Singleton)
@@ -47,6 +50,7 @@ public static class MilvusServiceCollectionExtensions
 
     /// <summary>Registers a collection and its search interfaces, with its own connection to a server.</summary>
     [OverloadResolutionPriority(-1)]
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     public static IServiceCollection AddMilvusCollection<TKey, TRecord>(
         this IServiceCollection services, string name, Uri endpoint, MilvusCollectionOptions? options = null,
         ServiceLifetime lifetime = ServiceLifetime.Singleton)
@@ -55,6 +59,7 @@ public static class MilvusServiceCollectionExtensions
         services.AddKeyedMilvusCollection<TKey, TRecord>(serviceKey: null, name, endpoint, options, lifetime);
 
     /// <summary>Registers a keyed collection and its search interfaces. It uses the container's <see cref="MilvusClient"/>.</summary>
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     public static IServiceCollection AddKeyedMilvusCollection<TKey, TRecord>(
         this IServiceCollection services, object? serviceKey, string name, MilvusCollectionOptions? options = null,
         ServiceLifetime lifetime = ServiceLifetime.Singleton)
@@ -64,6 +69,7 @@ public static class MilvusServiceCollectionExtensions
 
     /// <summary>Registers a keyed collection and its search interfaces, with its own connection to a server.</summary>
     [OverloadResolutionPriority(-1)]
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     public static IServiceCollection AddKeyedMilvusCollection<TKey, TRecord>(
         this IServiceCollection services, object? serviceKey, string name, Uri endpoint, MilvusCollectionOptions? options = null,
         ServiceLifetime lifetime = ServiceLifetime.Singleton)
@@ -89,6 +95,7 @@ public static class MilvusServiceCollectionExtensions
             return new MilvusVectorStore(FindClient(provider, clientKey), copy);
         });
 
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     private static IServiceCollection AddCollection<TKey, TRecord>(
         IServiceCollection services, object? key, object? clientKey, string name, MilvusCollectionOptions? options,
         ServiceLifetime lifetime)

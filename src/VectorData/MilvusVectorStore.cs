@@ -1,7 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.VectorData;
 using Microsoft.Extensions.VectorData.ProviderServices;
 using MiniMilvus.Client;
+using MiniMilvus.VectorData.Mapping;
 using MiniMilvus.VectorData.Operations;
 
 namespace MiniMilvus.VectorData;
@@ -15,6 +17,7 @@ public sealed class MilvusVectorStore(MilvusClient client, MilvusVectorStoreOpti
     private readonly MilvusVectorStoreOptions _options = options?.Copy() ?? new();
 
     /// <inheritdoc />
+    [RequiresUnreferencedCode(ModelBuilder.UsesReflection), RequiresDynamicCode(ModelBuilder.UsesReflection)]
     public override MilvusCollection<TKey, TRecord> GetCollection<TKey, TRecord>(
         string name, VectorStoreCollectionDefinition? definition = null) =>
         typeof(TRecord) == typeof(Dictionary<string, object?>)
@@ -33,7 +36,7 @@ public sealed class MilvusVectorStore(MilvusClient client, MilvusVectorStoreOpti
             "ListCollections", collection: null, () => _client.ListCollectionsAsync(cancellationToken), cancellationToken);
         foreach (var collection in collections)
         {
-            yield return collection.Name;
+            yield return StoredNames.DecodeCollection(collection.Name);
         }
     }
 

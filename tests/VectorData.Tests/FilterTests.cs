@@ -55,7 +55,11 @@ public sealed class FilterTests(Database db)
     public async Task Test_that_would_throw_on_a_null_property_is_false()
     {
         var items = await db.CreateAsync<int, Item>([new() { Id = 1 }, new() { Id = 2, A = 1, Text = "a", Tags = ["a"] }]);
-        Test[] tests = [r => r.Text!.Contains('a'), r => r.Tags!.Any(), r => r.Tags!.Length == 1, r => r.A!.Value > 0];
+        Test[] tests =
+        [
+            r => r.Text!.Contains('a'), r => r.Tags!.Any(), r => r.Tags!.Length == 1, r => r.A!.Value > 0,
+            r => r.Tags!.SequenceEqual(new[] { "a" }), r => r.Tags == new[] { "a" },
+        ];
         foreach (var test in tests)
         {
             Assert.Equal(2, (await items.GetAsync(test, 5).SingleAsync()).Id);
@@ -79,7 +83,9 @@ public sealed class FilterTests(Database db)
             r => r.Tags!.Contains("a", StringComparer.OrdinalIgnoreCase),
             r => r.Tags!.Contains(r.Text),
             r => r.Tags!.Any(t => t != "a"),
-            r => r.Tags == s_texts,
+            r => r.Tags!.SequenceEqual(r.Tags!),
+            r => r.Tags!.SequenceEqual(s_texts, StringComparer.OrdinalIgnoreCase),
+            r => r.Text!.SequenceEqual("a"),
             r => (byte)r.Id == 1,
             r => (int)r.Single! == 1,
             r => r.Id == 16777216f,
@@ -139,6 +145,9 @@ public sealed class FilterTests(Database db)
             r => r.Tags == null, r => r.Tags != null && r.Tags.Contains(text), r => r.Tags != null && r.Tags.Length > 1,
             r => r.Tags != null && r.Tags.Any(t => texts.Contains(t)), r => r.Tags != null && r.Tags.Any(t => t == part),
             r => r.Floats.Any(), r => r.Floats.Count == 2, r => r.Floats.Contains(f ?? 0),
+            r => r.Tags != null && r.Tags.SequenceEqual(new[] { part }), r => r.Tags != null && texts.SequenceEqual(r.Tags),
+            r => r.Tags != null && r.Tags.SequenceEqual(new[] { part, null }),
+            r => r.Floats.SequenceEqual(new[] { f ?? float.NaN }), r => r.Floats.SequenceEqual(Array.Empty<float>()),
             r => bound == null || r.Id > bound.Id, r => bound != null && r.Id < bound.Id,
         ];
     }

@@ -10,6 +10,8 @@ namespace MiniMilvus.VectorData.Tests;
 /// <summary>Inspects the requests that the provider sends, through an HTTP handler that records and rejects them.</summary>
 public sealed class RequestTests : IDisposable
 {
+    private const int GrpcHeaderBytes = 5;
+
     private readonly Recorder _server = new();
     private readonly GrpcChannel _channel;
     private readonly MilvusClient _client;
@@ -66,10 +68,24 @@ public sealed class RequestTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => store.CollectionExistsAsync("a", new(canceled: true)));
     }
 
+    [Fact]
+    public async Task Server_without_nullable_vectors_gets_required_ones()
+    {
+        _server.Replies.Enqueue(new Wire.BoolResponse { Status = new(), Value = false });
+        _server.Replies.Enqueue(new Contracts.Wire.Common.Status { Code = 1100, Reason = "vector type not support null" });
+        var drafts = new MilvusCollection<int, MissingVectorTests.Draft>(_client, "drafts");
+
+        var error = await Assert.ThrowsAsync<VectorStoreException>(() => drafts.EnsureCollectionExistsAsync());
+
+        Assert.IsType<RpcException>(error.InnerException);
+        var request = Wire.CreateCollectionRequest.Parser.ParseFrom(_server.LastBody.AsSpan(GrpcHeaderBytes));
+        var schema = Contracts.Wire.Schema.CollectionSchema.Parser.ParseFrom(request.Schema);
+        Assert.Equal([false, false, false], schema.Fields.Select(f => f.Nullable));
+    }
+
     private async Task<T> SentAsync<T>(IAsyncEnumerable<object> read, MessageParser<T> parser)
         where T : IMessage<T>
     {
-        const int GrpcHeaderBytes = 5;
         await read.ThrowsAsync<VectorStoreException>();
         return parser.ParseFrom(_server.LastBody.AsSpan(GrpcHeaderBytes));
     }
@@ -78,9 +94,23 @@ public sealed class RequestTests : IDisposable
     {
         public byte[] LastBody { get; private set; } = [];
 
+        /// <summary>Answers to the first requests, each shorter than 256 bytes.</summary>
+        public Queue<IMessage> Replies { get; } = [];
+
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             LastBody = await request.Content!.ReadAsByteArrayAsync(cancellationToken);
+            if (Replies.TryDequeue(out var reply))
+            {
+                byte[] frame = [0, 0, 0, 0, (byte)reply.CalculateSize(), .. reply.ToByteArray()];
+                return new HttpResponseMessage
+                {
+                    Version = HttpVersion.Version20,
+                    Content = new ByteArrayContent(frame) { Headers = { ContentType = new("application/grpc") } },
+                    TrailingHeaders = { { "grpc-status", "0" } },
+                };
+            }
+
             return new HttpResponseMessage(HttpStatusCode.Unauthorized) { Version = HttpVersion.Version20 };
         }
     }

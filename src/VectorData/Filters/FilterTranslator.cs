@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Microsoft.Extensions.VectorData.ProviderServices.Filter;
 using MiniMilvus.VectorData.Mapping;
@@ -62,6 +63,9 @@ internal sealed class FilterTranslator(OperandBinder operands, PredicateWriter w
         _ when MatchContains(call) is var (source, item) => OperandBinder.IsValue(source)
             ? writer.In(operands.Field(item), OperandBinder.EvaluateList(source))
             : writer.ContainsAny(operands.Field(source), [OperandBinder.Evaluate(item)]),
+        { Method.Name: nameof(Enumerable.SequenceEqual), Arguments: [_, _] or [_, _, ConstantExpression { Value: null }] }
+            when call.Method.DeclaringType == typeof(Enumerable) || call.Method.DeclaringType == typeof(MemoryExtensions) =>
+            SequenceEqual(WithoutSpan(call.Arguments[0]), WithoutSpan(call.Arguments[1])),
         { Method.Name: nameof(Enumerable.Any) } when call.Method.DeclaringType == typeof(Enumerable) => call.Arguments switch
         {
             [var array] => writer.CompareLength(operands.Field(array), ExpressionType.GreaterThan, 0),
@@ -69,6 +73,18 @@ internal sealed class FilterTranslator(OperandBinder operands, PredicateWriter w
             _ => null,
         },
         _ => null,
+    };
+
+    private Predicate SequenceEqual(Expression left, Expression right) => OperandBinder.IsValue(left)
+        ? writer.SequenceEqual(operands.Field(right), OperandBinder.EvaluateList(left))
+        : writer.SequenceEqual(operands.Field(left), OperandBinder.EvaluateList(right));
+
+    /// <summary>C# 14 converts arrays to spans, to call the methods of <see cref="MemoryExtensions"/>.</summary>
+    private static Expression WithoutSpan(Expression node) => node switch
+    {
+        MethodCallExpression { Type.IsByRefLike: true, Method.Name: "op_Implicit", Arguments: [var array] } => array,
+        UnaryExpression { Type.IsByRefLike: true, NodeType: ExpressionType.Convert } cast => cast.Operand,
+        _ => node,
     };
 
     private Predicate? TranslateStringCall(MethodCallExpression call)
@@ -113,8 +129,12 @@ internal sealed class FilterTranslator(OperandBinder operands, PredicateWriter w
     {
         _ when TryMatchContains(call, out var source, out var item) => (source, item),
         { Method.Name: "Contains", Object: { } source, Arguments: [var item] }
-            when typeof(IEnumerable<>).MakeGenericType(call.Method.GetParameters()[0].ParameterType).IsAssignableFrom(source.Type)
-                && source.Type != typeof(string) => (source, item),
+            when source.Type != typeof(string) && IsSequenceOf(source.Type, call.Method.GetParameters()[0].ParameterType) => (source, item),
         _ => null,
     };
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "IEnumerable<T> is referenced here, so the trimmer keeps it.")]
+    private static bool IsSequenceOf(Type type, Type element) => type.GetInterfaces().Any(
+        i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IEnumerable<>)
+            && element.IsAssignableFrom(i.GenericTypeArguments[0]));
 }

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Linq.Expressions;
 using MiniMilvus.Client;
 using MiniMilvus.VectorData.Mapping;
@@ -32,6 +33,11 @@ internal sealed class PredicateWriter
             return comparison == ExpressionType.Equal ? Predicate.IsNull(field) : Predicate.Of(false);
         }
 
+        if (field.IsArray && comparison == ExpressionType.Equal && value is IList elements)
+        {
+            return SequenceEqual(field, [.. elements.Cast<object?>()]);
+        }
+
         RequireArray(field, false);
         if (Encode(field, value) is not var (stored, sign) || (sign != 0 && comparison == ExpressionType.Equal))
         {
@@ -63,6 +69,15 @@ internal sealed class PredicateWriter
         return Predicate.Test(array, $"array_length({array.Name}) {Symbol(comparison)} {Parameter(length)}");
     }
 
+    public Predicate SequenceEqual(ScalarField array, List<object?> elements)
+    {
+        RequireArray(array, true);
+        var stored = Storable(array, elements);
+        return stored.Length < elements.Count ? Predicate.Of(false)
+            : stored.Length == 0 ? CompareLength(array, ExpressionType.Equal, 0)
+            : Predicate.Test(array, $"{array.Name} == {Parameter(stored)}");
+    }
+
     public Predicate In(ScalarField field, List<object?> values)
     {
         RequireArray(field, false);
@@ -83,11 +98,12 @@ internal sealed class PredicateWriter
         Predicate.Test(field, $"{field.Name} like {Filter.Quote(before + Filter.EscapeLike(text) + after)}");
 
     /// <returns>Null if the field can hold none of the values. Milvus rejects an empty list.</returns>
-    private string? ListParameter(ScalarField field, List<object?> values)
-    {
-        object[] stored = [.. values.OfType<object>().Select(v => Encode(field, v)).Where(v => v?.Sign == 0).Select(v => v!.Value.Stored)];
-        return stored.Length == 0 ? null : Parameter(stored);
-    }
+    private string? ListParameter(ScalarField field, List<object?> values) =>
+        Storable(field, values) is { Length: > 0 } stored ? Parameter(stored) : null;
+
+    /// <summary>Encodes the values that the field can hold exactly, and omits the others.</summary>
+    private static object[] Storable(ScalarField field, List<object?> values) =>
+        [.. values.OfType<object>().Select(v => Encode(field, v)).Where(v => v?.Sign == 0).Select(v => v!.Value.Stored)];
 
     private string Parameter(object value)
     {

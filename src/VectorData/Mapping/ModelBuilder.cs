@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.AI;
 using Microsoft.Extensions.VectorData;
 using Microsoft.Extensions.VectorData.ProviderServices;
@@ -7,9 +6,12 @@ using Microsoft.Extensions.VectorData.ProviderServices;
 namespace MiniMilvus.VectorData.Mapping;
 
 /// <summary>Reads a record type or a definition, and rejects properties that Milvus cannot store.</summary>
-internal sealed partial class ModelBuilder()
-    : CollectionModelBuilder(new CollectionModelBuildingOptions { SupportsMultipleVectors = true, RequiresAtLeastOneVector = true })
+internal sealed class ModelBuilder()
+    : CollectionModelBuilder(new CollectionModelBuildingOptions { SupportsMultipleVectors = true, RequiresAtLeastOneVector = false })
 {
+    public const string UsesReflection =
+        "Record classes are mapped by reflection. In a trimmed or native program, use GetDynamicCollection or MilvusDynamicCollection.";
+
     protected override IReadOnlyList<EmbeddingGenerationDispatcher> EmbeddingGenerationDispatchers { get; } =
         [EmbeddingGenerationDispatcher.Create<Embedding<float>>(), EmbeddingGenerationDispatcher.Create<Embedding<Half>>()];
 
@@ -38,20 +40,10 @@ internal sealed partial class ModelBuilder()
     protected override void ValidateProperty(PropertyModel propertyModel, VectorStoreCollectionDefinition? definition)
     {
         base.ValidateProperty(propertyModel, definition);
-        if (!FieldName().IsMatch(propertyModel.StorageName))
-        {
-            throw new NotSupportedException($"Property '{propertyModel.ModelName}': expected a storage name of ASCII letters, digits and "
-                + $"underscores that is not a number, true or false, found '{propertyModel.StorageName}'.");
-        }
-
         if (propertyModel is DataPropertyModel { IsFullTextIndexed: true } && propertyModel.Type != typeof(string))
         {
             throw new NotSupportedException(
                 $"Full-text property '{propertyModel.ModelName}': expected a string, found {propertyModel.Type.Name}.");
         }
     }
-
-    /// <summary>Names appear in the text of filters, so they must not be readable as anything else.</summary>
-    [GeneratedRegex(@"^(?!(?i:true|false)\z)[A-Za-z_][A-Za-z0-9_]*\z")]
-    private static partial Regex FieldName();
 }

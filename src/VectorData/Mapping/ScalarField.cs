@@ -12,6 +12,7 @@ internal sealed class ScalarField
     public ScalarField(PropertyModel property)
     {
         Property = property;
+        Name = StoredNames.OfField(property.StorageName);
         ValueType = Nullable.GetUnderlyingType(property.Type) ?? property.Type;
         IsArray = ElementType(ValueType) is not null;
         Type = (IsKey ? ScalarType.OfKey(ValueType) : ScalarType.Of(ElementType(ValueType) ?? ValueType))!;
@@ -20,7 +21,7 @@ internal sealed class ScalarField
 
     public PropertyModel Property { get; }
 
-    public string Name => Property.StorageName;
+    public string Name { get; }
 
     /// <summary>The type of the property, without <see cref="Nullable{T}"/>.</summary>
     public Type ValueType { get; }
@@ -55,21 +56,12 @@ internal sealed class ScalarField
         _ => Type.Encode(value),
     };
 
-    public object? Decode(object? stored)
+    public object? Decode(object? stored) => stored switch
     {
-        if (stored is not object[] elements)
-        {
-            return stored is null ? null : Type.Decode(stored);
-        }
-
-        var array = Array.CreateInstance(Type.ValueType, elements.Length);
-        for (var i = 0; i < elements.Length; i++)
-        {
-            array.SetValue(Type.Decode(elements[i]), i);
-        }
-
-        return ValueType.IsArray ? array : Activator.CreateInstance(ValueType, [array]);
-    }
+        null => null,
+        object[] elements => Type.DecodeAll(elements, asList: !ValueType.IsArray),
+        _ => Type.Decode(stored),
+    };
 
     public FieldData Column(object?[] stored) => Type.Column(Name, IsArray, stored);
 

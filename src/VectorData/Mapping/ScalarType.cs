@@ -44,6 +44,9 @@ internal abstract class ScalarType
 
     public abstract object Decode(object stored);
 
+    /// <summary>Returns a <c>T[]</c> or a <c>List&lt;T&gt;</c>.</summary>
+    public abstract object DecodeAll(object[] stored, bool asList);
+
     public abstract FieldSchema Schema(string name, bool isArray, bool isKey, bool isNullable);
 
     /// <param name="name">The field.</param>
@@ -66,6 +69,12 @@ internal abstract class ScalarType
         public override object Encode(object value) => encode((TValue)value);
 
         public override object Decode(object stored) => decode((TStored)stored);
+
+        public override object DecodeAll(object[] stored, bool asList)
+        {
+            var values = stored.Select(element => decode((TStored)element));
+            return asList ? values.ToList() : values.ToArray();
+        }
 
         public override FieldSchema Schema(string name, bool isArray, bool isKey, bool isNullable)
         {

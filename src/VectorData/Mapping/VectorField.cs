@@ -14,7 +14,9 @@ internal sealed class VectorField(VectorPropertyModel property)
 
     public VectorPropertyModel Property => property;
 
-    public string Name => property.StorageName;
+    public string Name { get; } = StoredNames.OfField(property.StorageName);
+
+    public bool IsNullable { get; } = property.IsNullable;
 
     /// <summary>Whether the property holds the input of an embedding generator instead of a vector.</summary>
     public bool IsGenerated => property.EmbeddingType != property.Type;
@@ -37,9 +39,12 @@ internal sealed class VectorField(VectorPropertyModel property)
     public static bool Supports(Type type) =>
         Nullable.GetUnderlyingType(type) is { } inner ? Supports(inner) : IsVectorOf<float>(type) || IsVectorOf<Half>(type);
 
-    // Not nullable, because Milvus 2.6.4 has no nullable vectors.
-    public FieldSchema Schema() =>
-        IsHalf ? FieldSchema.CreateFloat16Vector(Name, property.Dimensions) : FieldSchema.CreateFloatVector(Name, property.Dimensions);
+    public FieldSchema Schema(bool nullable) => IsHalf
+        ? FieldSchema.CreateFloat16Vector(Name, property.Dimensions, nullable: nullable)
+        : FieldSchema.CreateFloatVector(Name, property.Dimensions, nullable);
+
+    /// <summary>Whether a value of the property is stored as null, and so is neither embedded nor encoded.</summary>
+    public bool IsAbsent(object? value) => value is null && IsNullable;
 
     public ReadOnlyMemory<float> Encode(object? value)
     {
@@ -57,8 +62,15 @@ internal sealed class VectorField(VectorPropertyModel property)
         : throw new NotSupportedException(
             VectorDataStrings.InvalidSearchInputAndNoEmbeddingGeneratorWasConfigured(value.GetType(), TypeNames));
 
-    public FieldData Column(ReadOnlyMemory<float>[] vectors) =>
-        IsHalf ? FieldData.CreateFloat16Vector(Name, [.. vectors.Select(ToHalves)]) : FieldData.CreateFloatVector(Name, vectors);
+    /// <summary>An empty vector stands for null.</summary>
+    public FieldData Column(ReadOnlyMemory<float>[] vectors)
+    {
+        // Milvus rejects validity flags for a field that is not nullable.
+        bool[]? isValid = vectors.Any(vector => vector.IsEmpty) ? [.. vectors.Select(vector => !vector.IsEmpty)] : null;
+        return IsHalf ? FieldData.CreateFloat16Vector(Name, [.. vectors.Select(ToHalves)], isValid)
+            : isValid is null ? FieldData.CreateFloatVector(Name, vectors)
+            : FieldData.CreateFloatVector(Name, vectors, isValid);
+    }
 
     public AnnSearchRequest SearchRequest(ReadOnlyMemory<float> vector, int limit) => IsHalf
         ? new VectorAnnSearchRequest<Half>(Name, [ToHalves(vector)], Distance.Metric, limit)
@@ -74,7 +86,7 @@ internal sealed class VectorField(VectorPropertyModel property)
         FloatVectorFieldData floats when !IsHalf => floats.Data.Select(Decode),
         Float16VectorFieldData halves when IsHalf => halves.Data.Select(Decode),
         var other => throw new InvalidOperationException(
-            $"Field '{Name}': expected {Schema().DataType}, found {other?.DataType ?? MilvusDataType.None}."),
+            $"Field '{Name}': expected {Schema(IsNullable).DataType}, found {other?.DataType ?? MilvusDataType.None}."),
     };
 
     private static bool IsVectorOf<T>(Type type) =>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.VectorData;
 using Microsoft.Extensions.VectorData.ProviderServices;
 using MiniMilvus.Client;
 using MiniMilvus.VectorData.Mapping;
@@ -5,14 +6,18 @@ using MiniMilvus.VectorData.Mapping;
 namespace MiniMilvus.VectorData.Operations;
 
 /// <summary>
-/// Creates a collection, indexes it and loads it. Milvus has no transaction for this, so each step is idempotent, and any caller
-/// completes what a concurrent or interrupted one has begun.
+/// Creates a collection or adds its missing fields, indexes it and loads it. Milvus has no transaction for this, so each step is
+/// idempotent, and any caller completes what a concurrent or interrupted one has begun.
 /// </summary>
 internal sealed class CollectionSetup(MilvusClient client, string name, RecordMapper mapper, MilvusCollectionOptions options)
 {
-    private const int IndexNotFoundCode = 700;
+    /// <summary>How Milvus 2.6.4 rejects a nullable vector field.</summary>
+    private const string NoNullVectorsError = "vector type not support null";
 
-    private readonly MilvusCollection _collection = client.GetCollection(name);
+    /// <summary>Milvus requires a vector field, so a record type without one gets this field, which is always null.</summary>
+    private const string Placeholder = "_no_vector";
+
+    private readonly MilvusCollection _collection = client.GetCollection(StoredNames.OfCollection(name));
     private volatile bool _isChecked;
 
     private IEnumerable<ScalarField> FullTextFields =>
@@ -20,15 +25,20 @@ internal sealed class CollectionSetup(MilvusClient client, string name, RecordMa
 
     public async Task EnsureExistsAsync(CancellationToken ct)
     {
-        if (!await client.HasCollectionAsync(name, ct))
+        if (!await client.HasCollectionAsync(_collection.Name, ct))
         {
-            // Succeeds if a concurrent call has created the same schema.
-            await client.CreateCollectionAsync(name, Schema(), options.ConsistencyLevel, cancellationToken: ct);
+            await CreateAsync(ct);
         }
 
-        await CheckSchemaAsync("CreateCollection", ct);
+        var actual = await StoredSchemaAsync(ct);
+        foreach (var field in FieldsToAdd("CreateCollection", actual))
+        {
+            await AddAsync(field, ct);
+        }
+
+        _isChecked = true;
         var indexed = await IndexedFieldsAsync(ct);
-        foreach (var (field, type, metric) in Indexes().Where(index => !indexed.Contains(index.Field)))
+        foreach (var (field, type, metric) in Indexes(actual).Where(index => !indexed.Contains(index.Field)))
         {
             await _collection.CreateIndexAsync(field, type, metric, cancellationToken: ct);
         }
@@ -37,7 +47,15 @@ internal sealed class CollectionSetup(MilvusClient client, string name, RecordMa
     }
 
     /// <summary>Precedes a write, because the server would silently replace the keys of a collection with auto id.</summary>
-    public Task CheckSchemaOnceAsync(CancellationToken ct) => _isChecked ? Task.CompletedTask : CheckSchemaAsync("Upsert", ct);
+    public async Task CheckSchemaOnceAsync(CancellationToken ct)
+    {
+        if (!_isChecked && FieldsToAdd("Upsert", await StoredSchemaAsync(ct)) is [var missing, ..])
+        {
+            throw Mismatch("Upsert", missing, found: null, "Call EnsureCollectionExistsAsync to add it.");
+        }
+
+        _isChecked = true;
+    }
 
     private static string Describe(FieldSchema? field) => field is null ? "no such field" : string.Concat(
         field.DataType,
@@ -46,34 +64,82 @@ internal sealed class CollectionSetup(MilvusClient client, string name, RecordMa
         field.IsPrimaryKey ? " as the primary key" : "",
         field.AutoId ? " with auto id" : "");
 
-    private async Task CheckSchemaAsync(string operation, CancellationToken ct)
+    /// <summary>Succeeds if a concurrent call has created the same schema.</summary>
+    private async Task CreateAsync(CancellationToken ct)
     {
-        var actual = (await _collection.DescribeAsync(ct)).Schema.Fields.ToDictionary(f => f.Name);
-        foreach (var field in Schema().Fields)
+        var schema = Schema();
+        if (mapper.Vectors.Count == 0)
         {
-            var (expected, found) = (Describe(field), Describe(actual.GetValueOrDefault(field.Name)));
-            if (expected != found)
+            schema.Fields.Add(FieldSchema.CreateFloatVector(Placeholder, dimension: 2, nullable: true));
+        }
+
+        try
+        {
+            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, cancellationToken: ct);
+        }
+        catch (MilvusException e) when (mapper.Vectors.Count > 0 && e.Message.Contains(NoNullVectorsError, StringComparison.Ordinal))
+        {
+            schema = Schema(allowNullVectors: false);
+            await client.CreateCollectionAsync(_collection.Name, schema, options.ConsistencyLevel, cancellationToken: ct);
+        }
+    }
+
+    private async Task AddAsync(FieldSchema field, CancellationToken ct)
+    {
+        try
+        {
+            await _collection.AddFieldAsync(field, ct);
+        }
+        catch (MilvusException)
+        {
+            // A concurrent call may have added it. A duplicate field has no error code of its own.
+            if (FieldsToAdd("CreateCollection", await StoredSchemaAsync(ct)).Exists(missing => missing.Name == field.Name))
             {
-                throw StoreErrors.Create(operation, name, $"field '{field.Name}': expected {expected}, found {found}.");
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Throws if adding fields is not enough to make the collection fit the record.</summary>
+    private List<FieldSchema> FieldsToAdd(string operation, CollectionSchema actual)
+    {
+        var stored = actual.Fields.ToDictionary(f => f.Name);
+        var different = Schema().Fields.Where(f => Describe(f) != Describe(stored.GetValueOrDefault(f.Name))).ToList();
+        foreach (var field in different)
+        {
+            var obstacle = stored.TryGetValue(field.Name, out var found) ? "An existing field cannot be changed."
+                : FullTextFields.Any(f => f.Bm25Name == field.Name) ? "A full-text index cannot be added to an existing collection."
+                : !field.Nullable ? "Only a nullable property can be added to an existing collection."
+                : actual.EnableDynamicFields ? "A new field would hide a dynamic key of that name; add it explicitly with AddFieldAsync."
+                : null;
+            if (obstacle is not null)
+            {
+                throw Mismatch(operation, field, found, obstacle);
             }
         }
 
-        _isChecked = true;
+        return different;
     }
 
-    private CollectionSchema Schema() => new()
+    private VectorStoreException Mismatch(string operation, FieldSchema expected, FieldSchema? found, string advice) =>
+        StoreErrors.Create(operation, name, $"field '{expected.Name}': expected {Describe(expected)}, found {Describe(found)}. {advice}");
+
+    private async Task<CollectionSchema> StoredSchemaAsync(CancellationToken ct) => (await _collection.DescribeAsync(ct)).Schema;
+
+    private CollectionSchema Schema(bool allowNullVectors = true) => new()
     {
         Fields =
         [
             .. mapper.Scalars.Select(f => f.Schema(options.AnalyzerParams)),
-            .. mapper.Vectors.Select(f => f.Schema()),
+            .. mapper.Vectors.Select(f => f.Schema(allowNullVectors && f.IsNullable)),
             .. FullTextFields.Select(f => FieldSchema.CreateSparseFloatVector(f.Bm25Name)),
         ],
         Functions = [.. FullTextFields.Select(f => FunctionSchema.CreateBm25(f.Bm25Name, f.Name, f.Bm25Name))],
     };
 
-    private List<(string Field, IndexType Type, SimilarityMetricType? Metric)> Indexes() =>
+    private List<(string Field, IndexType Type, SimilarityMetricType? Metric)> Indexes(CollectionSchema actual) =>
     [
+        .. actual.Fields.Where(f => f.Name == Placeholder).Select(f => (f.Name, IndexType.Flat, SimilarityMetricType.L2)),
         .. mapper.Vectors.Select(f => (f.Name, f.Index, f.Distance.Metric)),
         .. FullTextFields.Select(f => (f.Bm25Name, IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25)),
         .. mapper.Scalars.Where(f => f.Property is DataPropertyModel { IsIndexed: true })
@@ -86,7 +152,7 @@ internal sealed class CollectionSetup(MilvusClient client, string name, RecordMa
         {
             return [.. (await _collection.DescribeIndexAsync(cancellationToken: ct)).Select(index => index.FieldName)];
         }
-        catch (MilvusException e) when (e.ErrorCode == IndexNotFoundCode)
+        catch (MilvusException e) when (e.ErrorCode == RemoteCollection.IndexNotFoundCode)
         {
             return [];
         }

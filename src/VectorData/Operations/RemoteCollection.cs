@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.Client;
 using MiniMilvus.VectorData.Filters;
+using MiniMilvus.VectorData.Mapping;
 
 namespace MiniMilvus.VectorData.Operations;
 
@@ -9,6 +10,8 @@ internal sealed class RemoteCollection
 {
     /// <summary>The number of rows read, or of keys named, in one request.</summary>
     public const int PageRows = 1000;
+
+    public const int IndexNotFoundCode = 700;
 
     private const int NotLoadedCode = 101;
     private const int NotFullyLoadedCode = 103;
@@ -21,14 +24,27 @@ internal sealed class RemoteCollection
     public RemoteCollection(MilvusClient client, string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        (_client, _collection) = (client, client.GetCollection(name));
+        (_client, _collection, Name) = (client, client.GetCollection(StoredNames.OfCollection(name)), name);
     }
 
-    public string Name => _collection.Name;
+    /// <summary>The name that the program uses, which may differ from the stored one.</summary>
+    public string Name { get; }
 
     public static async Task LoadAsync(MilvusCollection collection, CancellationToken ct)
     {
-        await collection.LoadAsync(ct);
+        try
+        {
+            await collection.LoadAsync(ct);
+        }
+        catch (MilvusException e) when (e.ErrorCode == IndexNotFoundCode)
+        {
+            // Another program may have added a vector field and not indexed it yet. A loaded collection stays usable.
+            if (!await IsLoadRequestedAsync(collection, ct))
+            {
+                throw;
+            }
+        }
+
         await collection.WaitForCollectionLoadAsync(timeout: s_loadTimeout, cancellationToken: ct);
     }
 
@@ -55,7 +71,7 @@ internal sealed class RemoteCollection
             }
         }, ct);
 
-    public Task<bool> ExistsAsync(CancellationToken ct) => RunAsync("HasCollection", _ => _client.HasCollectionAsync(Name, ct), ct);
+    public Task<bool> ExistsAsync(CancellationToken ct) => RunAsync("HasCollection", c => _client.HasCollectionAsync(c.Name, ct), ct);
 
     public Task DropAsync(CancellationToken ct) => RunAsync("DropCollection", c => c.DropAsync(ct), ct);
 
@@ -94,6 +110,19 @@ internal sealed class RemoteCollection
         finally
         {
             await (pages?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+
+    private static async Task<bool> IsLoadRequestedAsync(MilvusCollection collection, CancellationToken ct)
+    {
+        try
+        {
+            await collection.GetLoadingProgressAsync(ct);
+            return true;
+        }
+        catch (MilvusException e) when (e.ErrorCode == NotLoadedCode)
+        {
+            return false;
         }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class UpsertBatch
                 new ReadOnlyMemory<float>[mapper.Vectors.Count]);
             foreach (var (i, field) in mapper.Vectors.Index().Where(v => !v.Item.IsGenerated))
             {
-                row.Vectors[i] = field.Encode(row.VectorInputs[i]);
+                row.Vectors[i] = field.IsAbsent(row.VectorInputs[i]) ? default : field.Encode(row.VectorInputs[i]);
             }
 
             _rows[row.Scalars[0]!] = row;
@@ -56,7 +56,7 @@ internal sealed class UpsertBatch
     {
         foreach (var (i, field) in _mapper.Vectors.Index().Where(v => v.Item.IsGenerated))
         {
-            foreach (var rows in _rows.Values.Chunk(EmbeddingInputsMax))
+            foreach (var rows in _rows.Values.Where(row => !field.IsAbsent(row.VectorInputs[i])).Chunk(EmbeddingInputsMax))
             {
                 var embeddings = await field.Property.GenerateEmbeddingsAsync([.. rows.Select(row => row.VectorInputs[i])], ct);
                 if (embeddings.Count != rows.Length)
