@@ -44,7 +44,7 @@ internal static class FilterTemplateValues
 
     /// <summary>A list of mixed types is sent as one JSON value per element.</summary>
     private static ByteString Json(string name, TemplateValue value) =>
-        ByteString.CopyFrom(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes<object>(value switch
+        ByteString.CopyFromUtf8(ClientJson.Serialize(value switch
         {
             { HasBoolVal: true } => value.BoolVal,
             { HasInt64Val: true } => value.Int64Val,

@@ -1,4 +1,4 @@
-using System.ComponentModel.DataAnnotations;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Compaction;
 
 namespace MiniMilvus.Coordinator;
@@ -20,7 +20,7 @@ public sealed record CoordinatorOptions
     public bool EnableActiveStandby { get; init; }
 
     /// <summary>How long a node, or a coordinator with etcd and a standby, may be silent before another takes over its work.</summary>
-    [Range(typeof(TimeSpan), "00:00:02", "00:00:10")]
+    [TimeRange("00:00:02", "00:00:10")]
     public TimeSpan FailoverTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>

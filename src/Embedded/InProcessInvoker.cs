@@ -1,8 +1,10 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
-using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Host;
+using MiniMilvus.Proxy.Grpc;
+using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Embedded;
@@ -13,6 +15,7 @@ namespace MiniMilvus.Embedded;
 /// </summary>
 internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallInvoker, IAsyncDisposable
 {
+    private const string MilvusServiceName = "milvus.proto.milvus.MilvusService";
     private readonly ConcurrentDictionary<string, Delegate> _handlers = new();
     private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _abort = new();
@@ -28,7 +31,8 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
         var response = ThreadPoolWork.Run(() => CallAsync(method, options, async context =>
         {
             var handler = Handler<UnaryServerMethod<TRequest, TResponse>>(method);
-            return Copy(await handler(Copy(request, TransportLimits.RequestBytesMax), context), TransportLimits.ResponseBytesMax);
+            var result = await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), context);
+            return Copy(result, method.ResponseMarshaller, TransportLimits.ResponseBytesMax);
         }));
         return new(response, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, () => { });
     }
@@ -41,12 +45,13 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
     {
         Enter();
         var cancel = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken, _endStreams.Token);
-        var stream = new InProcessStream<TResponse>(response => Copy(response, TransportLimits.ResponseBytesMax), cancel.Token);
+        var stream = new InProcessStream<TResponse>(
+            response => Copy(response, method.ResponseMarshaller, TransportLimits.ResponseBytesMax), cancel.Token);
         var streamOptions = options.WithCancellationToken(cancel.Token);
         _ = stream.CompleteAfterAsync(ThreadPoolWork.Run(() => CallAsync(method, streamOptions, async context =>
         {
             var handler = Handler<ServerStreamingServerMethod<TRequest, TResponse>>(method);
-            await handler(Copy(request, TransportLimits.RequestBytesMax), stream, context);
+            await handler(Copy(request, method.RequestMarshaller, TransportLimits.RequestBytesMax), stream, context);
             return stream;
         })));
         return new(stream, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, () =>
@@ -92,11 +97,9 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
     }
 
     private T Handler<T>(IMethod method)
-        where T : Delegate
-    {
-        object service = method.ServiceName == SubscriptionService.Descriptor.FullName ? engine.Service.Subscriptions! : engine.Service;
-        return (T)_handlers.GetOrAdd(method.FullName, _ => service.GetType().GetMethod(method.Name)!.CreateDelegate<T>(service));
-    }
+        where T : Delegate => (T)_handlers.GetOrAdd(method.FullName, _ => method.ServiceName == MilvusServiceName
+        ? typeof(MilvusGrpcService).GetMethod(method.Name)!.CreateDelegate<T>(engine.Service)
+        : typeof(SubscriptionGrpcService).GetMethod(method.Name)!.CreateDelegate<T>(engine.Service.Subscriptions));
 
     private async Task<T> CallAsync<T>(IMethod method, CallOptions options, Func<ServerCallContext, Task<T>> handle)
     {
@@ -138,7 +141,7 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
     }
 
     /// <summary>Messages may wrap their sender's buffers, which the receiver must not keep or change.</summary>
-    private static T Copy<T>(T message, int bytesMax)
+    private static T Copy<T>(T message, Marshaller<T> marshaller, int bytesMax)
         where T : class
     {
         var bytes = ((IMessage)message).ToByteArray();
@@ -148,11 +151,16 @@ internal sealed class InProcessInvoker(Engine engine, TimeProvider time) : CallI
                 new Status(StatusCode.ResourceExhausted, $"{typeof(T).Name}: expected at most {bytesMax} bytes, found {bytes.Length}"));
         }
 
-        var copy = Activator.CreateInstance<T>();
-        ((IMessage)copy).MergeFrom(bytes);
-        return copy;
+        return marshaller.ContextualDeserializer(new Payload(bytes));
     }
 
     private static NotSupportedException Unsupported(IMethod method) =>
         new($"{method.Name}: expected an asynchronous unary or server-streaming call");
+
+    private sealed class Payload(byte[] bytes) : DeserializationContext
+    {
+        public override int PayloadLength => bytes.Length;
+
+        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => new(bytes);
+    }
 }

@@ -1,4 +1,4 @@
-using System.ComponentModel.DataAnnotations;
+using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Proxy;
 
@@ -88,11 +88,11 @@ public sealed record ProxyOptions
     public int SubscriptionsMax { get; init; } = 64;
 
     /// <summary>A subscriber whose position is older than this no longer holds back truncation (C5).</summary>
-    [Range(typeof(TimeSpan), "00:00:00", "365.00:00:00", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:00:00", "365.00:00:00")]
     public TimeSpan SubscriptionHoldTime { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>How long the log is kept for a token after it was sent, even without a named subscription.</summary>
-    [Range(typeof(TimeSpan), "00:00:00", "1.00:00:00", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:00:00", "1.00:00:00")]
     public TimeSpan SubscriptionResumeWindow { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Log bytes queued for one subscriber. Each of its pchannels may exceed its share by one transaction (C4).</summary>

@@ -105,10 +105,8 @@ public static class DeploymentMark
         MiniMilvusException.Invalid($"storage: {found}; expected {expected}");
 
     /// <param name="IsPlaced">The place has been marked; in the mark itself always true.</param>
-    private sealed record Mark(string Id, bool IsPlaced)
+    internal sealed record Mark(string Id, bool IsPlaced, int Version = ProtocolVersion.Current)
     {
-        public int Version { get; init; } = ProtocolVersion.Current;
-
         public byte[] Encode() => VersionedJson.Encode(this);
 
         public static Mark Decode(ReadOnlySpan<byte> bytes, string where)

@@ -1,19 +1,19 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.Storage;
 
 /// <summary>Records that stand alone, each saying which version of its form it has: JSON in camel case, whole or refused.</summary>
-internal static class VersionedJson
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true, RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
+[JsonSerializable(typeof(DeploymentMark.Mark))]
+[JsonSerializable(typeof(StoreCapabilities))]
+internal sealed partial class VersionedJson : JsonSerializerContext
 {
-    private static readonly JsonSerializerOptions s_options = new()
-    {
-        Converters = { new JsonStringEnumConverter() }, PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
-            RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true,
-    };
-
-    public static byte[] Encode<T>(T record) => JsonSerializer.SerializeToUtf8Bytes(record, s_options);
+    public static byte[] Encode<T>(T record) => JsonSerializer.SerializeToUtf8Bytes(record, typeof(T), Default);
 
     /// <param name="what">The record as messages name it.</param>
     /// <exception cref="MiniMilvusException">Corrupted: it is no such record, or a later release wrote it.</exception>
@@ -22,7 +22,7 @@ internal static class VersionedJson
     {
         try
         {
-            var record = JsonSerializer.Deserialize<T>(bytes, s_options) ?? throw new JsonException("null");
+            var record = (T?)JsonSerializer.Deserialize(bytes, typeof(T), Default) ?? throw new JsonException("null");
             return versionOf(record) is >= 1 and var version && version <= newest
                 ? record
                 : throw MiniMilvusException.Corrupted(

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using MiniMilvus.Core.Time;
 using MiniMilvus.StreamingNode.Ticks;
 
 namespace MiniMilvus.StreamingNode;
@@ -20,7 +21,7 @@ public sealed record StreamingNodeOptions
     public int RecentAppendsMax { get; init; } = 65_536;
 
     /// <summary>How long a repeated write with an idempotency key returns its first result (S14).</summary>
-    [Range(typeof(TimeSpan), "00:01:00", "7.00:00:00", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:01:00", "7.00:00:00")]
     public TimeSpan IdempotencyWindow { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Keys chosen by users per pchannel and window, about 150 bytes each. More are rejected with a retriable error.</summary>
@@ -65,7 +66,7 @@ public sealed record StreamingNodeOptions
     public double BacklogSlowFrom { get; init; } = 0.75;
 
     /// <summary>The longest backpressure delay. Zero disables delays, but not rejection.</summary>
-    [Range(typeof(TimeSpan), "00:00:00", "00:00:10", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:00:00", "00:00:10")]
     public TimeSpan BacklogDelayMax { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Log bytes between recovery checkpoints, which bound the replay at a takeover. Zero disables checkpoints.</summary>

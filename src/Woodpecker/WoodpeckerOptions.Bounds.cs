@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Reflection;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Woodpecker;
 
@@ -12,14 +13,6 @@ namespace MiniMilvus.Woodpecker;
 /// </summary>
 public sealed partial record WoodpeckerOptions : IValidatableObject
 {
-    private static readonly (PropertyInfo Property, RangeAttribute Range)[] s_positive =
-    [
-        .. from property in typeof(WoodpeckerOptions).GetProperties()
-           from range in property.GetCustomAttributes<RangeAttribute>()
-           where !range.IsValid(Zero(property))
-           select (property, range),
-    ];
-
     /// <summary>Reports conflicting settings, each with the property name and the expected value.</summary>
     public IEnumerable<ValidationResult> Validate(ValidationContext validationContext)
     {
@@ -47,18 +40,18 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
     /// <summary>Throws Invalid if a required value is not positive, which would make the log hang.</summary>
     internal void RequireSome()
     {
-        foreach (var (property, range) in s_positive)
+        foreach (var property in typeof(WoodpeckerOptions).GetProperties())
         {
-            if (property.GetValue(this) is IComparable value && value.CompareTo(Zero(property)) <= 0)
+            var value = property.CanWrite ? property.GetValue(this) : null;
+            if (value is <= 0 or <= 0L or <= 0.0 or double.NaN or TimeSpan { Ticks: <= 0 }
+                && property.GetCustomAttribute<RangeAttribute>() is { Minimum: > 0 or > 0.0 } range)
             {
                 throw MiniMilvusException.Invalid(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{nameof(WoodpeckerOptions)}.{property.Name}: expected {range.Minimum} to {range.Maximum}, found '{value}'"));
+                    $"{nameof(WoodpeckerOptions)}.{property.Name}: expected {TimeRangeAttribute.Describe(range)}, found '{value}'"));
             }
         }
     }
-
-    private static object Zero(PropertyInfo property) => Activator.CreateInstance(property.PropertyType)!;
 
     private static ValidationResult AtMost(string name, string other, IFormattable bound) =>
         new(string.Create(CultureInfo.InvariantCulture, $"at most the {bound} of {other}"), [name]);

@@ -1,5 +1,6 @@
 using System.ComponentModel.DataAnnotations;
 using Microsoft.Extensions.Configuration;
+using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Woodpecker;
 

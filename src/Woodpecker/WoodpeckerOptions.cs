@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using Microsoft.Extensions.Configuration;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Woodpecker;
 

@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using System.Reflection;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Host.Configuration;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Woodpecker;
@@ -113,12 +114,12 @@ public sealed class SettingBoundsTests
                 : "a number";
             yield return ("many", expected);
             var range = property.GetCustomAttribute<RangeAttribute>();
-            _ = range?.IsValid(Activator.CreateInstance(type)); // from here on the bounds of a time are times
-            var bounds = range is not null ? string.Create(CultureInfo.InvariantCulture, $"{range.Minimum} to {range.Maximum}")
+            var bounds = range is TimeRangeAttribute time ? $"{time.Shortest} to {time.Longest}"
+                : range is not null ? string.Create(CultureInfo.InvariantCulture, $"{range.Minimum} to {range.Maximum}")
                 : key.EndsWith("Port", StringComparison.Ordinal) ? "0 to 65535"
                 : "zero or more";
             yield return (type == typeof(TimeSpan) ? "-00:00:01" : "-1", bounds);
-            if (range is { Maximum: TimeSpan most })
+            if (range is TimeRangeAttribute { Longest: var most })
             {
                 yield return ((most + TimeSpan.FromMilliseconds(1)).ToString(), bounds);
             }
@@ -132,11 +133,11 @@ public sealed class SettingBoundsTests
                 yield return ("65536", bounds);
             }
 
-            if (range is { Minimum: TimeSpan { Ticks: > 0 } })
+            if (range is TimeRangeAttribute { Shortest.Ticks: > 0 })
             {
                 yield return ("00:00:00", bounds);
             }
-            else if (range is not null && Convert.ToDouble(range.Minimum is TimeSpan ? 0 : range.Minimum, CultureInfo.InvariantCulture) > 0)
+            else if (range is not null && Convert.ToDouble(range.Minimum, CultureInfo.InvariantCulture) > 0)
             {
                 yield return ("0", bounds);
             }

@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.ExceptionServices;
+using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
@@ -147,7 +149,11 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
     /// <summary>Responses share no interface, but each either is a status or has one in a property of this name.</summary>
     private static class StatusOf<T>
     {
-        public static readonly Func<T, MilvusStatus?>? Read =
-            typeof(T).GetProperty("Status")?.GetMethod?.CreateDelegate<Func<T, MilvusStatus?>>();
+        public static readonly Func<T, MilvusStatus?>? Read = Find();
+
+        // Building the descriptors would delay the first call, so they are only kept, not used.
+        [DynamicDependency(nameof(IMessage.Descriptor), typeof(IMessage))]
+        [UnconditionalSuppressMessage("Trimming", "IL2090", Justification = "A message's descriptor keeps its properties.")]
+        private static Func<T, MilvusStatus?>? Find() => typeof(T).GetProperty("Status")?.GetMethod?.CreateDelegate<Func<T, MilvusStatus?>>();
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace MiniMilvus.Client;
@@ -18,7 +19,9 @@ internal sealed class CallTracing(Uri? endpoint, string? database)
         {
             return null;
         }
-        var name = request.GetType().GetProperty("CollectionName")?.GetValue(request) as string;
+        var message = request as IMessage;
+        var field = message?.Descriptor.Fields.InDeclarationOrder().FirstOrDefault(f => f.PropertyName == "CollectionName");
+        var name = field?.Accessor.GetValue(message) as string;
         var (collection, space) = (name is "" ? null : name, database ?? "default");
         var tags = new ActivityTagsCollection
         {

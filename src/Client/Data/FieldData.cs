@@ -180,7 +180,7 @@ public class FieldData<TData> : FieldData
         }
         else
         {
-            JsonSerializer.Serialize(writer, Data[row]);
+            ClientJson.Write(writer, Data[row]);
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 
 namespace MiniMilvus.Client;
 
@@ -28,7 +27,7 @@ public sealed class SearchParameters
     public IDictionary<string, string> ExtraParameters { get; init; } = new Dictionary<string, string>(StringComparer.Ordinal);
 
     // Numbers are sent unquoted: servers expect {"ef": 64}, not {"ef": "64"}.
-    internal string ExtraParametersJson() => JsonSerializer.Serialize(ExtraParameters.ToDictionary(
+    internal string ExtraParametersJson() => ClientJson.Serialize(ExtraParameters.ToDictionary(
         p => p.Key,
         p => long.TryParse(p.Value, NumberStyles.Integer, CultureInfo.InvariantCulture, out var whole) ? whole
             : double.TryParse(p.Value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number

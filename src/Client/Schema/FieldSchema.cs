@@ -224,7 +224,7 @@ public sealed class FieldSchema
         Add(DimensionKey, Dimension?.ToString(CultureInfo.InvariantCulture));
         Add(MaxCapacityKey, MaxCapacity?.ToString(CultureInfo.InvariantCulture));
         Add(EnableAnalyzerKey, EnableAnalyzer ? "true" : null);
-        Add(AnalyzerParamsKey, AnalyzerParams is { } analyzer ? JsonSerializer.Serialize(analyzer) : null);
+        Add(AnalyzerParamsKey, AnalyzerParams is { } analyzer ? ClientJson.Serialize(analyzer) : null);
         Add(EnableMatchKey, EnableMatch ? "true" : null);
         Add(MultiAnalyzerParamsKey, MultiAnalyzerParams);
         Add(AnalyzerVersions.Parameter, AnalyzerVersion);
@@ -250,7 +250,7 @@ public sealed class FieldSchema
             EnableAnalyzer = IsOn(EnableAnalyzerKey), EnableMatch = IsOn(EnableMatchKey), IsFunctionOutput = wire.IsFunctionOutput,
             MultiAnalyzerParams = Find(MultiAnalyzerParamsKey), AnalyzerVersion = Find(AnalyzerVersions.Parameter),
             AnalyzerParams = Find(AnalyzerParamsKey) is { Length: > 0 } analyzer
-                ? JsonSerializer.Deserialize<Dictionary<string, object>>(analyzer)
+                ? JsonSerializer.Deserialize(analyzer, ClientJson.Default.DictionaryStringObject)
                 : null,
         };
 

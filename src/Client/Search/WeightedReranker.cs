@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace MiniMilvus.Client;
 
 /// <summary>A hit counts the sum of its scores, each times the weight of its search.</summary>
@@ -11,5 +9,5 @@ public sealed class WeightedReranker(params float[] weights) : IReranker
 
     string IReranker.Strategy => "weighted";
 
-    string IReranker.Params => $$"""{"weights": {{JsonSerializer.Serialize(Weights)}}}""";
+    string IReranker.Params => $$"""{"weights": {{ClientJson.Serialize(Weights)}}}""";
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
@@ -30,7 +31,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     public CachingObjectStore? Cache { get; set; }
 
     /// <summary>The cache's statistics; empty if this process has no cache.</summary>
-    public string CacheJson => Cache is { } cache ? JsonSerializer.Serialize(cache.Statistics) : "";
+    public string CacheJson => Cache is { } cache ? JsonSerializer.Serialize(cache.Statistics, StatisticsJson.Default.CacheStatistics) : "";
 
     public void Observe(StreamingNodeRole? streamingNode, TailingLogReader queryReads) =>
         (_streamingNode, _queryReads) = (streamingNode, queryReads);
@@ -92,3 +93,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         },
     };
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(CacheStatistics))]
+internal sealed partial class StatisticsJson : JsonSerializerContext;

@@ -2,8 +2,20 @@ using System.ComponentModel;
 using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using System.Reflection;
+using MiniMilvus.Coordinator;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Time;
+using MiniMilvus.DataNode;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.Host.Security;
+using MiniMilvus.Maintenance.Verifying;
+using MiniMilvus.Proxy;
+using MiniMilvus.QueryNode;
+using MiniMilvus.Segments.Compaction;
+using MiniMilvus.Storage.Cache;
+using MiniMilvus.Storage.Objects;
+using MiniMilvus.StreamingNode;
+using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.Host.Configuration;
 
@@ -11,90 +23,103 @@ namespace MiniMilvus.Host.Configuration;
 internal sealed record EffectiveSetting(string Key, string Value, string Source);
 
 /// <summary>
-/// Configuration the .NET way: defaults, then appsettings.json, then environment (<c>MINIMILVUS__Section__Key</c>), then the command line
-/// (<c>--section.key value</c>), the later winning. A key that no setting has, or a value that does not fit, stops the start.
+/// Binds text values to <see cref="HostOptions"/>, and rejects unknown keys and invalid values. .NET's generated binder cannot set
+/// init-only properties, so this uses reflection, but only on types that it names: the trimmer keeps their properties.
 /// </summary>
 internal sealed class Settings
 {
-    private const string EnvironmentPrefix = "MINIMILVUS__";
-    private const string DefaultFile = "appsettings.json";
-    private static readonly string[] Sections =
-    [
-        "Minio", "Etcd", "Tariff", "Scrub", "Coordinator", "Proxy", "StreamingNode", "QueryNode", "DataNode", "DataCoord", "Common",
-        "Security", "Tls", "InternalTls", "Woodpecker", "LogStore", "Cache",
-    ];
+    public const string DefaultSource = "default";
 
-    private readonly IConfigurationRoot _root;
-    private readonly string _argumentSource;
+    private static readonly PropertyInfo[] s_topLevel = typeof(HostOptions).GetProperties();
+
+    /// <summary>The properties of each section, by the name of its property in <see cref="HostOptions"/>.</summary>
+    private static readonly Dictionary<string, PropertyInfo[]> s_sections = new()
+    {
+        [nameof(HostOptions.Minio)] = typeof(MinioOptions).GetProperties(),
+        [nameof(HostOptions.Etcd)] = typeof(EtcdSettings).GetProperties(),
+        [nameof(HostOptions.Tariff)] = typeof(ObjectStoreTariff).GetProperties(),
+        [nameof(HostOptions.Scrub)] = typeof(ScrubOptions).GetProperties(),
+        [nameof(HostOptions.Coordinator)] = typeof(CoordinatorOptions).GetProperties(),
+        [nameof(HostOptions.Proxy)] = typeof(ProxyOptions).GetProperties(),
+        [nameof(HostOptions.StreamingNode)] = typeof(StreamingNodeOptions).GetProperties(),
+        [nameof(HostOptions.QueryNode)] = typeof(QueryNodeOptions).GetProperties(),
+        [nameof(HostOptions.DataNode)] = typeof(DataNodeOptions).GetProperties(),
+        [nameof(HostOptions.DataCoord)] = typeof(CompactionOptions).GetProperties(),
+        [nameof(HostOptions.Common)] = typeof(RetentionOptions).GetProperties(),
+        [nameof(HostOptions.Security)] = typeof(SecurityOptions).GetProperties(),
+        [nameof(HostOptions.Tls)] = typeof(TlsOptions).GetProperties(),
+        [nameof(HostOptions.InternalTls)] = typeof(InternalTlsOptions).GetProperties(),
+        [nameof(HostOptions.Woodpecker)] = typeof(WoodpeckerOptions).GetProperties(),
+        [nameof(HostOptions.LogStore)] = typeof(LogStoreOptions).GetProperties(),
+        [nameof(HostOptions.Cache)] = typeof(CacheOptions).GetProperties(),
+    };
+
+    private static readonly Dictionary<Type, TypeConverter> s_converters = new()
+    {
+        [typeof(string)] = new StringConverter(), [typeof(bool)] = new BooleanConverter(), [typeof(int)] = new Int32Converter(),
+        [typeof(long)] = new Int64Converter(), [typeof(float)] = new SingleConverter(), [typeof(double)] = new DoubleConverter(),
+        [typeof(decimal)] = new DecimalConverter(),
+    };
+
+    private readonly Dictionary<string, string?> _values;
+    private readonly Func<string, string> _sourceOf;
     private readonly List<EffectiveSetting> _effective = [];
     private readonly List<string> _given = [];
 
-    private Settings(IConfigurationRoot root, string argumentSource)
+    /// <param name="sourceOf">Where the value of a key comes from.</param>
+    public Settings(IEnumerable<KeyValuePair<string, string?>> values, Func<string, string> sourceOf)
     {
-        (_root, _argumentSource) = (root, argumentSource);
+        (_values, _sourceOf) = (new(values, StringComparer.OrdinalIgnoreCase), sourceOf);
         RefuseUnknownKeys();
-        Options = (HostOptions)Bind(new HostOptions(), "") with { Given = [.. _given] };
+        Options = (HostOptions)Bind(new HostOptions(), s_topLevel, "") with { Given = [.. _given] };
     }
 
     /// <summary>Every key that a setting may have, <c>Section:Key</c>, in any case, and where its value goes.</summary>
-    public static IReadOnlyDictionary<string, PropertyInfo> Keys { get; } = Scalars(typeof(HostOptions))
-        .Select(p => (Key: NameOf(p), Property: p))
-        .Concat(Sections.Select(s => typeof(HostOptions).GetProperty(s)!).SelectMany(s =>
-            Scalars(s.PropertyType).Select(p => (Key: $"{NameOf(s)}:{NameOf(p)}", Property: p))))
-        .ToDictionary(p => p.Key, p => p.Property, StringComparer.OrdinalIgnoreCase);
+    public static IReadOnlyDictionary<string, PropertyInfo> Keys { get; } = ListKeys();
 
     public HostOptions Options { get; }
 
     /// <summary>Every setting, in the order of the options' declaration.</summary>
     public IReadOnlyList<EffectiveSetting> Effective => _effective;
 
-    public static Settings Load(IReadOnlyDictionary<string, string?> commandLine, string? file)
-    {
-        var builder = new ConfigurationBuilder();
-        builder.AddJsonFile(Path.GetFullPath(file ?? DefaultFile), optional: file is null);
-        builder.AddEnvironmentVariables(EnvironmentPrefix);
-        builder.AddInMemoryCollection(commandLine);
-        return new Settings(Build(builder, file), "command line");
-    }
-
     /// <summary>Binds these values only, without a file or the environment.</summary>
     /// <param name="source">Where they come from, for error messages.</param>
-    public static Settings Of(IEnumerable<KeyValuePair<string, string?>> values, string source) =>
-        new(new ConfigurationBuilder().AddInMemoryCollection(values).Build(), source);
+    public static Settings Of(IEnumerable<KeyValuePair<string, string?>> values, string source) => new(values, _ => source);
 
-    private static IConfigurationRoot Build(ConfigurationBuilder builder, string? file)
+    private static Dictionary<string, PropertyInfo> ListKeys()
     {
-        try
+        var keys = s_topLevel.Where(IsScalar).ToDictionary(NameOf, StringComparer.OrdinalIgnoreCase);
+        foreach (var (name, properties) in s_sections)
         {
-            return builder.Build();
+            var section = NameOf(s_topLevel.Single(p => p.Name == name));
+            foreach (var property in properties.Where(IsScalar))
+            {
+                keys.Add($"{section}:{NameOf(property)}", property);
+            }
         }
-        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
-        {
-            throw MiniMilvusException.Invalid(
-                $"settings file '{file ?? DefaultFile}': expected a JSON object of settings, found: {e.GetBaseException().Message}");
-        }
+
+        return keys;
     }
 
-    private static IEnumerable<PropertyInfo> Scalars(Type type) => type.GetProperties().Where(p =>
-        p.SetMethod is not null && p.PropertyType != typeof(object)
-        && (p.PropertyType == typeof(IReadOnlyList<string>) || TypeDescriptor.GetConverter(p.PropertyType).CanConvertFrom(typeof(string))));
+    private static bool IsScalar(PropertyInfo property) => property is { CanWrite: true, PropertyType: var type }
+        && (type.IsEnum || type == typeof(TimeSpan) || type == typeof(IReadOnlyList<string>) || s_converters.ContainsKey(type));
 
     /// <summary>Milvus's name where it has one and ours differs.</summary>
     private static string NameOf(PropertyInfo property) =>
         property.GetCustomAttribute<ConfigurationKeyNameAttribute>()?.Name ?? property.Name;
 
-    private object Bind(object options, string prefix)
+    private object Bind(object options, PropertyInfo[] properties, string prefix)
     {
-        foreach (var property in options.GetType().GetProperties())
+        foreach (var property in properties)
         {
             var key = prefix + NameOf(property);
-            if (prefix.Length == 0 && Sections.Contains(property.Name))
+            if (prefix.Length == 0 && s_sections.TryGetValue(property.Name, out var section))
             {
-                property.SetValue(options, Bind(property.GetValue(options)!, key + ":"));
+                property.SetValue(options, Bind(property.GetValue(options)!, section, key + ":"));
             }
-            else if (Scalars(options.GetType()).Contains(property))
+            else if (IsScalar(property))
             {
-                var (text, source) = Look(key);
+                var source = _values.TryGetValue(key, out var text) ? _sourceOf(key) : DefaultSource;
                 if (text is not null)
                 {
                     property.SetValue(options, Convert(key, text, property, source));
@@ -112,7 +137,7 @@ internal sealed class Settings
     /// <summary>Values that are within their own bounds and beyond what another allows.</summary>
     private void RefuseContradictions(object options, string prefix)
     {
-        foreach (var found in (options as IValidatableObject)?.Validate(new ValidationContext(options)) ?? [])
+        foreach (var found in (options as IValidatableObject)?.Validate(new ValidationContext(options, "settings", null, null)) ?? [])
         {
             var setting = _effective.Single(s => s.Key == prefix + found.MemberNames.Single());
             throw MiniMilvusException.Invalid(
@@ -129,25 +154,6 @@ internal sealed class Settings
         return isSecret && text.Length > 0 ? "***" : text;
     }
 
-    private (string? Text, string Source) Look(string key)
-    {
-        foreach (var provider in _root.Providers.Reverse())
-        {
-            if (provider.TryGet(key, out var text))
-            {
-                return (text, provider switch
-                {
-                    Microsoft.Extensions.Configuration.Memory.MemoryConfigurationProvider => _argumentSource,
-                    Microsoft.Extensions.Configuration.EnvironmentVariables.EnvironmentVariablesConfigurationProvider => "environment",
-                    FileConfigurationProvider { Source.Path: { } path } => path,
-                    _ => DefaultFile,
-                });
-            }
-        }
-
-        return (null, "default");
-    }
-
     private static object Convert(string key, string text, PropertyInfo property, string source)
     {
         var type = property.PropertyType;
@@ -160,7 +166,8 @@ internal sealed class Settings
         try
         {
             var value = type == typeof(TimeSpan) ? Quantities.Duration(text)
-                : TypeDescriptor.GetConverter(type).ConvertFromInvariantString(isSize ? Quantities.InBytes(text) : text)!;
+                : type.IsEnum ? new EnumConverter(type).ConvertFromInvariantString(text)!
+                : s_converters[type].ConvertFromInvariantString(isSize ? Quantities.InBytes(text) : text)!;
             var isOutOfBounds = value is int and < 0 or long and < 0 or float and (< 0 or float.NaN) or double and (< 0 or double.NaN)
                     or decimal and < 0 or TimeSpan { Ticks: < 0 }
                 || (key.EndsWith("Port", StringComparison.Ordinal) && value is > 65_535);
@@ -184,14 +191,14 @@ internal sealed class Settings
         : "a number";
 
     private static string Bounds(string key, RangeAttribute? range) =>
-        range is not null ? string.Create(CultureInfo.InvariantCulture, $"{range.Minimum} to {range.Maximum}")
+        range is not null ? TimeRangeAttribute.Describe(range)
         : key.EndsWith("Port", StringComparison.Ordinal) ? "0 to 65535"
         : "zero or more";
 
     /// <summary>The value is not told: it may be that of a misspelt secret.</summary>
     private void RefuseUnknownKeys()
     {
-        if (_root.AsEnumerable().FirstOrDefault(s => s.Value is not null && !Keys.ContainsKey(s.Key)).Key is { } key)
+        if (_values.Keys.FirstOrDefault(k => _values[k] is not null && !Keys.ContainsKey(k)) is { } key)
         {
             throw MiniMilvusException.Invalid(
                 $"setting {key}: no such setting{Nearest.Hint(key, Keys.Keys)} (`minimilvus config` lists them all)");

@@ -22,7 +22,7 @@ internal sealed class CacheCheck(HostOptions options, IClusterPeers peers)
         try
         {
             var json = node.Address.Length > 0 ? (await peers.ReportAsync(node.Address)).Cache : await AskStandaloneAsync(ct);
-            return json.Length == 0 ? null : Describe(what, JsonSerializer.Deserialize<CacheStatistics>(json));
+            return json.Length == 0 ? null : Describe(what, JsonSerializer.Deserialize(json, StatisticsJson.Default.CacheStatistics));
         }
         catch (Exception e) when (e is MiniMilvusException or HttpRequestException or JsonException or OperationCanceledException)
         {

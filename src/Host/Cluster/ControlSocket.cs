@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Storage;
@@ -25,6 +26,11 @@ internal sealed record ControlReply(string Supervisor, NodeStatus[] Nodes, strin
 
     public ClusterSnapshot? Snapshot { get; init; }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(ControlRequest))]
+[JsonSerializable(typeof(ControlReply))]
+internal sealed partial class ControlJson : JsonSerializerContext;
 
 /// <summary>
 /// Controls a supervisor from another process, with one JSON request and reply per connection. Unlike a loopback port, a Unix domain
@@ -71,9 +77,9 @@ internal sealed class ControlSocket : IAsyncDisposable
         {
             await socket.ConnectAsync(folder.Socket(), ct);
             await using var stream = new NetworkStream(socket);
-            await JsonSerializer.SerializeAsync(stream, request, cancellationToken: ct);
+            await JsonSerializer.SerializeAsync(stream, request, ControlJson.Default.ControlRequest, ct);
             socket.Shutdown(SocketShutdown.Send);
-            reply = (await JsonSerializer.DeserializeAsync<ControlReply>(stream, cancellationToken: ct).AsTask()
+            reply = (await JsonSerializer.DeserializeAsync(stream, ControlJson.Default.ControlReply, ct).AsTask()
                 .WaitAsync(s_timeout, time, ct))!;
         }
         catch (SocketException e)
@@ -114,8 +120,8 @@ internal sealed class ControlSocket : IAsyncDisposable
         try
         {
             await using var stream = new NetworkStream(socket, ownsSocket: true);
-            request = await JsonSerializer.DeserializeAsync<ControlRequest>(stream, cancellationToken: ct) ?? throw new JsonException();
-            await JsonSerializer.SerializeAsync(stream, await ExecuteAsync(request, ct), cancellationToken: ct);
+            request = await JsonSerializer.DeserializeAsync(stream, ControlJson.Default.ControlRequest, ct) ?? throw new JsonException();
+            await JsonSerializer.SerializeAsync(stream, await ExecuteAsync(request, ct), ControlJson.Default.ControlReply, ct);
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)
         {

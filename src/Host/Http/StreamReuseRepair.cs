@@ -1,5 +1,4 @@
 using System.Reflection;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace MiniMilvus.Host.Http;
@@ -15,11 +14,14 @@ namespace MiniMilvus.Host.Http;
 internal static class StreamReuseRepair
 {
     private const BindingFlags Private = BindingFlags.NonPublic | BindingFlags.Instance;
+    private const string Kestrel = "Microsoft.AspNetCore.Server.Kestrel.Core";
 
-    private static readonly FieldInfo? s_output = typeof(KestrelServerOptions).Assembly
-        .GetType("Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http2.Http2Stream")?.GetField("_http2Output", Private);
+    // The names are constants, so the trimmer and the native compiler keep these fields.
+    private static readonly FieldInfo? s_output =
+        Type.GetType($"{Kestrel}.Internal.Http2.Http2Stream, {Kestrel}")?.GetField("_http2Output", Private);
 
-    private static readonly FieldInfo? s_isScheduled = s_output?.FieldType.GetField("_isScheduled", Private);
+    private static readonly FieldInfo? s_isScheduled =
+        Type.GetType($"{Kestrel}.Internal.Http2.Http2OutputProducer, {Kestrel}")?.GetField("_isScheduled", Private);
 
     /// <summary>Must run before anything writes to the response. Does nothing on a version of Kestrel without these fields.</summary>
     public static Task InvokeAsync(HttpContext context, RequestDelegate next)

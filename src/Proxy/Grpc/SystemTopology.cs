@@ -20,7 +20,7 @@ internal sealed class SystemTopology(string version, ProcessStatus? process)
 
     public string ToJson(IReadOnlyList<NodeSession> sessions)
     {
-        var nodes = new JsonArray(Node(0, "proxy", "", isLocal: true, s_coordinators.Select(c => (c.Id, c.Type)), "forward"));
+        List<JsonNode> nodes = [Node(0, "proxy", "", isLocal: true, s_coordinators.Select(c => (c.Id, c.Type)), "forward")];
         foreach (var session in sessions)
         {
             nodes.Add(Node(session.NodeId, session.Role, session.Address, session.Address == process?.SessionAddress, [], ""));
@@ -32,7 +32,7 @@ internal sealed class SystemTopology(string version, ProcessStatus? process)
             nodes.Add(Node(id, type, "", process?.HasCoordinator == true, managed, "manage"));
         }
 
-        return new JsonObject { ["nodes_info"] = nodes }.ToJsonString();
+        return new JsonObject { ["nodes_info"] = new JsonArray([.. nodes]) }.ToJsonString();
     }
 
     private JsonObject Node(long id, string type, string address, bool isLocal, IEnumerable<(long Id, string Type)> peers, string relation)

@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using Microsoft.Extensions.Configuration;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Segments.Compaction;
 
@@ -22,7 +23,7 @@ public sealed record CompactionOptions
 
     /// <summary>How often segments are looked through for something to compact, while anything changes.</summary>
     [ConfigurationKeyName("Compaction:Mix:TriggerInterval")]
-    [Range(typeof(TimeSpan), "00:00:00.010", "1.00:00:00", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:00:00.010", "1.00:00:00")]
     public TimeSpan TriggerInterval { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>So many small segments are merged however little they fill …</summary>
@@ -83,6 +84,6 @@ public sealed record CompactionOptions
 
     /// <summary>How long the files of compacted segments are kept, for who is just opening them.</summary>
     [ConfigurationKeyName("Gc:DropTolerance")]
-    [Range(typeof(TimeSpan), "00:00:00", "365.00:00:00", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:00:00", "365.00:00:00")]
     public TimeSpan DropTolerance { get; init; } = TimeSpan.FromMinutes(10);
 }

@@ -1,5 +1,5 @@
-using System.ComponentModel.DataAnnotations;
 using Microsoft.Extensions.Configuration;
+using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Segments.Compaction;
 
@@ -9,6 +9,6 @@ public sealed record RetentionOptions
     /// <summary>
     /// Rows that were deleted this long ago may be left out by a compaction; reads of an earlier time are refused from then on (Q7).
     /// </summary>
-    [Range(typeof(TimeSpan), "00:00:00", "365.00:00:00", ParseLimitsInInvariantCulture = true, ConvertValueInInvariantCulture = true)]
+    [TimeRange("00:00:00", "365.00:00:00")]
     public TimeSpan RetentionDuration { get; init; } = TimeSpan.FromSeconds(10);
 }

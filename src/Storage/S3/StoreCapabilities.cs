@@ -13,6 +13,12 @@ public sealed record StoreCapabilities(
 {
     private const int Newest = 1;
 
+    /// <summary>For an absent property, generated JSON code uses a parameter's default but ignores the property's initializer.</summary>
+    [JsonConstructor]
+    internal StoreCapabilities(
+        string store, string condition, ConditionalPuts conditionalPuts, bool readsAfterWrites, string evidence, int version = Newest)
+        : this(store, condition, conditionalPuts, readsAfterWrites, evidence) => Version = version;
+
     /// <summary>Of the record's form. One without it is of before there were versions, and as version 1.</summary>
     [JsonPropertyOrder(-1)]
     public int Version { get; init; } = Newest;
