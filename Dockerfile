@@ -1,13 +1,14 @@
 # syntax=docker/dockerfile:1
 # One image for every role. By default one process runs them all, with the log, the metadata and the segments in /data.
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
 WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
 COPY src ./src
-# Compiled ahead of time as well as just in time: it starts a fifth faster.
-RUN dotnet publish src/Host -c Release -o /app --use-current-runtime --self-contained false -p:UseAppHost=false -p:PublishReadyToRun=true
+# On x64 the server requires AVX2. Use x86-64-v2 for older processors, or x86-64-v4 for AVX-512.
+ARG INSTRUCTION_SET
+RUN dotnet publish src/Host -c Release -o /app -p:Native=true ${INSTRUCTION_SET:+-p:IlcInstructionSet=$INSTRUCTION_SET}
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 WORKDIR /app
 # Else the server may start twice to set it (docs/operating/running.md).
 ENV DOTNET_GCgen0size=0x1000000

@@ -28,4 +28,4 @@ if [ "$MINIMILVUS_DETECT_ADDRESS" = 1 ] && [ -z "$MINIMILVUS__RoleListen" ]; the
   export MINIMILVUS__RoleListen="${addresses%% *}"
 fi
 export MINIMILVUS__Listen="${MINIMILVUS__Listen:-0.0.0.0}"
-exec dotnet "${MINIMILVUS_APP:-/app}/minimilvus.dll" run --data "$data" "$@"
+exec "${MINIMILVUS_APP:-/app}/minimilvus" run --data "$data" "$@"

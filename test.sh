@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Installs tools, builds, runs the tests and prints one summary line.
 #   ./test.sh --quick [PROJECT…]
-#   ./test.sh [--install] [--require-all] [--analyzers] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
+#   ./test.sh [--install] [--require-all] [--analyzers] [--native] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
 #   PROJECT        a folder of tests/, such as Proxy.Tests, or just Proxy
 #   --quick        the engine's in-process tests, except those marked slow; needs only the .NET SDK
 #   --install      install missing tools, which CONTRIBUTING.md lists; implied when run as root
 #   --require-all  fail if a test is skipped because a tool is missing
 #   --analyzers    build with the analyzers and the formatting rules, as CI does
+#   --native       publish the native server and run the end-to-end tests against it
 #   --long         add the long tests, and more seeds and rows (MINIMILVUS_LONG=1); takes hours
 #   --arm          also run the index tests on an emulated Arm processor, in a quarter of an hour; =ci: only the kernels
 #   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
@@ -17,7 +18,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 # The limits only end what hangs. They leave room for a machine that is three times as slow as a usual one.
-quick=0 projects='' install=0 require_all=0 analyzers=false mutations=0 arm=0 project_limit=2700 test_limit=10min
+quick=0 projects='' install=0 require_all=0 analyzers=false native=0 mutations=0 arm=0 project_limit=2700 test_limit=10min
 [ "$(id -u)" = 0 ] && install=1
 # The longest projects start first.
 all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
@@ -31,12 +32,13 @@ for argument in "$@"; do
     --install) install=1 ;;
     --require-all) require_all=1 ;;
     --analyzers) analyzers=true ;;
+    --native) native=1 ;;
     --long) export MINIMILVUS_LONG=1; project_limit=28800 test_limit=90min ;;
     --mutations) mutations=all ;;
     --mutations=ci) mutations=ci ;;
     --arm) arm=all ;;
     --arm=ci) arm=ci ;;
-    -h | --help) sed -n '2,12s/^# \{0,1\}//p' test.sh; exit 0 ;;
+    -h | --help) sed -n '2,13s/^# \{0,1\}//p' test.sh; exit 0 ;;
     -*) usage_error "unknown option '$argument' (see --help)" ;;
     *)
       name=$(basename "$argument" .csproj)
@@ -125,6 +127,7 @@ set_up_tools() {
   command -v chromium > /dev/null || missing+=(chromium) # about 100 MiB
   command -v ip > /dev/null || missing+=(iproute2)
   [ "${MINIMILVUS_LONG:-}" != 1 ] || command -v wine > /dev/null || missing+=(wine wine64)
+  [ "$native" = 0 ] || command -v clang > /dev/null || command -v gcc > /dev/null || missing+=(gcc libc6-dev)
   [ "$arm" = 0 ] || command -v qemu-aarch64-static > /dev/null || missing+=(qemu-user-static libc6-arm64-cross libstdc++6-arm64-cross)
   [ "$(id -u)" != 0 ] || command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs) # only root mounts
   if [ ${#missing[@]} -gt 0 ] && [ "$install" = 1 ]; then install_packages "${missing[@]}"; fi
@@ -183,6 +186,13 @@ else
   grep -E 'error|warn' "$results/build.log" | sort -u | head -30
   fail "build"
   finish
+fi
+
+if [ "$native" = 1 ]; then
+  step "Native server"
+  dotnet publish src/Host -c Release -p:Native=true -o "$results/native" --nologo -v quiet || { fail "native server"; finish; }
+  export MINIMILVUS_NATIVE=$results/native/minimilvus
+  pass "native server"
 fi
 
 # ---- other platforms, without the analyzers ---------------------------------------------------------------------

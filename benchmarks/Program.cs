@@ -18,13 +18,14 @@ using MiniMilvus.Benchmarks.VectorServers;
 using MiniMilvus.Benchmarks.Wal;
 using MiniMilvus.Storage.Objects;
 
-// dotnet run -c Release --project benchmarks -- NAME [--json], with one of these names:
+// dotnet run -c Release --project benchmarks -- NAME [--json] [--server FILE], with one of these names:
 //   ingest [--before OTHER/minimilvus.dll]
 //   strong [--before OTHER/minimilvus.dll]
 //   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
 //   index [rows] [--dimension N] [--data real] | ivf [rows] | filters
 //   vectors [rows] [--data real] [--rounds N] [--plot FILE.svg]
 //   recover [rows …] | streaming [minutes] [--rate N] [--dimension N] | upserts [rows] | window [rows]
+//   startup [SERVER …]
 //   snapshots [rows] [--dimension N]
 //   search [rows] --before OTHER/minimilvus.dll [--dimension N]
 //   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
@@ -38,6 +39,7 @@ using MiniMilvus.Storage.Objects;
 //   --minutes 10: how long the part quorum watches what log stores keep
 //   --per1000Puts 0.005 --per1000Gets 0.0004: the tariff of the part s3
 var report = new Report(args.Contains("--json"));
+ServerProcess.OwnProgram = Values(args, "--server").FirstOrDefault(ServerProcess.OwnProgram);
 try
 {
     switch (args.FirstOrDefault())
@@ -72,6 +74,7 @@ try
         case "folder": await LiveFolderBenchmark.RunAsync(report, Plain(args).FirstOrDefault()); break;
         case "filters": FilterSweep.Run(report); break;
         case "recover": await RecoverBenchmark.RunAsync(report, Sizes(args)); break;
+        case "startup": await StartupBenchmark.RunAsync(report, [ServerProcess.OwnProgram, .. Plain(args)]); break;
         case "streaming":
             var streamed = IndexData.Open(StreamingBenchmark.RowsLoaded, Dimension(args));
             await StreamingBenchmark.RunAsync(report, streamed, TimeSpan.FromMinutes(Number(args, 10)), Values(args, "--rate"));
@@ -98,7 +101,7 @@ try
         default:
             Console.Error.WriteLine(
                 "expected one of ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, ivf, filters, "
-                + "vectors, recover, streaming, subscribe, upserts, window, memory, bucket, text, bm25, folder, wal; "
+                + "vectors, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, bm25, folder, wal; "
                 + $"found '{args.FirstOrDefault()}'");
             return 2;
     }

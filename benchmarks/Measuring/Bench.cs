@@ -19,7 +19,7 @@ internal static class Bench
         ], shardsNum: shards);
         await collection.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.L2, extraParams: indexParameters);
         await collection.LoadAsync();
-        await collection.WaitForCollectionLoadAsync();
+        await collection.WaitForCollectionLoadAsync(TimeSpan.FromMilliseconds(2));
         return collection;
     }
 

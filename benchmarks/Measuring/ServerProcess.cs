@@ -22,8 +22,8 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     public int Id => _server.Id;
 
-    /// <summary>The server of this build.</summary>
-    public static string OwnProgram { get; } = Path.Combine(AppContext.BaseDirectory, "minimilvus.dll");
+    /// <summary>The server to measure: that of this build, unless <c>--server</c> names another.</summary>
+    public static string OwnProgram { get; set; } = ServerProgram.Own;
 
     /// <summary>A client without retries or a timeout, which would add to measured times and hide errors.</summary>
     public MilvusClient Connect() => new(
@@ -36,15 +36,19 @@ internal sealed class ServerProcess : IAsyncDisposable
     public static Task<ServerProcess> StartAsync(string folder, bool settled, params string[] arguments) =>
         StartProgramAsync(OwnProgram, folder, settled, arguments);
 
-    /// <param name="program">The minimilvus.dll of any build.</param>
+    /// <param name="program">The minimilvus.dll or native server of any build.</param>
     public static Task<ServerProcess> StartProgramAsync(string program, string folder, bool settled = false, params string[] arguments) =>
         StartProgramAsync(program, folder, settled ? [("DOTNET_TieredCompilation", "0")] : [], arguments);
 
     public static async Task<ServerProcess> StartProgramAsync(
         string program, string folder, (string Name, string Value)[] environment, string[] arguments)
     {
-        string[] all = [program, "run", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning", .. arguments];
-        var start = new ProcessStartInfo("dotnet", all);
+        string[] all =
+        [
+            .. ServerProgram.Command(program), "run", "--data", folder, "--grpc-port", "0", "--http-port", "0", "--log-level", "Warning",
+            .. arguments,
+        ];
+        var start = new ProcessStartInfo(all[0], all[1..]);
         foreach (var (name, value) in environment)
         {
             start.Environment[name] = value;

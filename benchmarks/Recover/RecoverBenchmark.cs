@@ -22,7 +22,7 @@ internal static class RecoverBenchmark
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     // Nothing is sealed or let go while it runs: all rows are in the log alone.
-    private static readonly string[] s_unflushed =
+    public static readonly string[] Unflushed =
     [
         "--streamingNode.segmentRowsMax", "10000000", "--streamingNode.segmentBytesMax", "1073741824", "--dataNode.bufferBytesMax",
         "4294967296",
@@ -43,7 +43,7 @@ internal static class RecoverBenchmark
         var (queries, truth) = (data.ReadQueries(), data.ReadTruth());
         var folder = Bench.NewFolder($"recover-{rows}");
         Round rest;
-        await using (var first = await ServerProcess.StartAsync(folder, s_unflushed))
+        await using (var first = await ServerProcess.StartAsync(folder, Unflushed))
         {
             using var client = first.Connect();
             var collection = await Bench.CollectionAsync(client, "recover");
@@ -87,20 +87,23 @@ internal static class RecoverBenchmark
     private static async Task<Restart> RestartAsync(string folder, int rows, float[] queries, int[] truth, Round rest)
     {
         var began = Stopwatch.GetTimestamp();
-        await using var server = await ServerProcess.StartAsync(folder, s_unflushed);
+        await using var server = await ServerProcess.StartAsync(folder, Unflushed);
         var ready = Stopwatch.GetElapsedTime(began).TotalSeconds;
         using var client = server.Connect();
         var collection = client.GetCollection("recover");
-        var answered = await UntilAsync(
-            began, async () => await collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong) == rows
-                && await FindsAsync(collection, queries, truth));
+        var answered = await FirstCorrectAsync(began, collection, rows, queries, truth);
         var (fast, settled) = await SettleAsync(collection, queries, truth, rest, began);
         await server.KillAsync();
         return new Restart(ready, answered, fast, settled);
     }
 
+    /// <returns>The seconds from <paramref name="began"/> until the row count is exact and a search finds the nearest row.</returns>
+    public static Task<double> FirstCorrectAsync(long began, MilvusCollection collection, int rows, float[] queries, int[] truth) =>
+        UntilAsync(began, async () => await collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong) == rows
+            && await FindsAsync(collection, queries, truth));
+
     /// <summary>Until what waits for a graph is at most a step.</summary>
-    private static async Task GraphsAsync(ServerProcess server)
+    public static async Task GraphsAsync(ServerProcess server)
     {
         var began = Stopwatch.GetTimestamp();
         while (await server.MetricAsync("minimilvus_querynode_rows_waiting_for_graph") > 1_024)
@@ -203,7 +206,7 @@ internal static class RecoverBenchmark
         return new Round(hits / (double)(RoundQueries * IndexData.TopK), Bench.Percentile(latencies, 0.99));
     }
 
-    private static async Task<long[]> OneAsync(MilvusCollection collection, float[] queries, int q)
+    public static async Task<long[]> OneAsync(MilvusCollection collection, float[] queries, int q)
     {
         var query = new ReadOnlyMemory<float>(queries, q * IndexData.Dimension, IndexData.Dimension);
         var found = await collection.SearchAsync("vector", [query], SimilarityMetricType.L2, IndexData.TopK,

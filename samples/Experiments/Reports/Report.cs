@@ -113,7 +113,7 @@ internal static class Report
             ("cores", machine.Cores), ("memory (GiB)", Statistics.Format(machine.MemoryBytes / Math.Pow(2, 30))),
             ("runtime", machine.Runtime), ("seed", run.Seed), ("repeats", run.Repeats), ("quick", run.IsQuick ? "yes" : "no"),
             ("experiments", string.Join(", ", run.Experiments)), ("backends", string.Join(", ", run.Backends)),
-            ("warm-up limit (s)", run.WarmUpSecondsMax), ("address", run.Address), ("S3 endpoint", run.S3),
+            ("warm-up limit (s)", run.WarmUpSecondsMax), ("address", run.Address), ("S3 endpoint", run.S3), ("native server", run.Native),
             ("simulated bucket latency (ms)", run.Backends.Contains(Backends.SimulatedBucket) ? run.BucketLatencyMs : null),
             .. run.Set.Select(s => ($"--set {s.Key}", s.Value)),
             .. run.Sweep.Select(s => ($"--sweep {s.Key}", string.Join(", ", s.Value))),

@@ -21,6 +21,8 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
     private readonly Option<string> _latency = Text("--bucket-latency", "MS", "Median latency of the simulated bucket (default 30)");
     private readonly Option<string> _address = Text(
         "--address", "HOST:PORT", "Measure a running Milvus or MiniMilvus server; MILVUS_TOKEN holds user:password");
+    private readonly Option<string> _native = Text(
+        "--native", "FILE", "Measure the server built by: dotnet publish samples/Experiments -p:Native=true");
     private readonly Option<string> _repeats = Text("--repeats", "N", "How often each trial runs");
     private readonly Option<string> _warmUp = Text("--warm-up", "S", "The limit of each warm-up in seconds (default 40; with --quick 2)");
     private readonly Option<string> _seed = Text("--seed", "N", "Determines the data, the schedules and the order of trials (default 1)");
@@ -32,7 +34,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
     };
 
     public IEnumerable<Option> All =>
-        [_quick, _only, .. _onRequest.Values, _backends, _s3, _latency, _address, _set, _sweep, _repeats, _warmUp, _seed, .. own];
+        [_quick, _only, .. _onRequest.Values, _backends, _s3, _latency, _address, _native, _set, _sweep, _repeats, _warmUp, _seed, .. own];
 
     public static Option<string> Text(string name, string value, string description) =>
         new(name) { HelpName = value, Description = description };
@@ -50,6 +52,7 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
             Experiments = ReadExperiments(parsed),
             Backends = ReadBackends(parsed),
             Address = parsed.GetValue(_address),
+            Native = parsed.GetValue(_native),
             S3 = parsed.GetValue(_s3),
             BucketLatencyMs = Number(parsed, _latency, 0, 1000) ?? new RunSettings().BucketLatencyMs,
             Set = Assignments(parsed, _set),
@@ -58,6 +61,8 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
                 option => option.Name,
                 option => parsed.GetValue(option)!.Split(',').Select(text => Number(option, text, 0, int.MaxValue)).ToArray()),
         };
+        Require(run.Native is null || run.Address is null, "--native cannot be combined with --address");
+        Require(run.Native is null || File.Exists(run.Native), $"--native: there is no file '{run.Native}'");
         Require(run.Address is null || run.Set.Count + run.Sweep.Count == 0, "--set and --sweep cannot change the server at --address");
         Require(run.Sweep.Values.Aggregate(1.0, (n, values) => n * values.Length) <= VariantsMax,
             $"--sweep: expected at most {VariantsMax} combinations");

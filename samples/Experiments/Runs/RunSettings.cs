@@ -19,6 +19,9 @@ internal sealed record RunSettings
     /// <summary>The server that <see cref="Experiments.Backends.External"/> stands for.</summary>
     public string? Address { get; init; }
 
+    /// <summary>The path of the native server, or null for the server of this build.</summary>
+    public string? Native { get; init; }
+
     /// <summary>The endpoint of <see cref="Experiments.Backends.S3Bucket"/>.</summary>
     public string? S3 { get; init; }
 

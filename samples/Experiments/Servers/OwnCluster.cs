@@ -51,7 +51,7 @@ internal sealed class OwnCluster : Server
         }
 
         var options = ServerSettings.Parse(all).Options;
-        string[] server = ["dotnet", Path.Combine(AppContext.BaseDirectory, "minimilvus.dll")];
+        var server = ServerProgram.Command(run.Native ?? ServerProgram.Own);
         var nodes = new ClusterLayout(options, server, []) { Etcd = ChildProcess.Find("etcd") is null ? null : "", S3 = s3 }.Build();
         var variables = all.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);
         var cluster = new OwnCluster(

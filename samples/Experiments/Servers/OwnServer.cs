@@ -16,11 +16,12 @@ internal sealed class OwnServer : Server
 {
     private const int LogStores = 3;
     private readonly ServerRequest _request;
+    private readonly string? _native;
     private readonly List<ServerProcess> _stores = [];
     private ServerProcess? _process;
 
-    private OwnServer(ServerRequest request, string address)
-        : base(address) => _request = request;
+    private OwnServer(ServerRequest request, string address, string? native)
+        : base(address) => (_request, _native) = (request, native);
 
     public string Folder => _request.Settings["DataFolder"];
 
@@ -49,7 +50,8 @@ internal sealed class OwnServer : Server
             UseBucket(all, run.S3!, name);
         }
 
-        var server = new OwnServer(new(all, backend == Backends.SimulatedBucket ? run.BucketLatencyMs : null, run.Seed, []), address);
+        var server = new OwnServer(
+            new(all, backend == Backends.SimulatedBucket ? run.BucketLatencyMs : null, run.Seed, []), address, run.Native);
         try
         {
             for (var i = 1; backend == Backends.Quorum && i <= LogStores; i++)
@@ -61,7 +63,7 @@ internal sealed class OwnServer : Server
                     ["GrpcPort"] = "0",
                     ["CoordinatorAddress"] = address,
                 };
-                server._stores.Add(new ServerProcess(server._request with { Settings = store }));
+                server._stores.Add(new ServerProcess(server._request with { Settings = store }, run.Native));
             }
 
             await server.RestartAsync([], ct);
@@ -86,7 +88,7 @@ internal sealed class OwnServer : Server
     /// <param name="trace">The stations to trace from the start.</param>
     public async Task RestartAsync(Station[] trace, CancellationToken ct)
     {
-        _process = new ServerProcess(_request with { Trace = trace });
+        _process = new ServerProcess(_request with { Trace = trace }, _native);
         await _process.ReadyAsync(ct);
     }
 

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
+using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
@@ -17,11 +18,18 @@ internal static class ServeVerb
 {
     public const string Name = "serve";
 
+    /// <summary>The entry point of the native build (<c>--native</c>). The nodes of a cluster use the server's own commands.</summary>
+    public static Task<int> Main(string[] args)
+    {
+        Gen0Size.Enlarge();
+        return args is [Name] ? RunAsync() : CommandLine.RunAsync(args);
+    }
+
     public static async Task<int> RunAsync()
     {
         // A terminal sends Ctrl-C to this process too. The parent ends it after cleaning up.
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => signal.Cancel = true);
-        var request = JsonSerializer.Deserialize<ServerRequest>(Console.ReadLine()!)!;
+        var request = JsonSerializer.Deserialize(Console.ReadLine()!, ServerJson.Default.ServerRequest)!;
         var (trace, lag) = (new StationTrace(request.Trace), new LaggingReader.Control());
         CountingObjectStore? objects = null;
         new Thread(Obey) { IsBackground = true }.Start();
@@ -53,7 +61,7 @@ internal static class ServeVerb
         {
             while (Console.ReadLine() is { } line)
             {
-                switch (JsonSerializer.Deserialize<ServerCommand>(line))
+                switch (JsonSerializer.Deserialize(line, ServerJson.Default.ServerCommand))
                 {
                     case ServerCommand.Trace command:
                         Reply(trace.Restart(command.Stations));
@@ -93,5 +101,5 @@ internal static class ServeVerb
         return found ?? throw new InvalidOperationException($"the server has no gauge {name}");
     }
 
-    private static void Reply<T>(T value) => Console.WriteLine(JsonSerializer.Serialize(value));
+    private static void Reply<T>(T value) => Console.WriteLine(JsonSerializer.Serialize(value, typeof(T), ServerJson.Default));
 }

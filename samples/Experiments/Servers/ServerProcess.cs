@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Launcher;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Experiments;
 
@@ -26,15 +27,21 @@ internal abstract record ServerCommand
     public sealed record CountRequests(string Prefix) : ServerCommand;
 }
 
+[JsonSerializable(typeof(ServerRequest))]
+[JsonSerializable(typeof(ServerCommand))]
+[JsonSerializable(typeof(TraceEvent[]))]
+[JsonSerializable(typeof(ObjectRequestTotals))]
+internal sealed partial class ServerJson : JsonSerializerContext;
+
 /// <summary>This program, started again as a server (<see cref="ServeVerb"/>). Commands and replies are lines of JSON.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan s_replyTimeMax = TimeSpan.FromMinutes(5);
     private readonly BackgroundProcess _server;
 
-    public ServerProcess(ServerRequest request)
+    public ServerProcess(ServerRequest request, string? native)
     {
-        var program = Environment.ProcessPath!;
+        var program = native is null ? Environment.ProcessPath! : Path.GetFullPath(native);
         string[] assembly = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Assembly.GetEntryAssembly()!.Location] : [];
         var start = new ProcessStartInfo(program, [.. assembly, ServeVerb.Name])
         {

@@ -126,7 +126,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
         var links = new List<(FaultKind Kind, Relay Relay)>();
         List<string> command =
         [
-            "dotnet", ServerProcess.Executable, "run", "--exit-on-stdin-close", "--roles", role, "--data", Path.Combine(_folder, name),
+            ServerProcess.Runner, ServerProcess.Executable, "run", "--exit-on-stdin-close", "--roles", role,
+            "--data", Path.Combine(_folder, name),
             "--http-port", $"{health}", "--storageType", "remote", "--minio.cloudProvider", "minio", "--minio.accessKeyId", AccessKey,
             "--minio.secretAccessKey", SecretKey, "--minio.address", $"http://{Link(FaultKind.CutFromBucket, new(_minioPort)).Address}",
             .. s_settings, .. _hasLogStores ? ["--woodpecker.storage.type", "quorum"] : Array.Empty<string>(),

@@ -12,7 +12,7 @@ public sealed class CoordinatorTests
     public async Task Other_roles_go_on_while_the_coordinator_is_killed_and_started_again()
     {
         using var folder = new DataFolder();
-        string[] command = ["dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
+        string[] command = [ServerProcess.Runner, ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
             "--grpc-port", $"{ReservedPorts.Take()}", "--http-port", "0"];
         await using var killed = await ServerProcess.StartAsync(command);
         string[] coordinator = ["--coordinator", killed.GrpcAddress];

@@ -40,7 +40,7 @@ public sealed class LocalClusterTests : IAsyncLifetime
         await UntilAsync("the loss is in the cluster view", async () =>
         {
             string[] inspect = [ServerProcess.Executable, "inspect", "cluster", "--json"];
-            var (_, view) = await Tools.RunAsync(s_deadline, "dotnet", inspect, _folder.Path);
+            var (_, view) = await Tools.RunAsync(s_deadline, ServerProcess.Runner, inspect, _folder.Path);
             return view.Contains("\"kind\":\"node lost\",\"node\":{\"role\":\"streamingnode\"", StringComparison.Ordinal);
         });
         Assert.Contains($"page: http://127.0.0.1:{_port + 16}/webui/", await ClusterAsync(0, "status"), StringComparison.Ordinal);
@@ -109,13 +109,14 @@ public sealed class LocalClusterTests : IAsyncLifetime
     {
         string[] arguments =
             [ServerProcess.Executable, "cluster", "up", .. options, "--grpc-port", $"{_port}", "--http-port", $"{_port + PortCount}"];
-        _supervisor = new BackgroundProcess("the supervisor", Tools.StartInfo("dotnet", arguments, _folder.Path));
+        _supervisor = new BackgroundProcess("the supervisor", Tools.StartInfo(ServerProcess.Runner, arguments, _folder.Path));
         await _supervisor.WaitUntilReadyAsync(line => line.Contains(awaited, StringComparison.Ordinal), s_deadline);
     }
 
     private async Task<string> ClusterAsync(int expectedCode, params string[] arguments)
     {
-        var (code, output) = await Tools.RunAsync(s_deadline, "dotnet", [ServerProcess.Executable, "cluster", .. arguments], _folder.Path);
+        var (code, output) = await Tools.RunAsync(
+            s_deadline, ServerProcess.Runner, [ServerProcess.Executable, "cluster", .. arguments], _folder.Path);
         Assert.True(code == expectedCode, $"cluster {arguments[0]} exited with code {code}: {output}\n{_supervisor}");
         return output;
     }

@@ -42,7 +42,8 @@ public sealed class OutageTests
         Assert.Equal(0, await coordinator.StopAsync());
 
         Task<ServerProcess> StartAsync(int health, params string[] more) => ServerProcess.StartAsync(
-            ["dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--http-port", $"{health}", .. more], stop.Token);
+            [ServerProcess.Runner, ServerProcess.Executable, "run", "--data", folder.Data, "--http-port", $"{health}", .. more],
+            stop.Token);
     }
 
     private static async Task UntilAsync(int port, string path, string expected, CancellationToken ct)

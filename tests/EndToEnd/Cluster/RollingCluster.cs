@@ -118,7 +118,8 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
 
     private Task LaunchAsync(string node, string executable, string[] settings)
     {
-        var process = _running[node] = new(node, Tools.StartInfo("dotnet", Command(node, executable, settings), _folder.Path));
+        var process = _running[node] = new(
+            node, Tools.StartInfo(ServerProcess.RunnerOf(executable), Command(node, executable, settings), _folder.Path));
         string[] signs = [node.StartsWith("logstore", StringComparison.Ordinal) ? "is up at" : "MiniMilvus is ready", "standing by"];
         return BackgroundProcess.WaitAsync(
             [process], () => Task.FromResult((signs.Any(process.Log.Contains) ? 0 : 1, $"expected {node} to be ready")));

@@ -60,7 +60,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
             if (node == "logstore-2")
             {
                 var view = await Tools.RunAsync(
-                    TimeSpan.FromMinutes(1), "dotnet", [Current, "inspect", "cluster", "--address", cluster.Coordinators]);
+                    TimeSpan.FromMinutes(1), ServerProcess.Runner, [Current, "inspect", "cluster", "--address", cluster.Coordinators]);
                 foreach (var (name, version) in new[] { ("logstore-1", New), ("logstore-3", old), ("querynode-1", old) })
                 {
                     Assert.Matches($@"{cluster.AddressOf(name)} +\w+ +{version} ", view.Output);
@@ -126,7 +126,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
 
     private async Task AssertRejectedAsync(string[] command, string reason)
     {
-        var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(1), "dotnet", command);
+        var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(1), ServerProcess.RunnerOf(command[0]), command);
         output.WriteLine($"exit code {code}: {printed}");
         Assert.NotEqual(0, code);
         Assert.Contains(reason, Assert.Single(printed.Split('\n', StringSplitOptions.RemoveEmptyEntries)));

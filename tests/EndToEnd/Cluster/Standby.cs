@@ -13,7 +13,7 @@ internal sealed class Standby : IAsyncDisposable
         var port = ReservedPorts.Take();
         Address = $"127.0.0.1:{port}";
         _ready = ServerProcess.StartAsync(
-            ["dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
+            [ServerProcess.Runner, ServerProcess.Executable, "run", "--data", folder.Data, "--roles", "coordinator",
                 "--grpc-port", $"{port}", "--http-port", "0", "--coordinator.enableActiveStandby", "true", .. ServerProcess.SlowFailover],
             _stop.Token);
     }

@@ -153,7 +153,7 @@ public sealed class FollowerKillTests : IAsyncLifetime
 
     private void StartFollower()
     {
-        var program = ServerProcess.Executable.Replace("src/Host", "samples/Follower").Replace("minimilvus.dll", "MiniMilvus.Follower.dll");
+        var program = ServerProcess.Assembly.Replace("src/Host", "samples/Follower").Replace("minimilvus.dll", "MiniMilvus.Follower.dll");
         _follower = Process.Start(
             Tools.StartInfo("dotnet", [program, Name, "--from", $"127.0.0.1:{_ports[0]}", "--to", $"127.0.0.1:{_ports[1]}"]))!;
         _follower.OutputDataReceived += (_, e) => _output.Enqueue(e.Data ?? "");

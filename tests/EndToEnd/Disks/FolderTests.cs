@@ -91,7 +91,7 @@ public sealed class FolderTests
     {
         using var folder = new DataFolder();
         var (code, output) = await Tools.RunAsync(
-            TimeSpan.FromSeconds(60), "dotnet", [ServerProcess.Executable, "run", "--data", folder.Data, option, value]);
+            TimeSpan.FromSeconds(60), ServerProcess.Runner, [ServerProcess.Executable, "run", "--data", folder.Data, option, value]);
         Assert.Equal(2, code);
         Assert.Contains($"setting {key} (command line): expected {bounds}, found '{value}'", output, StringComparison.Ordinal);
         Assert.DoesNotContain("Unhandled exception", output, StringComparison.Ordinal);

@@ -138,7 +138,7 @@ public sealed class BackupTests
         var (code, text) = await Verbs.RunAsync("backup", "heavy", "--to", backup, "--data", folder.Data);
         Assert.True(code == 0, text);
         string[] restore = [ServerProcess.Executable, "restore", "--from", backup, "--to", server.GrpcAddress, "--collection", "copy"];
-        using (var killed = Process.Start(Tools.StartInfo("dotnet", restore))!)
+        using (var killed = Process.Start(Tools.StartInfo(ServerProcess.Runner, restore))!)
         {
             var deadline = TimeProvider.System.GetTimestamp();
             while (!(await client.ListCollectionsAsync()).Any(c => c.Name.StartsWith("copy_restoring_", StringComparison.Ordinal)))

@@ -16,7 +16,7 @@ public sealed class Gen0SizeTests
         Assert.Contains("DOTNET_GCgen0size=0x1000000", environment);
         Assert.Contains(small[^1], environment);
         var arguments = Encoding.UTF8.GetString(await File.ReadAllBytesAsync($"/proc/{server.Id}/cmdline"));
-        Assert.Equal(ServerProcess.Command(folder.Data), arguments.TrimEnd('\0').Split('\0'));
+        Assert.Equal(ServerProcess.Command(folder.Data).SkipWhile(word => word == "env"), arguments.TrimEnd('\0').Split('\0'));
         Assert.Contains($"dotnet-diagnostic-{server.Id}-", await File.ReadAllTextAsync("/proc/net/unix"), StringComparison.Ordinal);
         using var client = server.Connect();
         Assert.Empty(await client.ListCollectionsAsync());

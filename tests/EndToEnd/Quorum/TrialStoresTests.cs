@@ -14,7 +14,7 @@ public sealed class TrialStoresTests
         using var folder = new DataFolder();
         string[] command =
         [
-            "dotnet", ServerProcess.Executable, "run", "--data", folder.Data, "--http-port", "0", "--log-stores", "3",
+            ServerProcess.Runner, ServerProcess.Executable, "run", "--data", folder.Data, "--http-port", "0", "--log-stores", "3",
             "--grpc-port", hasUsers ? "0" : $"{ReservedPorts.Take()}",
             "--common.security.authorizationEnabled", hasUsers ? "true" : "false",
         ];

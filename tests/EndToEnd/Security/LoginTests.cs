@@ -69,7 +69,7 @@ public sealed class LoginTests
         await File.WriteAllTextAsync(login, $"root:{Password}\n");
         string[] restore = ["restore", "--from", backup, "--collection", "again", "--grpc-port", server.GrpcAddress.Split(':')[1],
             "--common.security.tlsMode", "1"]; // The server of these settings.
-        (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(60), "dotnet", [ServerProcess.Executable, .. restore], null,
+        (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(60), ServerProcess.Runner, [ServerProcess.Executable, .. restore], null,
             ("MILVUS_TOKEN_FILE", login), ("SSL_CERT_FILE", files.Authority));
         Assert.True(code == 0, output);
         Assert.Contains("restored 2 rows into collection 'again'", output, StringComparison.Ordinal);

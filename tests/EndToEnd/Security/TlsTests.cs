@@ -104,7 +104,7 @@ public sealed class TlsTests(TlsServer shared) : IClassFixture<TlsServer>, IDisp
         Assert.True(code == 0, text);
 
         Task<(int Code, string Output)> RunAsync(string[] arguments) =>
-            Tools.RunAsync(s_bound, "dotnet", arguments, null, ("SSL_CERT_FILE", _files.Authority));
+            Tools.RunAsync(s_bound, ServerProcess.Runner, arguments, null, ("SSL_CERT_FILE", _files.Authority));
     }
 
     [Theory]

@@ -23,16 +23,24 @@ internal sealed partial class ServerProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
-    public static string Executable { get; } = Path.Combine(
+    public static string Assembly { get; } = Path.Combine(
         Tools.Root, "src/Host/bin", AppContext.BaseDirectory.Contains("/Release/", StringComparison.Ordinal) ? "Release" : "Debug",
         "net10.0/minimilvus.dll");
+
+    /// <summary>The server under test. <c>./test.sh --native</c> sets the variable.</summary>
+    public static string Executable { get; } = Environment.GetEnvironmentVariable("MINIMILVUS_NATIVE") ?? Assembly;
+
+    public static string Runner => RunnerOf(Executable);
 
     /// <summary>For a coordinator whose test counts takeovers, which a busy machine must not add to.</summary>
     public static string[] SlowFailover { get; } = ["--coordinator.failoverTimeout", "00:00:10"];
 
+    /// <summary>The program that takes a server's path as its first argument and runs it.</summary>
+    public static string RunnerOf(string server) => server.EndsWith(".dll", StringComparison.Ordinal) ? "dotnet" : "env";
+
     /// <summary>The command line, for tests that start the server under another program.</summary>
     public static string[] Command(string dataFolder, params string[] more)
-        => ["dotnet", Executable, "run", "--data", dataFolder, "--grpc-port", "0", "--http-port", "0", .. FewLogs(more), .. more];
+        => [Runner, Executable, "run", "--data", dataFolder, "--grpc-port", "0", "--http-port", "0", .. FewLogs(more), .. more];
 
     /// <summary>A new cluster has 16 logs by default, which most tests would only wait for.</summary>
     private static string[] FewLogs(string[] arguments) =>

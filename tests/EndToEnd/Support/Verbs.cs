@@ -10,7 +10,7 @@ internal static class Verbs
         + "its session is alive; its log is at epoch 1";
 
     public static Task<(int Code, string Output)> RunAsync(params string[] arguments) =>
-        Tools.RunAsync(TimeSpan.FromSeconds(60), "dotnet", [ServerProcess.Executable, .. arguments]);
+        Tools.RunAsync(TimeSpan.FromSeconds(60), ServerProcess.Runner, [ServerProcess.Executable, .. arguments]);
 
     public static SortedDictionary<string, string> Hashes(string folder) => new(
         Directory.GetFiles(folder, "*", SearchOption.AllDirectories).ToDictionary(

@@ -69,7 +69,7 @@ public sealed class LockedStoreTests : IAsyncLifetime
 
         _bucket.Conditions[s_condition] = OnCondition.Honours;
         var (code, output) = await Tools.RunAsync(
-            TimeSpan.FromSeconds(60), "dotnet", [.. ServerProcess.Command(nothing, _services.Arguments).Skip(1)]);
+            TimeSpan.FromSeconds(60), ServerProcess.Runner, [.. ServerProcess.Command(nothing, _services.Arguments).Skip(1)]);
         Assert.NotEqual(0, code);
         Assert.Contains("as at the first start", output, StringComparison.Ordinal);
         Assert.False(Directory.Exists(nothing), "no data folder");

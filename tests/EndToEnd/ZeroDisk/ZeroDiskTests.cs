@@ -40,7 +40,7 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
             await ledger.DeleteAsync(client, [.. Enumerable.Range(100, 300).Select(i => (long)i)]);
 
             var (code, output) = await Tools.RunAsync(
-                TimeSpan.FromSeconds(60), "dotnet", [.. ServerProcess.Command(nothing, Arguments).Skip(1)]);
+                TimeSpan.FromSeconds(60), ServerProcess.Runner, [.. ServerProcess.Command(nothing, Arguments).Skip(1)]);
             Assert.NotEqual(0, code);
             Assert.Contains("the metadata belongs to", output, StringComparison.Ordinal);
             await first.KillAsync();
@@ -56,7 +56,7 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
         }
 
         var mistyped = await Tools.RunAsync(
-            TimeSpan.FromSeconds(180), "dotnet", [.. ServerProcess.Command(nothing, [.. Arguments[..^1], "mistyped"]).Skip(1)]);
+            TimeSpan.FromSeconds(180), ServerProcess.Runner, [.. ServerProcess.Command(nothing, [.. Arguments[..^1], "mistyped"]).Skip(1)]);
         Assert.Equal(2, mistyped.Code);
         Assert.Contains("does not exist", mistyped.Output, StringComparison.Ordinal); // It was not created and then found empty.
         Assert.False(Directory.Exists(nothing), "no data folder");

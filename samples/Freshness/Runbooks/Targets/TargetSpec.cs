@@ -6,18 +6,17 @@ namespace MiniMilvus.Freshness.Runbooks;
 /// <summary>An item of <c>--targets</c>: a command that starts a server, or the address of a running one.</summary>
 internal sealed record TargetSpec(string Label, bool IsRedis, string[] Command, Uri? Address = null)
 {
-    public const string Forms = "minimilvus, redis, redis-aof, garnet, the minimilvus.dll of another build, "
+    public const string Forms = "minimilvus, redis, redis-aof, garnet, the minimilvus.dll or native server of another build, "
         + "http[s]://HOST:PORT (Milvus) or redis://HOST:PORT (Redis or Garnet)";
 
     public static TargetSpec Parse(string text) => text switch
     {
         _ when text.Split('=', 2) is [{ Length: > 0 } label, var rest] => Parse(rest) with { Label = label },
-        "minimilvus" => new("MiniMilvus", false, ["dotnet", Path.Combine(AppContext.BaseDirectory, "minimilvus.dll")]),
+        "minimilvus" => new("MiniMilvus", false, ServerProgram.Command(ServerProgram.Own)),
         "redis" => new("Redis", true, [Find("redis-server"), "--save", ""]),
         "redis-aof" => new("Redis (AOF)", true, [.. Parse("redis").Command, "--appendonly", "yes", "--appendfsync", "always"]),
         "garnet" => new("Garnet", true, [Find("garnet-server"), "--enable-vector-set-preview"]),
-        _ when text.EndsWith(".dll", StringComparison.Ordinal) && File.Exists(text) =>
-            new("other build", false, ["dotnet", Path.GetFullPath(text)]),
+        _ when File.Exists(text) => new("other build", false, ServerProgram.Command(text)),
         _ when Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri is { Scheme: "http" or "https" or "redis", Port: > 0 } =>
             uri.UserInfo.Length == 0
                 ? new(uri.Authority, uri.Scheme == "redis", [], uri)
