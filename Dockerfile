@@ -11,7 +11,7 @@ RUN dotnet publish src/Host -c Release -o /app -p:Native=true ${INSTRUCTION_SET:
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 WORKDIR /app
 # Else the server may start twice to set it (docs/operating/running.md).
-ENV DOTNET_GCgen0size=0x1000000
+ENV DOTNET_GCgen0size=1000000
 COPY --from=build /app .
 COPY --chmod=755 docker-entrypoint.sh docker-healthcheck.sh ./
 # /var/lib/milvus: where Milvus's own images have their volume.

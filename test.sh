@@ -58,7 +58,7 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_SKIP_FIRST_TIME_EXPE
 # Short runs: profiles for the optimizer, and code pages that are never writable, cost more than they give.
 export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 # Some virtual machines hide their cache, and .NET then collects garbage all the time (docs/operating/running.md).
-export DOTNET_GCgen0size=0x4000000
+export DOTNET_GCgen0size=4000000
 # Test processes share the cores, so their idle threads spin as briefly as the server's.
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=10
 passed=0 failed=0 skipped=0 running=''

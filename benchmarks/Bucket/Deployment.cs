@@ -45,7 +45,7 @@ internal sealed class Deployment(string name, LatencyProxy proxy, S3Options? buc
         // A compaction would change the files under measurement, and its reads would count as those of a search.
         var server = await ServerProcess.StartProgramAsync(
             ServerProcess.OwnProgram, Path.Combine(_folder, "data"),
-            heapBytesMax > 0 ? [("DOTNET_GCHeapHardLimit", $"0x{heapBytesMax:x}")] : [],
+            heapBytesMax > 0 ? [("DOTNET_GCHeapHardLimit", $"{heapBytesMax:x}")] : [],
             [.. storage, "--dataCoord.enableCompaction", "false", .. settings]);
         _running = (server, server.Connect());
     }

@@ -23,7 +23,7 @@ internal static class Gen0Size
     {
         if (IsSmall && Environment.GetEnvironmentVariable(Setting) is null)
         {
-            OwnProcess.TryRestart(Setting, FormattableString.Invariant($"0x{Bytes:x}"));
+            OwnProcess.TryRestart(Setting, FormattableString.Invariant($"{Bytes:x}"));
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Schema;
@@ -23,9 +24,10 @@ internal static class WarmUp
     private const int Dimension = 128, Rows = 300, Nearest = 10;
 
     /// <summary>Touches nothing outside itself: no store, no metric, no log.</summary>
-    public static Task RunAsync(Roles roles, IComputePool pool, CancellationToken ct) => Task.WhenAll(
-        roles == Roles.LogStore ? Task.CompletedTask : pool.RunAsync(ReadCatalog, ct),
-        roles.HasFlag(Roles.QueryNode) ? pool.RunAsync(() => Search(ct), ct) : Task.CompletedTask);
+    public static Task RunAsync(Roles roles, IComputePool pool, CancellationToken ct) =>
+        !RuntimeFeature.IsDynamicCodeCompiled ? Task.CompletedTask : Task.WhenAll(
+            roles == Roles.LogStore ? Task.CompletedTask : pool.RunAsync(ReadCatalog, ct),
+            roles.HasFlag(Roles.QueryNode) ? pool.RunAsync(() => Search(ct), ct) : Task.CompletedTask);
 
     private static CatalogSnapshot ReadCatalog()
     {

@@ -41,7 +41,7 @@ internal sealed class RestRequest(
     public bool TakesInt64 => http.Request.Headers[Int64Header].ToString().ToUpperInvariant() is not ("FALSE" or "F" or "0");
 
     /// <summary>Calls the service as gRPC does. Throws when the answer's status is no success.</summary>
-    /// <param name="name">Of the method whose privileges it needs, where that is another one.</param>
+    /// <param name="name">The RPC whose privileges apply. Required unless <paramref name="rpc"/> is that method of a service.</param>
     public async ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         UnaryServerMethod<TRequest, TResponse> rpc, TRequest request, string? name = null, RequestConverter? converter = null)
         where TRequest : class, IMessage

@@ -118,7 +118,7 @@ public sealed class MemoryTests
     }
 
     private static Task<ServerProcess> StartAsync(string folder) =>
-        ServerProcess.StartAsync(["env", $"DOTNET_GCHeapHardLimit=0x{HeapLimit << 20:x}", .. ServerProcess.Command(folder)]);
+        ServerProcess.StartAsync(["env", $"DOTNET_GCHeapHardLimit={HeapLimit << 20:x}", .. ServerProcess.Command(folder)]);
 
     private static async Task<MilvusCollection> CreateAsync(MilvusClient client, int dim = Dim)
     {

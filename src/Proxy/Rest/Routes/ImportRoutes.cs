@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
-using Grpc.Core;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
@@ -33,7 +32,7 @@ internal static class ImportRoutes
         };
         request.Files.AddRange(groups.SelectMany(g => g));
         request.Options.AddRange(r.Body.Pairs("options"));
-        var created = await r.CallAsync(new Grouped(r.Service, groups).Import, request);
+        var created = await r.CallAsync((sent, call) => r.Service.ImportAsync(sent, groups, call), request, nameof(r.Service.Import));
         return RestAnswer.Object(json => json.WriteString("jobId", Text(created.Tasks[0])));
     }
 
@@ -150,11 +149,4 @@ internal static class ImportRoutes
     }
 
     private static string Text(long id) => id.ToString(CultureInfo.InvariantCulture);
-
-    /// <summary>Imports as gRPC does, under the same name, but for the groups that its message cannot say.</summary>
-    private sealed class Grouped(MilvusGrpcService service, IReadOnlyList<ImmutableArray<string>> groups)
-    {
-        public Task<ImportResponse> Import(ImportRequest request, ServerCallContext context) =>
-            service.ImportAsync(request, groups, context);
-    }
 }
