@@ -6,7 +6,7 @@ using System.Xml.Linq;
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>Packages are made of the server, the client and the log, and used outside this repository.</summary>
-public sealed class PackageTests(PackageFolder made) : IClassFixture<PackageFolder>
+public sealed partial class PackageTests(PackageFolder made) : IClassFixture<PackageFolder>
 {
     /// <summary>Also with MiniMilvus.Rpc, which has nothing left of its own: what was written against it still compiles.</summary>
     [Fact]
