@@ -154,6 +154,7 @@ internal sealed class CallInterceptor(MilvusClientOptions settings, CallInvoker 
         // Building the descriptors would delay the first call, so they are only kept, not used.
         [DynamicDependency(nameof(IMessage.Descriptor), typeof(IMessage))]
         [UnconditionalSuppressMessage("Trimming", "IL2090", Justification = "A message's descriptor keeps its properties.")]
-        private static Func<T, MilvusStatus?>? Find() => typeof(T).GetProperty("Status")?.GetMethod?.CreateDelegate<Func<T, MilvusStatus?>>();
+        private static Func<T, MilvusStatus?>? Find() =>
+            typeof(T).GetProperty("Status")?.GetMethod?.CreateDelegate<Func<T, MilvusStatus?>>();
     }
 }
