@@ -31,4 +31,7 @@ internal static class IcuTokenizer
             (start, position) = (end, position + characters);
         }
     }
+
+    /// <summary>No code references the assembly with ICU's data. The trimmer keeps it only because it is named here.</summary>
+    static IcuTokenizer() => _ = Type.GetType("<Module>, ICU4N.resources");
 }

@@ -11,7 +11,8 @@ public sealed partial class PackageTests
         var notes = db.Client.GetCollection("notes");
         if (args is ["write"])
         {
-            Dictionary<string, object> analyzer = new() { ["type"] = "english", ["stop_words"] = new[] { "of" } };
+            Dictionary<string, string> stemmer = new() { ["type"] = "stemmer", ["language"] = "english" };
+            Dictionary<string, object> analyzer = new() { ["tokenizer"] = "icu", ["filter"] = new object[] { "lowercase", stemmer } };
             await db.Client.CreateCollectionAsync("notes", new CollectionSchema
             {
                 Fields =
@@ -26,7 +27,7 @@ public sealed partial class PackageTests
             await notes.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.L2);
             await notes.CreateIndexAsync("words", IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25);
             await notes.LoadAsync();
-            await InsertAsync(1, "Foxes of the café");
+            await InsertAsync(1, "Foxes of the café in 北京");
             await notes.FlushAsync();
             await InsertAsync(2, "Bread");
         }
@@ -36,7 +37,7 @@ public sealed partial class PackageTests
         var byVector = await notes.SearchAsync<float>("vector", [new[] { 2f, 0f }], SimilarityMetricType.L2, 1, parameters);
         Console.WriteLine(byVector.Field<string>("$meta").Data.Single());
         Console.WriteLine((await notes.SearchAsync("words", ["fox"], 2, parameters)).Ids.LongIds!.Single());
-        Console.WriteLine((await notes.DescribeAsync()).Schema.Fields[2].AnalyzerParams!["stop_words"]);
+        Console.WriteLine((await notes.DescribeAsync()).Schema.Fields[2].AnalyzerParams!["tokenizer"]);
         try
         {
             await db.Client.GetCollection("absent").DescribeAsync();
@@ -71,7 +72,7 @@ public sealed partial class PackageTests
         {
             var (code, output) = await Tools.RunAsync(TimeSpan.FromMinutes(2), Path.Combine(sample, "out/Sample"), [step], sample);
             Assert.True(code == 0, output);
-            Assert.Equal(["""{"pages":[2,3]}""", "1", """["of"]""", "rejected"], output.Trim().Split('\n'));
+            Assert.Equal(["""{"pages":[2,3]}""", "1", "icu", "rejected"], output.Trim().Split('\n'));
         }
     }
 }
