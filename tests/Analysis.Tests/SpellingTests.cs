@@ -1,5 +1,5 @@
+using System.Globalization;
 using ICU4N;
-using ICU4N.Globalization;
 using ICU4N.Text;
 using MiniMilvus.Core.Texts;
 using static MiniMilvus.Analysis.Tests.Fields;
@@ -29,7 +29,7 @@ public sealed class SpellingTests
     [
         text => text,
         text => Normalizer2.NFDInstance.Normalize(text),
-        text => UChar.ToUpper(UCultureInfo.InvariantCulture, text),
+        text => UChar.ToUpper(CultureInfo.InvariantCulture, text),
         text => string.Concat(text.Select(c => c is > ' ' and <= '~' ? (char)(c + 0xFEE0) : c)),
         text => string.Join('\u00AD', text.EnumerateRunes()),
         text => text.Replace(" ", "\u00A0\r\n", StringComparison.Ordinal),

@@ -14,6 +14,8 @@ public sealed class TokenTests
     [InlineData("{'type':'chinese'}", "Milvus 是一个高性能、可扩展的向量数据库！", "Milvus|是|一个|高性|性能|高性能|可|扩展|的|向量|数据|据库|数据库")]
     [InlineData("{'tokenizer':'whitespace'}", "Keep-It \tas\u00A0is.", "Keep-It|as\u00A0is.")]
     [InlineData("{'tokenizer':'icu'}", "Привет!  Как дела?", "Привет|!|  |Как| |дела|?")]
+    [InlineData("{'tokenizer':'icu'}", "ພາສາລາວງ່າຍ ខ្ញុំស្រលាញ់អ្នក", "ພາສາ|ລາວ|ງ່າຍ| |ខ្ញុំ|ស្រលាញ់|អ្នក")]
+    [InlineData("{'tokenizer':'icu'}", "ကျွန်တော်ကျောင်းသွားမယ် 한국어 コーヒーを", "ကျွန်တော်|ကျောင်း|သွား|မယ်| |한국어| |コーヒー|を")]
     [InlineData("{'tokenizer':{'type':'icu'},'filter':['removepunct']}", "東京で寿司。 ภาษาไทย", "東京|で|寿司|ภาษา|ไทย")]
     public void Analyzers_and_tokenizers_produce_these_tokens(string parameters, string text, string tokens) =>
         Assert.Equal(tokens, Analyzer(parameters).Join(text));

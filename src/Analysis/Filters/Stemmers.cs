@@ -1,11 +1,8 @@
 using System.Runtime.CompilerServices;
 using Lucene.Net.Analysis.Ar;
-using Lucene.Net.Analysis.Core;
 using Lucene.Net.Analysis.El;
-using Lucene.Net.Analysis.TokenAttributes;
 using Lucene.Net.Tartarus.Snowball;
 using Lucene.Net.Tartarus.Snowball.Ext;
-using Lucene.Net.Util;
 
 namespace MiniMilvus.Analysis.Filters;
 
@@ -126,12 +123,12 @@ internal static class Stemmers
         return new string(letters, 0, new ArabicStemmer().Stem(letters, new ArabicNormalizer().Normalize(letters, letters.Length)));
     }
 
+    /// <summary>Folds case and accents as GreekLowerCaseFilter does. That class throws under invariant globalization.</summary>
     private static string Greek(string word)
     {
-        using var tokens = new GreekStemFilter(
-            new GreekLowerCaseFilter(LuceneVersion.LUCENE_48, new KeywordTokenizer(new StringReader(word))));
-        tokens.Reset();
-        tokens.IncrementToken();
-        return tokens.GetAttribute<ICharTermAttribute>().ToString();
+        const string Marked = "άέήίϊΐύϋΰόώς\u03A2", Plain = "αεηιιιυυυοωσς";
+        var letters = word.ToLowerInvariant()
+            .Select(letter => Marked.IndexOf(letter, StringComparison.Ordinal) is >= 0 and var at ? Plain[at] : letter).ToArray();
+        return new string(letters, 0, new GreekStemmer().Stem(letters, letters.Length));
     }
 }

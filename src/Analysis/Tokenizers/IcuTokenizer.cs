@@ -1,4 +1,3 @@
-using ICU4N.Globalization;
 using ICU4N.Text;
 using MiniMilvus.Core.Texts;
 
@@ -10,11 +9,11 @@ namespace MiniMilvus.Analysis.Tokenizers;
 /// </summary>
 internal static class IcuTokenizer
 {
-    private static readonly Lazy<BreakIterator> s_prototype = new(() => BreakIterator.GetWordInstance(UCultureInfo.InvariantCulture));
+    private static readonly Lazy<IcuWordBreaks> s_breaks = new(() => new IcuWordBreaks());
 
     public static IEnumerable<TextToken> Tokenize(string text)
     {
-        var boundaries = (BreakIterator)s_prototype.Value.Clone();
+        var boundaries = s_breaks.Value.NewIterator();
         boundaries.SetText(text);
         var (start, position) = (boundaries.First(), 0);
         for (var end = boundaries.Next(); end != BreakIterator.Done; end = boundaries.Next())
