@@ -9,7 +9,7 @@ using MiniMilvus.Proxy.Grpc;
 namespace MiniMilvus.Embedded;
 
 /// <summary>All roles of a standalone server, wired as <c>minimilvus run</c> wires them, but without the web server.</summary>
-internal sealed class Engine(RoleHost roles, HeapMeter heap) : IAsyncDisposable
+internal sealed class Engine(RoleHost roles) : IAsyncDisposable
 {
     public MilvusGrpcService Service => roles.Service;
 
@@ -20,10 +20,8 @@ internal sealed class Engine(RoleHost roles, HeapMeter heap) : IAsyncDisposable
     {
         InstructionSets.Choose(options.SimdType);
         var memoryBytes = MemoryShares.BytesMax(options, RuntimeHeap.AvailableBytes);
-        var heap = new HeapMeter(new SharedHeap(), memoryBytes, TimeProvider.System);
-        var roles = new RoleHost(
-            MemoryShares.Fit(options, memoryBytes), showsNames: true, new MemoryBudget(memoryBytes, heap.UsedBytes), traces: null);
-        var engine = new Engine(roles, heap);
+        var roles = new RoleHost(MemoryShares.Fit(options, memoryBytes), showsNames: true, new MemoryBudget(memoryBytes), traces: null);
+        var engine = new Engine(roles);
         try
         {
             await roles.OpenAsync(logs, ct);
@@ -41,30 +39,5 @@ internal sealed class Engine(RoleHost roles, HeapMeter heap) : IAsyncDisposable
     {
         await roles.StopServingAsync();
         await roles.DisposeAsync();
-        heap.Dispose();
-    }
-
-    /// <summary>The heap belongs to the application, so the engine requests only background collections, never blocking ones.</summary>
-    private sealed class SharedHeap : IHeap
-    {
-        private readonly RuntimeHeap _heap = new();
-
-        public long Bytes => _heap.Bytes;
-
-        public long NativeBytes => _heap.NativeBytes;
-
-        public long KeptBytes => _heap.KeptBytes;
-
-        public long CommittedBytes => _heap.CommittedBytes;
-
-        public void CollectBehind() => _heap.CollectBehind();
-
-        public void Collect()
-        {
-        }
-
-        public void Compact()
-        {
-        }
     }
 }

@@ -65,6 +65,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     internal static async Task<MiniMilvusServer> StartAsync(HostOptions options, ServerHooks hooks, CancellationToken ct)
     {
         InstructionSets.Choose(options.SimdType);
+        Storage.Disk.OwnProcess.ReservePoolThreadsForDisks();
         using var spare = new ThreadComputePool("warm-up", 1);
         var warming = WarmUp.RunAsync(options.Roles, spare, ct);
         // Empty: the other builders watch the whole working folder for an appsettings.json of theirs.

@@ -122,7 +122,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             SetReconciled(null);
             stop.Cancel();
             await Task.WhenAll([_shards.WhenEndedAsync(), .. background])
-                .ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Current);
+                .ContinueWith(static t => t.Exception, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Current);
         }
     }
 
@@ -410,7 +410,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             }
 
             await changed.WaitAsync(loadTimeout)
-                .ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                .ContinueWith(
+                    static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }
     }
 }

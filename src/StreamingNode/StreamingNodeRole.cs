@@ -197,7 +197,7 @@ public sealed class StreamingNodeRole(
         {
             ownership.Stop.Cancel();
             await ownership.Running.ContinueWith(
-                static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             ownership.Stop.Dispose();
         }
     }

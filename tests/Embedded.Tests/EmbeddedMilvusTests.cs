@@ -130,6 +130,26 @@ public sealed class EmbeddedMilvusTests : IDisposable
         Assert.Equal(3, Directory.GetDirectories(Path.Combine(_folder.Path, "logs")).Length);
     }
 
+    [Fact]
+    public async Task Writes_are_rejected_when_the_databases_own_memory_reaches_the_limit()
+    {
+        // The parts may exceed the total, so only the total can reject a write.
+        string[] parts = ["QueryNode:GrowingBytesMax", "StreamingNode:TailBufferBytes"];
+        await using var db = await EmbeddedMilvus.OpenAsync(_folder.Path, new()
+        {
+            Settings =
+                [.. AnyDisk.Settings, new("MemoryBytesMax", "1000000"), .. parts.Select(p => KeyValuePair.Create(p, (string?)"99000000"))],
+            Client = new() { Retry = MilvusRetryPolicy.None },
+        });
+        var points = await CreateAsync(db.Client);
+        await InsertAsync(points, [.. Enumerable.Range(0, 70_000).Select(id => (long)id)]);
+
+        var error = await Assert.ThrowsAsync<MilvusException>(() => InsertAsync(points, -1));
+
+        Assert.Contains("expected free memory", error.Message, StringComparison.Ordinal);
+        Assert.Equal(0, (await SearchAsync(db.Client))[0]);
+    }
+
     [Theory]
     [InlineData("MemoryBytesMaxx", "1", "no such setting")]
     [InlineData("MemoryBytesMax", "much", "expected a whole number")]

@@ -6,7 +6,7 @@ namespace MiniMilvus.Host.Tests;
 
 public sealed class ComputePoolTests
 {
-    private const int QueueMax = 4096;
+    private const int Backlog = 4096;
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(30);
 
     [Fact]
@@ -75,24 +75,24 @@ public sealed class ComputePoolTests
     }
 
     [Fact]
-    public async Task Who_finds_the_queue_full_waits_until_there_is_room_or_the_wait_is_cancelled()
+    public async Task Long_queue_does_not_block_the_calling_thread()
     {
         using var pool = new ThreadComputePool("work", 1);
         using var hold = new ManualResetEventSlim();
         using var begun = new ManualResetEventSlim();
         var first = pool.RunAsync(() => { begun.Set(); return hold.Wait(Soon); }, CancellationToken.None);
         Assert.True(begun.Wait(Soon));
-        var queued = Enumerable.Range(0, QueueMax).Select(i => pool.RunAsync(() => i, CancellationToken.None)).ToList();
+        var queued = Enumerable.Range(0, Backlog).Select(i => pool.RunAsync(() => i, CancellationToken.None)).ToList();
         using var stop = new CancellationTokenSource();
-        var refused = Task.Run(() => pool.RunAsync(() => -1, stop.Token));
-        var waiting = Task.Run(() => pool.RunAsync(() => -2, CancellationToken.None));
+        var refused = pool.RunAsync(() => -1, stop.Token);
+        var waiting = pool.RunAsync(() => -2, CancellationToken.None);
         stop.CancelAfter(TimeSpan.FromMilliseconds(50));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => refused.WaitAsync(Soon));
         Assert.False(waiting.IsCompleted);
         hold.Set();
         Assert.True(await first);
         Assert.Equal(-2, await waiting.WaitAsync(Soon));
-        Assert.Equal(Enumerable.Range(0, QueueMax), await Task.WhenAll(queued).WaitAsync(Soon));
+        Assert.Equal(Enumerable.Range(0, Backlog), await Task.WhenAll(queued).WaitAsync(Soon));
     }
 
     [Fact]

@@ -8,5 +8,6 @@ internal static class Allowances
     public static readonly Allowance[] All =
     [
         new("tests/Rag.Tests/Support/StartupHook.cs", "Thread.Sl" + "eep", "A startup hook is synchronous, and this one polls a file."),
+        new("tests/EmbeddedProcess/Program.cs", "Thread.Sl" + "eep", "It observes an idle thread pool, which a timer would wake."),
     ];
 }

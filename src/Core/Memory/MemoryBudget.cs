@@ -25,6 +25,9 @@ public sealed class MemoryBudget
     /// <param name="usedBytes">Measures its current use.</param>
     public MemoryBudget(long bytesMax, Func<long> usedBytes) => (BytesMax, _usedBytes) = (bytesMax, usedBytes);
 
+    /// <summary>A budget that counts only <see cref="ReservedBytes"/>, for an engine that shares its process with an application.</summary>
+    public MemoryBudget(long bytesMax) => (BytesMax, _usedBytes) = (bytesMax, () => ReservedBytes);
+
     public long BytesMax { get; }
 
     /// <summary>Where large messages wait until there is memory for them.</summary>

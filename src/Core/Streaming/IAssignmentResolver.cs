@@ -11,4 +11,7 @@ public interface IAssignmentResolver
     /// Says that <paramref name="assignment"/> did not work; the next resolve waits for a newer one or gives up within a bound.
     /// </summary>
     ValueTask InvalidateAsync(Catalog.ChannelAssignment assignment, CancellationToken ct);
+
+    /// <summary>Completes when <paramref name="assignment"/> may have been replaced: at once, if the resolver cannot watch it.</summary>
+    ValueTask WaitForChangeAsync(Catalog.ChannelAssignment assignment, CancellationToken ct) => default;
 }

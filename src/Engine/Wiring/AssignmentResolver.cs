@@ -31,6 +31,9 @@ internal sealed class AssignmentResolver(
     public async ValueTask InvalidateAsync(ChannelAssignment assignment, CancellationToken ct) =>
         await FindAsync(assignment.Channel, assignment.Term, s_newerOwnerWait, ct);
 
+    public async ValueTask WaitForChangeAsync(ChannelAssignment assignment, CancellationToken ct) =>
+        await FindAsync(assignment.Channel, assignment.Term, Timeout.InfiniteTimeSpan, ct);
+
     /// <summary>
     /// Closes the connections to dead streaming nodes, until cancelled. Their pending appends fail and are resent to the next owner, which
     /// deduplicates them.

@@ -256,7 +256,7 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
                 Hooks.QueryLog(queryReads), _catalog, cache ?? (IObjectStore)files, _coordinator, searching, building, memory, _time,
                 Stations, _logs,
                 options.QueryNode with { Address = address, Labels = NodeLabels.Of(Environment.GetEnvironmentVariables()) });
-            runner.Start("query node", _queryNode.RunAsync);
+            runner.Start("query node", _owned.Add(_queryNode).RunAsync);
         }
 
         if (options.Has(Roles.DataNode))
@@ -373,7 +373,8 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
     /// </summary>
     private async Task WaitForChannelsAsync(CancellationToken ct)
     {
-        var late = Task.Delay(HostLimits.LoadTime, _time, ct);
+        using var limit = new CancellationTokenSource(HostLimits.LoadTime, _time);
+        var late = Task.Delay(Timeout.InfiniteTimeSpan, _time, limit.Token);
         while (true)
         {
             // Armed before looking: a channel that opens in between must not be missed.

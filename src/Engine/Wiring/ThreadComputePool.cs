@@ -6,16 +6,13 @@ namespace MiniMilvus.Host.Wiring;
 
 /// <summary>
 /// CPU-heavy work on its own threads, so that it never starves the loops that move the log; background work also yields the processors to
-/// searches. Its queue is bounded: who finds it full waits. A thread without work sleeps instead of spinning, for others want the
-/// processors.
+/// searches. Queuing never blocks, and callers await their work, which bounds the queue. An idle thread sleeps instead of spinning.
 /// </summary>
 internal sealed class ThreadComputePool : IComputePool, IDisposable
 {
-    private const int WorkMax = 4096;
     private static readonly TimeSpan s_rest = TimeSpan.FromSeconds(1);
     private readonly object _gate = new(); // a Lock cannot be waited for
     private readonly Queue<Action> _work = new();
-    private readonly SemaphoreSlim _room = new(WorkMax);
     private readonly ManualResetEventSlim _ending = new(false, 0);
     private readonly Thread[] _threads;
     private readonly int _callersMax = Environment.ProcessorCount;
@@ -48,7 +45,6 @@ internal sealed class ThreadComputePool : IComputePool, IDisposable
         ct.ThrowIfCancellationRequested();
         Interlocked.Increment(ref _calls);
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _room.Wait(ct);
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isOver, this);
@@ -104,7 +100,6 @@ internal sealed class ThreadComputePool : IComputePool, IDisposable
             thread.Join();
         }
 
-        _room.Dispose();
         _ending.Dispose();
     }
 
@@ -153,7 +148,6 @@ internal sealed class ThreadComputePool : IComputePool, IDisposable
             return false;
         }
 
-        _room.Release();
         work();
         return true;
     }

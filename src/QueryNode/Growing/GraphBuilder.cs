@@ -27,6 +27,9 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     /// <summary>Under pressure, the graphs of flushed segments stop growing, and the data node indexes their remaining rows.</summary>
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
 
+    /// <summary>Pulsed when a graph has grown.</summary>
+    public AsyncSignal Extended { get; } = new();
+
     /// <summary>Restores one graph at a time, leaving the other threads to searches.</summary>
     private readonly AsyncGate _takeovers = new();
 
@@ -114,6 +117,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
             segment.ChargeGraphs();
             metrics.AddWaitingRows(-segment.SubtractWaiting(linked));
             metrics.GraphsBuilt.Add(1);
+            Extended.Pulse();
             return true;
         }
         catch (Exception e) when (e is not OperationCanceledException)

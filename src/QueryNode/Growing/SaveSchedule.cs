@@ -19,6 +19,9 @@ internal sealed class SaveSchedule(int rowsMin)
         return linked - _saved >= Math.Max(rowsMin, (_saved / 2) >> _idleChecks);
     }
 
+    /// <summary>Whether a save can become due without further rows.</summary>
+    public bool IsPending(int linked) => linked - _saved >= rowsMin;
+
     /// <summary>Records a save, whether or not it succeeded.</summary>
     public void Saved(int rows) => _saved = rows;
 }

@@ -55,6 +55,12 @@ internal sealed class SavedGraphs(
     {
         while (true)
         {
+            var extended = builder.Extended.Next;
+            if (!_tracked.Values.Any(t => t.Schedule.IsPending(t.Vectors.LinkedRows)))
+            {
+                await extended.WaitAsync(ct);
+            }
+
             await Task.Delay(options.GraphSaveInterval, time, ct);
             // Copy first, because sorting a dictionary fails if it grows concurrently.
             foreach (var (path, tracked) in _tracked.ToArray().OrderBy(f => f.Key, StringComparer.Ordinal))

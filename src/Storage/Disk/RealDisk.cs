@@ -8,6 +8,8 @@ namespace MiniMilvus.Storage.Disk;
 /// </summary>
 public sealed class RealDisk : IDisk
 {
+    internal const int DefaultParallel = 32;
+
     private readonly string _root;
     private readonly DiskQueue _queue;
     private readonly DiskSpaceProbe _space;
@@ -18,14 +20,14 @@ public sealed class RealDisk : IDisk
     /// <param name="parallel">How many blocking calls may run at a time: a disk serves the flushes of many logs side by side.</param>
     /// <param name="writingMax">How many files may hold a descriptor for writing while nobody uses them. Those for reading keep theirs: a
     /// file that is deleted stays readable to who has it open.</param>
-    public RealDisk(string root, int parallel = 32, int writingMax = 2_000)
+    public RealDisk(string root, int parallel = DefaultParallel, int writingMax = 2_000)
         : this(root, isRemote: null, parallel, writingMax)
     {
     }
 
     /// <param name="isRemote">Whether another machine may write to it or take it away; null asks the system.</param>
     /// <inheritdoc cref="RealDisk(string, int, int)"/>
-    public RealDisk(string root, bool? isRemote, int parallel = 32, int writingMax = 2_000)
+    public RealDisk(string root, bool? isRemote, int parallel = DefaultParallel, int writingMax = 2_000)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(parallel, 1);
         _root = Path.GetFullPath(root);

@@ -170,7 +170,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     {
         _stop.Cancel();
         await _running.ContinueWith(
-            static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         await _writer.DisposeAsync();
         await Task.WhenAny(Checkpointer?.Saved ?? Task.CompletedTask); // A save in progress ends as cancelled.
         _stop.Dispose();
@@ -250,7 +250,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
         foreach (var loop in loops)
         {
             await loop.ContinueWith(
-                static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }
 
         var unknown = MiniMilvusException.OutcomeUnknown(

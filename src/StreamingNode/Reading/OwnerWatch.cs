@@ -6,7 +6,7 @@ namespace MiniMilvus.StreamingNode.Reading;
 
 /// <summary>
 /// Cancels a tail subscription when the channel gets a new owner. The old owner normally closes it, but a paused process cannot, and Strong
-/// searches would fail until it resumed. Polls only the local catalog view.
+/// searches would fail until it resumed. Watches only the local catalog view.
 /// </summary>
 internal sealed class OwnerWatch : IAsyncDisposable
 {
@@ -41,6 +41,7 @@ internal sealed class OwnerWatch : IAsyncDisposable
             do
             {
                 await Task.Delay(Interval, time, ct);
+                await resolver.WaitForChangeAsync(assignment, ct);
             }
             while ((await resolver.ResolveAsync(assignment.Channel, ct)).Assignment.Term <= assignment.Term);
 

@@ -3,28 +3,24 @@ using System.Threading.Tasks.Sources;
 namespace MiniMilvus.Storage.Disk;
 
 /// <summary>
-/// Runs blocking disk calls on the thread pool, at most a fixed number at a time; the rest wait in order. One thread hop a call: what
-/// awaits goes on upon the thread that did the work (or is posted to its own SynchronizationContext).
+/// Runs blocking disk calls, at most a fixed number at a time; the rest wait in order. They run on <see cref="DiskThreads"/>, unless the
+/// program has raised the thread pool's minimum by that number, as the server does. The pool then saves a thread switch per call.
 /// </summary>
 internal sealed class DiskQueue
 {
     private readonly Lock _lock = new();
     private readonly Queue<IThreadPoolWorkItem> _waiting = new();
     private readonly int _parallel;
+    private readonly DiskThreads? _threads;
     private int _running;
 
     public DiskQueue(int parallel)
     {
         _parallel = parallel;
 
-        // A thread that waits for the disk must not keep the others from running: let the pool start that many more at once,
-        // for it adds threads beyond its minimum only about twice a second.
-        ThreadPool.GetMinThreads(out var workers, out var completions);
-        var wanted = Environment.ProcessorCount + parallel;
-        if (workers < wanted)
-        {
-            ThreadPool.SetMinThreads(wanted, completions);
-        }
+        // Beyond its minimum, the pool adds only about two threads per second, so blocked threads would delay all other work.
+        ThreadPool.GetMinThreads(out var workers, out _);
+        _threads = workers - Environment.ProcessorCount >= parallel ? null : new DiskThreads(parallel);
     }
 
     public ValueTask<TResult> RunAsync<TArgument, TResult>(Func<TArgument, TResult> work, TArgument argument)
@@ -54,7 +50,7 @@ internal sealed class DiskQueue
             _running++;
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(item, preferLocal: false);
+        Start(item);
     }
 
     private void HandOn()
@@ -69,13 +65,25 @@ internal sealed class DiskQueue
             }
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(next, preferLocal: false);
+        Start(next);
+    }
+
+    private void Start(IThreadPoolWorkItem item)
+    {
+        if (_threads is null)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(item, preferLocal: false);
+        }
+        else
+        {
+            _threads.Run(item);
+        }
     }
 
     private sealed class Item<TArgument, TResult>(DiskQueue queue, Func<TArgument, TResult> work, TArgument argument)
         : IThreadPoolWorkItem, IValueTaskSource<TResult>, IValueTaskSource
     {
-        private ManualResetValueTaskSourceCore<TResult> _core;
+        private ManualResetValueTaskSourceCore<TResult> _core = new() { RunContinuationsAsynchronously = queue._threads is not null };
 
         public void Execute()
         {

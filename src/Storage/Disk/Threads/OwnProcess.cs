@@ -6,6 +6,13 @@ public static class OwnProcess
     /// <summary>Makes waits accurate to about 1 ms until the process exits. By default, Windows rounds them up to 15.6 ms ticks.</summary>
     public static bool TryUsePreciseTimers() => !OperatingSystem.IsWindows() || NativeMethods.TryUsePreciseTimersOnWindows();
 
+    /// <summary>Raises the thread pool's minimum, so that disks opened later can block its threads. A library must not call it.</summary>
+    public static void ReservePoolThreadsForDisks()
+    {
+        ThreadPool.GetMinThreads(out var workers, out var completions);
+        ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount + RealDisk.DefaultParallel), completions);
+    }
+
     /// <summary>
     /// Starts its program again with the same arguments and one more environment variable. It keeps its id, its folder and its streams.
     /// Returns only where that cannot be done: anywhere but on Linux.
