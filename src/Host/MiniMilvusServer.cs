@@ -1,10 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
+using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Host.Configuration;
@@ -119,6 +121,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         };
         var grpc = builder.Services.AddGrpc(g =>
             (g.MaxReceiveMessageSize, g.MaxSendMessageSize) = (TransportLimits.RequestBytesMax, TransportLimits.ResponseBytesMax));
+        builder.Services.RemoveAll(typeof(IServiceMethodProvider<>)).AddTransient(typeof(IServiceMethodProvider<>), typeof(GrpcMethods<>));
         if (options.Security.AuthorizationEnabled)
         {
             grpc.AddServiceOptions<MilvusGrpcService>(o => o.Interceptors.Add<AccessInterceptor>());
