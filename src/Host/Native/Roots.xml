@@ -1,8 +1,5 @@
 <!-- Code that libraries find by name at run time, which the native compiler would otherwise remove. -->
 <linker>
-  <assembly fullname="Lucene.Net">
-    <namespace fullname="Lucene.Net.Analysis.TokenAttributes" />
-  </assembly>
   <assembly fullname="AWSSDK.SecurityToken">
     <type fullname="Amazon.SecurityToken.AmazonSecurityTokenServiceClient" />
     <type fullname="Amazon.SecurityToken.AmazonSecurityTokenServiceConfig" />
