@@ -28,7 +28,7 @@ x-node: &node
   <<: *cluster
   build: .
   init: true
-  stop_grace_period: 30s
+  stop_grace_period: 330s
   environment: &node-settings
     <<: *settings
     MINIMILVUS_DETECT_ADDRESS: "1"

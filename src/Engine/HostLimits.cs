@@ -23,9 +23,6 @@ internal static class HostLimits
     /// <summary>The pause before the roles start again when the coordinator, etcd or the bucket is unreachable.</summary>
     public static readonly TimeSpan OutagePause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long a stopping node waits for others to take its channels or shards.</summary>
-    public static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(6);
-
-    /// <summary>How long a stopping server waits for running calls.</summary>
-    public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5);
+    /// <summary>How long a stopping server waits for running calls. A proxy holds nothing that others need, and waits longer.</summary>
+    public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5), ProxyDrainTime = TimeSpan.FromSeconds(30);
 }

@@ -73,6 +73,9 @@ public sealed record HostOptions : IValidatableObject
     /// <summary>How long the coordinator must see no process of an older release before it raises the cluster version.</summary>
     public TimeSpan ClusterVersionDelay { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a stopping node keeps serving while other nodes take over its channels or shards.</summary>
+    public TimeSpan HandOverTimeout { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <summary>
     /// Memory that the process may keep; 0 = 80% of a machine's memory, or 60% of a container's. Parts whose own limits are left at their
     /// defaults get shares of it. Writes are slowed when it is three quarters full, and refused when it is full.

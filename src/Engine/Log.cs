@@ -62,6 +62,9 @@ internal static partial class Log
     [LoggerMessage(1021, LogLevel.Information, "standing by to take over when the active coordinator stops: {Owner}")]
     public static partial void StandingBy(ILogger logger, string owner);
 
+    [LoggerMessage(1048, LogLevel.Information, "rehearsed a takeover in {Seconds:0.0} s")]
+    public static partial void WarmedUp(ILogger logger, double seconds);
+
     [LoggerMessage(1047, LogLevel.Information, "the standby's warm-up did not finish, so a takeover may be slower: {Reason}")]
     public static partial void NotWarmedUp(ILogger logger, string reason);
 

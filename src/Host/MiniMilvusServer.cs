@@ -117,7 +117,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var budget = new MemoryBudget(memoryBytes, heap.UsedBytes) { Messages = messages.Room, Released = heap.Released };
         var roles = new RoleHost(options, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
         {
-            Hooks = hooks with { WarmUpStandby = StandbyWarmUp.RunAsync },
+            Hooks = hooks with { WarmUpStandby = hooks.WarmUpStandby ?? (StandbyWarmUp.IsEnabled ? StandbyWarmUp.RunAsync : null) },
         };
         var grpc = builder.Services.AddGrpc(g =>
             (g.MaxReceiveMessageSize, g.MaxSendMessageSize) = (TransportLimits.RequestBytesMax, TransportLimits.ResponseBytesMax));
@@ -196,7 +196,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
     private async Task StopAsync()
     {
         await _roles.HandOverAsync();
-        using (var drain = new CancellationTokenSource(HostLimits.DrainTime, TimeProvider.System))
+        using (var drain = new CancellationTokenSource(_roles.DrainTime, TimeProvider.System))
         {
             _discovery.Stop();
             await _roles.StopServingAsync();

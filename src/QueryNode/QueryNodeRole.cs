@@ -46,6 +46,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     private readonly ShardRunners _shards;
     private readonly ReplicaReporter _reporter;
     private readonly CrowdedNode _crowded;
+    private readonly ShardDrain _drain;
     private readonly AsyncSignal _reconciledChanged = new();
 
     /// <summary>The catalog snapshot for which shards were last started and stopped. Null while the node is not running.</summary>
@@ -76,6 +77,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             idle.GetOrAdd(channel.PChannel, _ => new IdleShards(_positions, options.IdleShardsMin)), time, _logger));
         _reporter = new ReplicaReporter(catalog, coordinator, _shards, options, time, _logger);
         _crowded = new CrowdedNode(catalog, coordinator, _shards, budget, options, time, _logger);
+        _drain = new ShardDrain(time);
         _safeTimeWaiter = new SafeTimeWaiter(options, new OracleClock(coordinator, time), time, _metrics, stations);
         _metrics.ObserveGrowing(budget);
         _metrics.ObserveSegments(() => _shards.All.Select(s => s.LoadedShard?.Snapshot ?? ShardSnapshot.Empty));
@@ -83,6 +85,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             .Select(s => Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds() - s.SafeTime.Value.UnixMilliseconds) / 1000.0)
                 .DefaultIfEmpty(0).Max());
     }
+
+    /// <summary>Creates a client for another query node's address, to compare a shard with the replica that it replaces.</summary>
+    public Func<string, IQueryNode>? ConnectToPeer { get; init; }
+
+    /// <summary>Whether any shard can be read here, including one that has moved and still receives reads.</summary>
+    public bool IsServing => _shards.All.Any(s => s.Ready is not null);
 
     internal QueryNodeMetrics Metrics => _metrics;
 
@@ -108,12 +116,14 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             {
                 var view = revision < 0 ? _catalog.Current : await NextViewAsync(revision, background, ct);
                 revision = view.Revision;
+                _drain.Update(_shards.All, view, node);
                 _shards.Reconcile(Wanted(view, node), stop.Token);
                 SetReconciled(view);
                 if (!isReporting && !view.Replicas.IsEmpty)
                 {
                     isReporting = true;
-                    background = [.. background, _reporter.RunAsync(node, stop.Token), _crowded.RunAsync(node, stop.Token)];
+                    var readiness = new MoveReadiness(ConnectToPeer, _parts, _time);
+                    background = [.. background, _reporter.RunAsync(node, readiness, stop.Token), _crowded.RunAsync(node, stop.Token)];
                 }
             }
         }
@@ -275,13 +285,15 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
     }
 
-    // Waits for a catalog change. A background loop exits early only on failure, which then fails the role.
+    // Waits for a catalog change or a drain check. A background loop exits early only on failure, which then fails the role.
     private async Task<CatalogSnapshot> NextViewAsync(long revision, Task[] background, CancellationToken ct)
     {
-        var changed = _catalog.ChangedAsync(revision, ct).AsTask();
-        var first = await Task.WhenAny([changed, .. background]);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task[] timer = _drain.IsActive ? [Task.Delay(ShardDrain.Interval, _time, stop.Token)] : [];
+        var first = await Task.WhenAny([_catalog.ChangedAsync(revision, stop.Token).AsTask(), .. timer, .. background]);
+        stop.Cancel();
         await first;
-        return await changed;
+        return _catalog.Current;
     }
 
     private void SetReconciled(CatalogSnapshot? view)
@@ -310,7 +322,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     private Dictionary<VChannel, WantedShard> Wanted(CatalogSnapshot view, long node) =>
         view.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created })
-            .SelectMany(c => c.Channels.Where(v => IsAssigned(view, v, node))
+            .SelectMany(c => c.Channels.Where(v => IsAssigned(view, v, node) || _drain.Keeps(_shards.Find(v)))
                 .Select(v => KeyValuePair.Create(v, new WantedShard(c.Id, VectorIndexes(c))))).ToDictionary();
 
     /// <summary>
@@ -362,8 +374,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var shards = ImmutableArray.CreateBuilder<LoadedShard>(wanted.Length);
         foreach (var channel in wanted)
         {
-            if (_shards.Find(channel) is { Ready: { } ready })
+            if (_shards.Find(channel) is { Ready: { } ready } runner)
             {
+                runner.WasRead = true;
                 shards.Add(ready);
             }
         }

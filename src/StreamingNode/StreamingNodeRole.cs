@@ -40,6 +40,9 @@ public sealed class StreamingNodeRole(
     /// <summary>How long rebalancing waits for a channel to open before it moves the next one.</summary>
     private static readonly TimeSpan s_openTimeMax = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a channel without shards waits for the others to open.</summary>
+    private static readonly TimeSpan s_unusedDelayMax = TimeSpan.FromSeconds(3);
+
     private static readonly TimeSpan s_leavePause = TimeSpan.FromSeconds(1);
 
     private readonly AppendService _service = new(time, stations);
@@ -108,7 +111,8 @@ public sealed class StreamingNodeRole(
     {
         using var metrics = new Metrics(_service);
         _node = await coordinator.RegisterAsync(NodeSession.StreamingNode, address, ct);
-        _rebalancer = new ChannelRebalancer(woodpecker, assigner, catalog, options, WhenOpenAsync, time, logger)
+        _rebalancer = new ChannelRebalancer(
+            woodpecker, assigner, catalog, options, (a, token) => WhenOpenAsync(a, s_openTimeMax, token), time, logger)
         {
             Checkpoints = Checkpoints,
         };
@@ -158,9 +162,9 @@ public sealed class StreamingNodeRole(
     private bool CanHandOverChannels(CatalogSnapshot view) => view.Assignments.Values.Any(a => a.NodeId == _node)
         && view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.NodeId != _node && !s.IsLeaving);
 
-    private async Task WhenOpenAsync(ChannelAssignment assignment, CancellationToken ct)
+    private async Task WhenOpenAsync(ChannelAssignment assignment, TimeSpan within, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(s_openTimeMax, time);
+        using var timeout = new CancellationTokenSource(within, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         for (var changed = Changed; !_service.HasOpened(assignment) && !_service.IsDamaged(assignment.Channel); changed = Changed)
         {
@@ -173,6 +177,15 @@ public sealed class StreamingNodeRole(
                 return;
             }
         }
+    }
+
+    /// <summary>Opening a log takes many calls and disk flushes, so the logs that clients are waiting for go first.</summary>
+    private Task YieldToUsedChannelsAsync(PChannel channel, CancellationToken ct)
+    {
+        var view = catalog.Current;
+        var used = view.Collections.Values.SelectMany(c => c.Channels).Select(c => c.PChannel).ToHashSet();
+        return address.Length == 0 || used.Contains(channel) ? Task.CompletedTask : Task.WhenAll(view.Assignments.Values
+            .Where(a => a.NodeId == _node && used.Contains(a.Channel)).Select(a => WhenOpenAsync(a, s_unusedDelayMax, ct)));
     }
 
     private async Task FollowAsync(ChannelAssignment assignment, CancellationToken ct)
@@ -215,6 +228,7 @@ public sealed class StreamingNodeRole(
 
         try
         {
+            await YieldToUsedChannelsAsync(assignment.Channel, ct);
             await catalog.RefreshAsync(ct);
             if (!await woodpecker.ExistsAsync(assignment.Channel.Name, ct))
             {

@@ -45,4 +45,7 @@ internal static class TransportLimits
 
     /// <summary>How long to retry unanswered calls to the coordinator. With the default lease, a standby takes over in this time.</summary>
     public static readonly TimeSpan CoordinatorWait = TimeSpan.FromSeconds(15);
+
+    /// <summary>The same for a node that is stopping. It is shorter, because the whole cluster may be shutting down.</summary>
+    public static readonly TimeSpan LeaveWait = TimeSpan.FromSeconds(5);
 }

@@ -42,6 +42,15 @@ public sealed class ChannelAppenderTests
     }
 
     [Fact]
+    public async Task Owner_that_is_still_opening_its_log_is_asked_again_at_once()
+    {
+        _owner.Fate = _ => _owner.Attempts.Count == 1 ? new MiniMilvusException(ErrorKind.Fenced, ErrorReason.NotReady, "opening") : null;
+        await Appender.AppendAsync(Shard, Messages, default);
+        Assert.Equal([1L, 1L], _owner.Terms);
+        Assert.Empty(_owner.Invalidated);
+    }
+
+    [Fact]
     public async Task Refused_append_that_was_not_written_is_left_to_the_caller_to_retry()
     {
         _owner.Fate = _ => MiniMilvusException.Unavailable("no room");

@@ -70,7 +70,7 @@ public sealed class ReplicaTests
         public async Task EndAsync(int node) =>
             await World.Meta.TransactAsync([], [new MetaOperation.Delete(CatalogKeys.Session(node))], default);
 
-        private async Task PutAsync(string key, ReadOnlyMemory<byte> value) =>
+        public async Task PutAsync(string key, ReadOnlyMemory<byte> value) =>
             await World.Meta.TransactAsync([], [new MetaOperation.Put(key, value)], default);
     }
 
@@ -168,6 +168,38 @@ public sealed class ReplicaTests
         await nodes.AssignAsync(nodes.Channels[0], (2, ReplicaState.Ready));
 
         Assert.Equal([3L, 2, 4], await search.WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    [Fact]
+    public async Task Proxy_that_has_missed_a_move_refreshes_its_catalog_before_it_fails_a_read()
+    {
+        await using var nodes = await Nodes.StartAsync(2);
+        await nodes.AssignAsync(nodes.Channels[0], (1, ReplicaState.Ready));
+        nodes[1].BeforeAnswer = async _ =>
+        {
+            nodes.World.News.Delay();
+            await nodes.PutAsync(CatalogKeys.Replicas(nodes.Channels[0]),
+                CatalogCodec.Encode(new ShardReplicas(nodes.Channels[0], [new ShardReplica(2, ReplicaState.Ready)])));
+            nodes.World.Time.Advance(TimeSpan.FromSeconds(6));
+            throw MiniMilvusException.Unavailable("released");
+        };
+
+        Assert.Equal([3L, 2, 4], await nodes.SearchAsync());
+    }
+
+    [Fact]
+    public async Task Slow_replica_is_preferred_to_one_that_is_still_loading()
+    {
+        await using var nodes = await Nodes.StartAsync(3);
+        await nodes.AssignAsync(nodes.Channels[0], (1, ReplicaState.Ready), (2, ReplicaState.Ready));
+        nodes[1].BeforeAnswer = nodes[1].BeforeStatus = HangAsync;
+        await AdvanceUntilAsync(nodes, nodes.SearchAsync());
+        nodes[1].BeforeAnswer = _ => Task.CompletedTask;
+        await nodes.AssignAsync(nodes.Channels[0], (1, ReplicaState.Leaving), (3, ReplicaState.Loading));
+
+        await nodes.SearchAsync();
+
+        Assert.Empty(nodes[3].Searches);
     }
 
     private static Task HangAsync(CancellationToken ct) => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct);

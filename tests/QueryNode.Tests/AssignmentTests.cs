@@ -2,6 +2,8 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Tests.Cold;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests;
@@ -111,10 +113,100 @@ public sealed class AssignmentTests
         }
 
         await AssignAsync(world, 0, new ShardReplica(8, ReplicaState.Ready));
+        for (var i = 0; i < 3; i++)
+        {
+            await world.Time.ArmedAsync(ShardDrain.Interval);
+            await ReachAsync(0); // A proxy that has not seen the move yet.
+            world.Time.Advance(ShardDrain.Interval);
+        }
+
+        await world.Time.ArmedAsync(ShardDrain.Interval);
+        world.Time.Advance(ShardDrain.Interval);
         await world.Journal.WaitAsync(Left);
         Assert.Equal(0, (await world.Node.GetLoadStatusAsync(World.Collection, default)).ProgressPercent);
 
         async Task<Timestamp> ReachAsync(int shard) =>
             await world.Node.ReachAsync(World.Collection, [world.Channels[shard]], Timestamp.Eventually, default);
+    }
+
+    [Theory, InlineData("catches up"), InlineData("old node dies"), InlineData("time limit")]
+    public async Task Shard_that_lags_behind_the_old_node_is_not_reported_ready(string until)
+    {
+        const ulong SecondLater = 1000UL << Timestamp.LogicalBits;
+        await using var world = await MovingAsync();
+        world.Peer.SafeTime = new Timestamp(world.Base + SecondLater);
+        world.Run();
+        world.Tick(1);
+        await world.Journal.WaitAsync(CaughtUp);
+        Assert.False(await IsReportedAsync(world));
+
+        switch (until)
+        {
+            case "catches up":
+                world.Tick(SecondLater);
+                await world.KeysAsync(SecondLater);
+                break;
+            case "old node dies":
+                await world.DeleteKeyAsync(CatalogKeys.Session(8));
+                break;
+            default:
+                world.Time.Advance(MoveReadiness.WaitMax);
+                break;
+        }
+
+        Assert.True(await IsReportedAsync(world));
+    }
+
+    [Fact]
+    public async Task Moving_shard_is_reported_ready_only_when_its_rows_are_indexed()
+    {
+        await using var world = await MovingAsync(s_apart with { GraphStepRows = 8 });
+        world.Building.Gate = new();
+        world.Insert(1, [.. Enumerable.Range(0, 32).Select(k => (long)k)]);
+        world.Run();
+        world.Tick(2);
+        await world.Journal.WaitAsync(CaughtUp);
+        var isEarly = await IsReportedAsync(world);
+
+        world.Building.Gate.SetResult();
+        await world.GraphsBuiltAsync(2);
+
+        Assert.Equal((false, true), (isEarly, await IsReportedAsync(world)));
+    }
+
+    [Fact]
+    public async Task Moving_shard_first_loads_the_segments_that_the_old_node_has_in_memory()
+    {
+        await using var world = await MovingAsync();
+        foreach (var id in new long[] { 1, 2 })
+        {
+            world.Insert((ulong)id, [id], segment: id);
+            await world.FlushAsync(id);
+            world.Peer.Segments = world.Peer.Segments.Add(new(new(id), World.Partition, false, Rows: 1, Bytes: id - 1, false));
+        }
+
+        world.Tick(3);
+        await using var node = await LazyNode.StartAsync(world, s_apart);
+        Assert.False(await IsReportedAsync(world) && node.Resident.Length == 0);
+        await node.Journal.WaitAsync(LazyNode.Promoted);
+
+        Assert.True(await IsReportedAsync(world));
+        Assert.Equal([2L], node.Resident);
+    }
+
+    private static async Task<World> MovingAsync(QueryNodeOptions? options = null)
+    {
+        var world = await StartAsync(1, options);
+        await AssignAsync(world, 0, new ShardReplica(8, ReplicaState.Leaving), new ShardReplica(Self, ReplicaState.Loading));
+        return world;
+    }
+
+    /// <summary>Lets the node check its shards once more.</summary>
+    private static async Task<bool> IsReportedAsync(World world)
+    {
+        await world.Time.ArmedAsync(s_apart.ReplicaReportInterval);
+        world.Time.Advance(s_apart.ReplicaReportInterval);
+        await world.Time.ArmedAsync(s_apart.ReplicaReportInterval);
+        return world.Coordinator.Commits.Contains(new ReportReplica(world.Channels[0], Term.None, Self, ReplicaState.Ready));
     }
 }

@@ -64,6 +64,9 @@ internal sealed class World : IAsyncDisposable
     public WatchedObjects Files { get; }
     /// <summary>Where the node searches and loads.</summary>
     public TestPool Pool { get; } = new();
+    /// <summary>Where the node builds graphs.</summary>
+    public TestPool Building { get; } = new();
+    public FakePeer Peer { get; } = new();
     public CatalogView Catalog { get; }
     public FakeCoordinator Coordinator { get; } = new() { NodeId = 7 };
     public MemoryBudget Memory { get; } = MemoryBudget.Unbounded;
@@ -124,7 +127,10 @@ internal sealed class World : IAsyncDisposable
     {
         Journal = new Journal();
         return new QueryNodeRole(
-            Log, Catalog, Files, Coordinator, Pool, new TestPool(), Memory, Time, NoStations.Instance, Journal, Options);
+            Log, Catalog, Files, Coordinator, Pool, Building, Memory, Time, NoStations.Instance, Journal, Options)
+        {
+            ConnectToPeer = _ => Peer,
+        };
     }
 
     public Task RunNode(QueryNodeRole node) => node.RunAsync(_stop.Token);

@@ -29,6 +29,27 @@ public sealed class ManyChannelsTests
         Assert.Empty(node.Role.Channels);
     }
 
+    [Fact]
+    public void Channel_without_shards_waits_a_limited_time_for_those_that_have_some()
+    {
+        using var node = new Node();
+        node.Log.IsInstant = false;
+        node.Put(CatalogKeys.Collection(OwnerWorld.Collection), CatalogCodec.Encode(new CollectionRecord
+        {
+            Id = OwnerWorld.Collection, Database = "default", Name = "c", Schema = OwnerWorld.Schema, State = DdlState.Created,
+            Channels = [OwnerWorld.Channel], Partitions = [], CreatedAt = default, UpdatedAt = default,
+        }));
+        node.Assign("p_0", owner: 1);
+        node.Steps.RunUntil(() => node.Log.Count == 1);
+
+        node.Assign("p_1", owner: 1);
+        node.Steps.Settle();
+        Assert.Equal(1, node.Log.Count);
+
+        node.Steps.Advance(TimeSpan.FromSeconds(3));
+        node.Steps.RunUntil(() => node.Log.Count == 2);
+    }
+
     [Theory]
     [InlineData(true, 4)]
     [InlineData(false, 1)]
@@ -153,7 +174,7 @@ public sealed class ManyChannelsTests
             _stop.Dispose();
         }
 
-        private void Put(string key, ReadOnlyMemory<byte> value) =>
+        public void Put(string key, ReadOnlyMemory<byte> value) =>
             Steps.Run(Meta.TransactAsync([], [new MetaOperation.Put(key, value)], default));
     }
 }

@@ -80,6 +80,8 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
 
     public ClusterVersion? Version { get; private set; }
 
+    public TimeSpan DrainTime => options.Roles == Roles.Proxy ? HostLimits.ProxyDrainTime : HostLimits.DrainTime;
+
     public bool IsReady { get; private set; }
 
     /// <summary>What the stations of this process report, for whoever watches.</summary>
@@ -222,6 +224,14 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
         runner.Start("catalog view", _catalog.RunAsync);
         runner.Start("channel owners", resolver.RunAsync);
         await _catalog.RefreshAsync(ct);
+        if (Hooks.WarmUpStandby is { } warmUp && !options.Has(Roles.Coordinator | Roles.Proxy))
+        {
+            var logger = _logs.CreateLogger("MiniMilvus.Host");
+            var spare = new SpareNode(address, _catalog, token => warmUp(options, _time, logger, token), _time);
+            runner.Start("warm-up", spare.RunAsync);
+            await spare.MayRegister.WaitAsync(ct);
+        }
+
         if (options.Has(Roles.StreamingNode))
         {
             _streamingNode = new StreamingNodeRole(
@@ -255,7 +265,10 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
             _queryNode = new QueryNodeRole(
                 Hooks.QueryLog(queryReads), _catalog, cache ?? (IObjectStore)files, _coordinator, searching, building, memory, _time,
                 Stations, _logs,
-                options.QueryNode with { Address = address, Labels = NodeLabels.Of(Environment.GetEnvironmentVariables()) });
+                options.QueryNode with { Address = address, Labels = NodeLabels.Of(Environment.GetEnvironmentVariables()) })
+            {
+                ConnectToPeer = a => new RemoteQueryNode(ConnectToNode(a)),
+            };
             runner.Start("query node", _owned.Add(_queryNode).RunAsync);
         }
 
@@ -332,12 +345,14 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
             return;
         }
 
-        using var limit = new CancellationTokenSource(HostLimits.HandOverTime, _time);
+        using var limit = new CancellationTokenSource(options.HandOverTimeout, _time);
         try
         {
             await Task.WhenAll(
                 _streamingNode?.LeaveAsync(limit.Token) ?? Task.CompletedTask,
-                _queryNode is null ? Task.CompletedTask : ShardHandover.RunAsync(_address, _assigner, _catalog, limit.Token));
+                _queryNode is { } node
+                    ? ShardHandover.RunAsync(node, _address, _assigner, _catalog, _time, limit.Token)
+                    : Task.CompletedTask);
         }
         catch (Exception e) when (e is MiniMilvusException or OperationCanceledException)
         {

@@ -35,9 +35,8 @@ internal sealed record ServerHooks
     /// <summary>Acquires the coordinator's lease in a process that restarts its roles after an outage.</summary>
     public Candidate? Candidate { get; init; }
 
-    /// <summary>Runs while a coordinator stands by. The server sets it, because the warm-up needs ports.</summary>
-    public Func<HostOptions, TimeProvider, ILogger, CancellationToken, Task> WarmUpStandby { get; init; } =
-        (_, _, _, _) => Task.CompletedTask;
+    /// <summary>Runs while a node stands by. The server sets it, because the warm-up needs ports.</summary>
+    public Func<HostOptions, TimeProvider, ILogger, CancellationToken, Task>? WarmUpStandby { get; init; }
 
     /// <summary>Called when a coordinator begins to wait as a standby.</summary>
     public Action StandingBy { get; init; } = () => { };

@@ -1,25 +1,33 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.QueryNode;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Host.Wiring;
 
-/// <summary>Keeps a stopping query node serving until other nodes have loaded its shards (Q9).</summary>
+/// <summary>Keeps a stopping query node serving until other nodes have its shards and the proxies have switched (Q9).</summary>
 internal static class ShardHandover
 {
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(500);
+
     /// <summary>Returns at once if no other node could take them. Throws Unavailable if the coordinator cannot be reached.</summary>
-    public static async Task RunAsync(string address, IChannelAssigner coordinator, CatalogView catalog, CancellationToken ct)
+    public static async Task RunAsync(
+        QueryNodeRole role, string address, IChannelAssigner coordinator, CatalogView catalog, TimeProvider time, CancellationToken ct)
     {
-        var view = catalog.Current;
-        if (view.QueryNodes.LastOrDefault(n => n.Address == address)?.NodeId is not { } node || !CanHandOver(view, node))
+        if (catalog.Current.QueryNodes.LastOrDefault(n => n.Address == address)?.NodeId is not { } node)
         {
             return;
         }
 
-        await coordinator.LeaveAsync(node, ct);
-        while (CanHandOver(view, node))
+        while (CanHandOver(catalog.Current, node))
         {
-            view = await catalog.ChangedAsync(view.Revision, ct);
+            await coordinator.LeaveAsync(node, ct); // Repeated, because a resumed session is no longer marked as leaving.
+            await Task.Delay(s_pause, time, ct);
+        }
+
+        while (role.IsServing && !catalog.Current.Replicas.Values.Any(s => s.Replicas.Any(r => r.NodeId == node)))
+        {
+            await Task.Delay(s_pause, time, ct);
         }
     }
 

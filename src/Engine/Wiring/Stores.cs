@@ -85,7 +85,8 @@ internal sealed class Stores(
                 {
                     hooks.StandingBy();
                     Log.StandingBy(logger, e.Message.Split(": expected")[0]); // The rest advises whoever did not want to wait.
-                    resources.Add(new BackgroundTask(token => hooks.WarmUpStandby(options, time, logger, token))).Start();
+                    resources.Add(new BackgroundTask(token =>
+                        hooks.WarmUpStandby?.Invoke(options, time, logger, token) ?? Task.CompletedTask)).Start();
                 }
             }
 

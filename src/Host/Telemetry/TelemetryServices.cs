@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Diagnostics.Metrics;
 using MiniMilvus.Host.Http;
+using MiniMilvus.Host.Wiring;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
@@ -28,7 +29,7 @@ internal static class TelemetryServices
         builder.Configuration.AddInMemoryCollection(settings);
         var telemetry = builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
         {
-            metrics.AddMeter(s_meters).AddView(BucketsOf).AddPrometheusExporter(o =>
+            metrics.AddMeter(s_meters).AddView(ViewOf).AddPrometheusExporter(o =>
             {
                 // The names are those that dashboards know.
                 o.TranslationStrategy = PrometheusAspNetCoreTranslationStrategy.UnderscoreEscapingWithoutSuffixes;
@@ -45,9 +46,9 @@ internal static class TelemetryServices
         }
 
         telemetry.WithTracing(traces => traces.AddSource(StationTraces.Source)
-            // The API, and not who looks at the server.
-            .AddAspNetCoreInstrumentation(o => o.Filter = request =>
-                request.Request.Protocol == HttpProtocol.Http2 || RestEndpoint.Has(request.Request.Path))
+            // Only API calls to this server. The servers of a rehearsal have no tracer.
+            .AddAspNetCoreInstrumentation(o => o.Filter = request => request.RequestServices.GetService<TracerProvider>() is not null
+                && (request.Request.Protocol == HttpProtocol.Http2 || RestEndpoint.Has(request.Request.Path)))
             .AddOtlpExporter());
         return new StationTraces(TimeProvider.System);
     }
@@ -64,8 +65,9 @@ internal static class TelemetryServices
         && settings.GetValueOrDefault($"OTEL_{signal}_EXPORTER") != "none"
         && !string.Equals(settings.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase);
 
-    private static MetricStreamConfiguration? BucketsOf(Instrument instrument) =>
-        instrument is Histogram<double> or Histogram<long> && instrument.Meter.Name.StartsWith("MiniMilvus.", StringComparison.Ordinal)
+    private static MetricStreamConfiguration? ViewOf(Instrument instrument) => StandbyWarmUp.IsRehearsal
+        ? MetricStreamConfiguration.Drop
+        : instrument is Histogram<double> or Histogram<long> && instrument.Meter.Name.StartsWith("MiniMilvus.", StringComparison.Ordinal)
             ? new ExplicitBucketHistogramConfiguration { Boundaries = s_milliseconds }
             : null;
 }

@@ -16,4 +16,7 @@ public interface IQueryRouter
     /// <summary>Waits for a moment, in which shards may come to other nodes.</summary>
     /// <returns>False, at once, where they never do.</returns>
     ValueTask<bool> MayChangeAsync(CancellationToken ct);
+
+    /// <summary>Fetches the current assignments. Returns true if the collection's shards had moved without the router knowing.</summary>
+    ValueTask<bool> RefreshAsync(CollectionRecord collection, CancellationToken ct) => new(false);
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Storage.Catalog;
 
@@ -52,6 +53,19 @@ public sealed class ReplicaRouter(CatalogView catalog, Func<string, IQueryNode> 
         return true;
     }
 
+    public async ValueTask<bool> RefreshAsync(CollectionRecord collection, CancellationToken ct)
+    {
+        try
+        {
+            var (known, current) = (catalog.Current, await catalog.RefreshAsync(ct));
+            return collection.Channels.Any(c => !known.ReplicasOf(c).SequenceEqual(current.ReplicasOf(c)));
+        }
+        catch (MiniMilvusException e) when (e.IsRetriable)
+        {
+            return false; // The read reports its own failure.
+        }
+    }
+
     /// <summary>
     /// Completes when the node has lost one of the shards, or its session, and the shards have been reassigned. This lets a read fail over
     /// when its only replica is unreachable.
@@ -69,12 +83,12 @@ public sealed class ReplicaRouter(CatalogView catalog, Func<string, IQueryNode> 
         }
     }
 
-    /// <summary>The best available replicas of a shard: ready ones, otherwise loading ones, otherwise unresponsive ones.</summary>
+    /// <summary>The best available replicas of a shard. A ready one that responds slowly is still better than a loading one.</summary>
     private List<QueryNodeLink> Candidates(CatalogSnapshot view, VChannel channel, IReadOnlySet<IQueryNode> without) =>
         view.ReplicasOf(channel).Where(r => r.State != ReplicaState.Full && view.Sessions.ContainsKey(r.NodeId))
             .Select(r => (Replica: r, Link: LinkTo(view.Sessions[r.NodeId].Address)))
             .Where(r => !without.Contains(r.Link))
-            .GroupBy(r => (r.Link.IsSilent, !r.Replica.Answers)).MinBy(g => g.Key)?.Select(r => r.Link).ToList() ?? [];
+            .GroupBy(r => (!r.Replica.Answers, r.Link.IsSilent)).MinBy(g => g.Key)?.Select(r => r.Link).ToList() ?? [];
 
     private QueryNodeLink LinkTo(string address) =>
         _links.GetOrAdd(address, a => new QueryNodeLink(connect(a), a, time));

@@ -157,6 +157,9 @@ public sealed class ChannelAppender(
         }
 
         Log.OwnerMoved(_logger, assignment.Channel, assignment.Term, attempt);
-        await resolver.InvalidateAsync(assignment, ct);
+        if (refusal.Reason != ErrorReason.NotReady) // An owner that is still opening the log has no successor to wait for.
+        {
+            await resolver.InvalidateAsync(assignment, ct);
+        }
     }
 }

@@ -7,13 +7,13 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Tells the coordinator when an assigned shard has caught up, so that proxies route reads here and the previous node can release it. Also
+/// Tells the coordinator when an assigned shard is ready, so that proxies route reads here and the previous node can release it. Also
 /// reports shards that do not fit in memory.
 /// </summary>
 internal sealed class ReplicaReporter(
     CatalogView catalog, ICoordinator coordinator, ShardRunners shards, QueryNodeOptions options, TimeProvider time, ILogger logger)
 {
-    public async Task RunAsync(long node, CancellationToken ct)
+    public async Task RunAsync(long node, MoveReadiness readiness, CancellationToken ct)
     {
         while (true)
         {
@@ -22,7 +22,7 @@ internal sealed class ReplicaReporter(
                 .Select(s => s.Channel).OrderBy(c => c.Name, StringComparer.Ordinal).ToList(); // Hash order differs between processes.
             foreach (var channel in loading)
             {
-                if (StateOf(shards.Find(channel)) is { } state)
+                if (shards.Find(channel) is { } runner && await StateOfAsync(runner, readiness, ct) is { } state)
                 {
                     await ReportAsync(new ReportReplica(channel, Term.None, node, state), ct);
                 }
@@ -39,12 +39,10 @@ internal sealed class ReplicaReporter(
         }
     }
 
-    private static ReplicaState? StateOf(ShardRunner? runner) => runner switch
-    {
-        { Ready: not null } => ReplicaState.Ready,
-        { LastingFailure.Reason: ErrorReason.CapacityExceeded } => ReplicaState.Full,
-        _ => null,
-    };
+    private async ValueTask<ReplicaState?> StateOfAsync(ShardRunner runner, MoveReadiness readiness, CancellationToken ct) =>
+        await readiness.IsReadyAsync(runner, catalog.Current, ct) ? ReplicaState.Ready
+        : runner.LastingFailure?.Reason == ErrorReason.CapacityExceeded ? ReplicaState.Full
+        : null;
 
     private async ValueTask ReportAsync(ReportReplica report, CancellationToken ct)
     {

@@ -47,6 +47,14 @@ internal sealed class ShardRunner(
 
     public VChannel Channel => channel;
 
+    public CollectionId Collection => collection;
+
+    /// <summary>When the shard last became ready.</summary>
+    public long ReadySince { get; private set; }
+
+    /// <summary>Set by each read, and cleared by <see cref="ShardDrain"/>.</summary>
+    public bool WasRead { get; set; }
+
     public ShardPhase Phase => (ShardPhase)Volatile.Read(ref _phase);
 
     /// <summary>Completes when the phase changes.</summary>
@@ -268,6 +276,7 @@ internal sealed class ShardRunner(
                 shard.SafeTime.AdvanceTo(next.Tick.Tick);
                 if (Phase == ShardPhase.CatchingUp)
                 {
+                    ReadySince = time.GetTimestamp();
                     caughtUp();
                     shard.CaughtUp();
                     Volatile.Write(ref _phase, (int)ShardPhase.Ready);

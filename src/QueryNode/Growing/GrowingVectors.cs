@@ -64,6 +64,9 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// <summary>The number of rows not yet in the graph.</summary>
     public int WaitingRows => _rows.Count - LinkedRows;
 
+    /// <summary>Whether more rows are unindexed than under steady writes, when one step runs and the next fills.</summary>
+    public bool HasBacklog => HasGraph && WaitingRows >= 2 * stepRows;
+
     public bool HasWork
     {
         get

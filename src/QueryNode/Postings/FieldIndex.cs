@@ -68,7 +68,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
 
     protected static int EndOf(Block[] blocks) => blocks is [.., var last] ? last.End : 0;
 
-    protected virtual bool IsStored(Segment segment) => false;
+    public virtual bool IsStored(Segment segment) => false;
 
     /// <summary>Builds the block that follows the given ones. It takes at least one row, and may fill up before the last.</summary>
     protected abstract Block Build(Block[] before, IEnumerable<Cell> rows);

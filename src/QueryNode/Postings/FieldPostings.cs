@@ -42,7 +42,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
         return found;
     }
 
-    protected override bool IsStored(Segment segment) => segment.StoredText(Field) is not null;
+    public override bool IsStored(Segment segment) => segment.StoredText(Field) is not null;
 
     protected override Block Build(Block[] before, IEnumerable<Cell> rows)
     {

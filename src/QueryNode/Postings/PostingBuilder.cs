@@ -56,6 +56,10 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
         }
     }
 
+    /// <summary>Whether so many rows still await indexing that searches are slow.</summary>
+    public bool HasBacklog(Segment segment) => ShouldIndex(segment)
+        && segment.Postings.Fields.Any(f => !f.IsGivenUp && !f.IsStored(segment) && segment.Rows - f.Rows > UnindexedRowsMax);
+
     /// <summary>Charges the segment's memory budget for its inverted indexes, including inherited ones.</summary>
     public void Charge(Segment segment) => segment.Postings.Charge(segment.IsGrowing ? growing : flushed.Postings);
 

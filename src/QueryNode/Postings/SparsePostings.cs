@@ -20,7 +20,7 @@ internal sealed class SparsePostings(FieldId indexedField)
         return segment.StoredPostings(field) ?? [.. built.Select(b => ((SparseBlock)b).Postings)];
     }
 
-    protected override bool IsStored(Segment segment) => segment.StoredPostings(Field) is not null;
+    public override bool IsStored(Segment segment) => segment.StoredPostings(Field) is not null;
 
     protected override Block Build(Block[] before, IEnumerable<Cell> rows) => Pack(EndOf(before), rows);
 

@@ -147,7 +147,7 @@ public sealed class CatalogRelay
     }
 
     /// <summary>The processes that write, persist or serve a shard.</summary>
-    private static string?[] AddressesOf(VChannel shard, CatalogSnapshot snapshot) =>
+    public static string?[] AddressesOf(VChannel shard, CatalogSnapshot snapshot) =>
     [
         snapshot.AssignmentOf(shard.PChannel)?.Address,
         snapshot.DataNodeOf(shard.PChannel)?.Address,

@@ -144,7 +144,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
-                throw MiniMilvusException.Fenced(
+                throw new MiniMilvusException(ErrorKind.Fenced, ErrorReason.NotReady,
                     $"pchannel {channel}: not owned here in term {term} within {OpenTimeout.TotalSeconds:0} s; nothing was written");
             }
         }

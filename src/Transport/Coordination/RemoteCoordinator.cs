@@ -113,7 +113,8 @@ internal sealed class RemoteCoordinator(CallInvoker invoker, TimeProvider time, 
     }
 
     public async ValueTask LeaveAsync(long nodeId, CancellationToken ct) =>
-        await RpcErrors.CallAsync(_assignments.LeaveAsync(new LeaveRequest { NodeId = nodeId }, cancellationToken: ct), ct);
+        await new RepeatedCall(time, TransportLimits.LeaveWait)
+            .RunAsync(() => _assignments.LeaveAsync(new LeaveRequest { NodeId = nodeId }, cancellationToken: ct), ct);
 
     private async ValueTask<TimestampRange> TimestampsAsync(AllocateTimestampsRequest request, CancellationToken ct)
     {

@@ -21,7 +21,7 @@ internal sealed class LazyNode : IAsyncDisposable
     {
         (Bucket, _cache) = (bucket, cache);
         Node = new QueryNodeRole(world.Log, world.Catalog, cache, world.Coordinator, Pool, new TestPool(), world.Memory, world.Time,
-            NoStations.Instance, Journal, options);
+            NoStations.Instance, Journal, options) { ConnectToPeer = _ => world.Peer };
         _run = Node.RunAsync(_stop.Token);
     }
 

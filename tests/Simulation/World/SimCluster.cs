@@ -194,7 +194,8 @@ internal sealed class SimCluster(int generation, SimProcess process, IDisk disk,
             };
         }
 
-        async Task<QueryNodeRole> CreateAsync(string address, SimProcess apart, CatalogView catalog, ICoordinator remote)
+        async Task<QueryNodeRole> CreateAsync(
+            string address, SimProcess apart, CatalogView catalog, ICoordinator remote, Func<string, IQueryNode> peers)
         {
             var reader = new TailingLogReader(
                 new LocalWoodpecker(disk, Meta, options.Woodpecker, apart.Time, stations, $"{writerId}-{address}"),
@@ -203,7 +204,7 @@ internal sealed class SimCluster(int generation, SimProcess process, IDisk disk,
             var objects = await CachedAsync(await LocalObjectStore.OpenAsync(disk, "objects", CancellationToken.None), apart.Time);
             var node = new QueryNodeRole(
                 reader, catalog, objects, remote, compute, compute,
-                memory, apart.Time, stations, logs, options.QueryNode with { Address = address });
+                memory, apart.Time, stations, logs, options.QueryNode with { Address = address }) { ConnectToPeer = peers };
             _owned.Push(node);
             return node;
         }

@@ -18,7 +18,7 @@ namespace MiniMilvus.Simulation.World;
 /// <param name="create">A query node in the given process, at the given address, over the given catalog and coordinator.</param>
 internal sealed class SimQueryNodes(
     SimProcess server, IMetaStore meta, ICoordinator coordinator, SimLog log,
-    Func<string, SimProcess, CatalogView, ICoordinator, Task<QueryNodeRole>> create)
+    Func<string, SimProcess, CatalogView, ICoordinator, Func<string, IQueryNode>, Task<QueryNodeRole>> create)
 {
     /// <summary>After so long without a sign the coordinator ends a session.</summary>
     private static readonly TimeSpan s_silenceMax = TimeSpan.FromSeconds(5);
@@ -117,7 +117,8 @@ internal sealed class SimQueryNodes(
             var view = new CatalogView(meta, node.Process.Time);
             _ = view.RunAsync(CancellationToken.None);
             await view.RefreshAsync(CancellationToken.None);
-            node.Role = await create(address, node.Process, view, new RemoteCoordinator(server, coordinator, node.Connection.Token));
+            node.Role = await create(
+                address, node.Process, view, new RemoteCoordinator(server, coordinator, node.Connection.Token), Connect);
             await node.Role.RunAsync(CancellationToken.None);
         }
         catch (Exception e)

@@ -41,7 +41,8 @@ spec:
       {{- with pick $values "nodeSelector" "tolerations" }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
-      terminationGracePeriodSeconds: 30
+      # Longer than HandOverTimeout. A node exits as soon as others have taken over its work.
+      terminationGracePeriodSeconds: 330
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

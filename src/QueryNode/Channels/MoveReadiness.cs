@@ -1,0 +1,79 @@
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Query;
+using MiniMilvus.Core.Time;
+using MiniMilvus.QueryNode.Loading;
+using MiniMilvus.Storage.Catalog;
+
+namespace MiniMilvus.QueryNode.Channels;
+
+/// <summary>
+/// Decides whether a loaded shard can replace a replica that is still serving, without slowing reads (Q9). It must have applied the writes
+/// that arrived during its replay, hold the same segments in memory, and have indexed its rows.
+/// </summary>
+/// <param name="connect">Creates a client for another query node's address. If null, only the indexes are checked.</param>
+internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardParts parts, TimeProvider time)
+{
+    /// <summary>Under heavy writes, indexing never catches up, on the old node either (W13).</summary>
+    public static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan s_lagMax = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_callTimeout = TimeSpan.FromSeconds(2);
+    private readonly Dictionary<string, IQueryNode> _peers = [];
+
+    public async ValueTask<bool> IsReadyAsync(ShardRunner runner, CatalogSnapshot view, CancellationToken ct)
+    {
+        if (runner.Ready is not { } shard)
+        {
+            return false;
+        }
+
+        return view.ReplicasOf(runner.Channel).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old
+            || time.GetElapsedTime(runner.ReadySince) >= WaitMax
+            || (IsIndexed(shard.Snapshot) && await MatchesAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
+    }
+
+    private bool IsIndexed(ShardSnapshot shard) =>
+        !shard.Growing.Any(s => s.Vectors.Any(v => v.HasBacklog)) && !shard.Segments.Any(parts.Postings.HasBacklog);
+
+    private async ValueTask<bool> MatchesAsync(string address, CollectionId collection, LoadedShard shard, CancellationToken ct)
+    {
+        if (connect is null)
+        {
+            return true;
+        }
+
+        var old = _peers[address] = _peers.GetValueOrDefault(address) ?? connect(address);
+        using var timeout = new CancellationTokenSource(s_callTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            return RequestSegments(await old.GetLoadStatusAsync(collection, either.Token), shard.Snapshot.Cold) == 0
+                && await old.ReachAsync(collection, [shard.Channel], Timestamp.Eventually, either.Token)
+                    <= shard.SafeTime.Value.Plus(s_lagMax);
+        }
+        catch (MiniMilvusException)
+        {
+            return true; // The old node cannot serve the shard, so waiting gains nothing.
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return false; // It is busy. If it is frozen, its session will end.
+        }
+    }
+
+    /// <summary>Requests the cold segments that the old node has in memory, except those that did not fit, and counts them.</summary>
+    private int RequestSegments(LoadStatus old, IEnumerable<StoredSegment> cold)
+    {
+        var (resident, now) = (old.Segments.Where(s => s.Bytes > 0).Select(s => s.Id).ToHashSet(), parts.Eviction.Now);
+        var missing = cold.Where(s => resident.Contains(s.Id) && s.RetryAt <= now && !parts.Eviction.HasExpired(now)).ToList();
+        foreach (var segment in missing)
+        {
+            segment.UsedAt = now;
+            segment.RequestLoad();
+        }
+
+        return missing.Count;
+    }
+}

@@ -1,0 +1,46 @@
+using MiniMilvus.Storage.Catalog;
+
+namespace MiniMilvus.QueryNode.Channels;
+
+/// <summary>
+/// Keeps a shard that has moved to another node for as long as reads still arrive (Q9). Proxies have no sessions, so the absence of reads
+/// is the only sign that all of them have switched.
+/// </summary>
+internal sealed class ShardDrain(TimeProvider time)
+{
+    /// <summary>A shard is released after one such interval without a read.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
+
+    /// <summary>A proxy that is cut off from the coordinator never switches (W13).</summary>
+    private const int IntervalsMax = 40;
+
+    private Dictionary<ShardRunner, (long CheckedAt, int Intervals)> _draining = [];
+
+    public bool IsActive => _draining.Count > 0;
+
+    public bool Keeps(ShardRunner? runner) => runner is not null && _draining.ContainsKey(runner);
+
+    /// <summary>Call it after each catalog change, and once per interval while it is active.</summary>
+    public void Update(IEnumerable<ShardRunner> runners, CatalogSnapshot view, long node)
+    {
+        var draining = new Dictionary<ShardRunner, (long, int)>();
+        foreach (var runner in runners.Where(r => r.Ready is not null && HasMoved(r)))
+        {
+            if (_draining.TryGetValue(runner, out var last) && time.GetElapsedTime(last.CheckedAt) < Interval)
+            {
+                draining[runner] = last;
+            }
+            else if (runner.WasRead && last.Intervals < IntervalsMax)
+            {
+                runner.WasRead = false;
+                draining[runner] = (time.GetTimestamp(), last.Intervals + 1);
+            }
+        }
+
+        _draining = draining;
+
+        // Without a session, the node no longer holds back the truncation of the log (S3).
+        bool HasMoved(ShardRunner runner) => view.Sessions.ContainsKey(node) && view.Replicas.TryGetValue(runner.Channel, out var assigned)
+            && assigned.Replicas.All(r => r.NodeId != node) && assigned.Replicas.Any(r => r.Answers);
+    }
+}
