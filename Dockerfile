@@ -4,9 +4,9 @@ FROM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
 WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
 COPY src ./src
-# On x64 the server requires AVX2. Use x86-64-v2 for older processors, or x86-64-v4 for AVX-512.
-ARG INSTRUCTION_SET
-RUN dotnet publish src/Host -c Release -o /app -p:Native=true ${INSTRUCTION_SET:+-p:IlcInstructionSet=$INSTRUCTION_SET}
+# Composite or Native (docs/operating/running.md).
+ARG BUILD=Composite
+RUN dotnet publish src/Host -c Release -o /app -p:$BUILD=true
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 WORKDIR /app

@@ -27,7 +27,5 @@ if [ "$MINIMILVUS_DETECT_ADDRESS" = 1 ] && [ -z "$MINIMILVUS__RoleListen" ]; the
   [ -n "$addresses" ] || { echo "docker-entrypoint.sh: expected the container's address from 'hostname -i', found none; set MINIMILVUS__RoleListen" >&2; exit 2; }
   export MINIMILVUS__RoleListen="${addresses%% *}"
 fi
-# The native runtime reads these variables as hexadecimal, but ignores a value that starts with 0x.
-for setting in $(env | sed -n 's/^\(DOTNET_GC[A-Za-z0-9]*=\)0[xX]\([0-9A-Fa-f]*\)$/\1\2/p'); do export "${setting?}"; done
 export MINIMILVUS__Listen="${MINIMILVUS__Listen:-0.0.0.0}"
 exec "${MINIMILVUS_APP:-/app}/minimilvus" run --data "$data" "$@"
