@@ -1,6 +1,7 @@
 using System.Globalization;
 using MiniMilvus.Benchmarks.Bucket;
 using MiniMilvus.Benchmarks.Freshness;
+using MiniMilvus.Benchmarks.Headline;
 using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Ingest;
 using MiniMilvus.Benchmarks.LiveFolder;
@@ -19,6 +20,7 @@ using MiniMilvus.Benchmarks.Wal;
 using MiniMilvus.Storage.Objects;
 
 // dotnet run -c Release --project benchmarks -- NAME [--json] [--server FILE], with one of these names:
+//   headline [--tables]
 //   ingest [--before OTHER/minimilvus.dll]
 //   strong [--before OTHER/minimilvus.dll]
 //   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
@@ -44,6 +46,7 @@ try
 {
     switch (args.FirstOrDefault())
     {
+        case "headline": await HeadlineRun.RunAsync(report, measures: !args.Contains("--tables")); return 0;
         case "ingest" when Values(args, "--before") is [var before, ..]: await IngestBenchmark.CompareAsync(report, before); break;
         case "ingest": await IngestBenchmark.RunAsync(report); break;
         case "keys": await KeyedIngestBenchmark.RunAsync(report); break;
@@ -95,12 +98,13 @@ try
             break;
         case "wal-receiver": BareReplicas.Receive(args[1]); return 0;
         case "wal":
+            MiniMilvus.Storage.Disk.OwnProcess.ReservePoolThreadsForDisks(); // As the server does.
             await WalBenchmark.RunAsync(
                 report, WalPart(args), args.Contains("--peers"), Values(args, "--peer"), Tariff(args), Minutes(args));
             break;
         default:
             Console.Error.WriteLine(
-                "expected one of ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, ivf, filters, "
+                "expected one of headline, ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, ivf, filters, "
                 + "vectors, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, bm25, folder, wal; "
                 + $"found '{args.FirstOrDefault()}'");
             return 2;

@@ -41,7 +41,8 @@ internal sealed class StartupBenchmark(string program, string folder, float[] ro
             }
         }
 
-        string LabelOf(int i) => !programs[i].EndsWith(".dll", StringComparison.Ordinal) ? "native" : i == 0 ? "JIT" : "other build";
+        string LabelOf(int i) => programs[i].EndsWith(".dll", StringComparison.Ordinal) ? (i == 0 ? "JIT" : "other build")
+            : File.Exists(Path.ChangeExtension(programs[i], "dll")) ? "composite" : "native";
     }
 
     private double Median(string name) => Bench.Median(_samples.Where(sample => sample.Name == name).Select(sample => sample.Value));

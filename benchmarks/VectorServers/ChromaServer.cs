@@ -22,9 +22,6 @@ internal sealed class ChromaServer(PeerProcess process, HttpClient http) : IVect
 
     public int ProcessId => process.Id;
 
-    public static string Find() => BackgroundProcess.Find("chroma") ?? throw new FileNotFoundException(
-        "chroma: not found on the PATH. Install it with 'micromamba create -p DIR -c conda-forge chromadb' and add DIR/bin to the PATH.");
-
     public static async Task<IVectorServer> StartAsync(string program, string folder)
     {
         var port = ReservedPorts.Take();

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using MiniMilvus.Benchmarks.Measuring;
+using MiniMilvus.Launcher;
 using ProcessTree = MiniMilvus.Experiments.ProcessTree;
 
 namespace MiniMilvus.Benchmarks.VectorServers;
@@ -22,7 +23,8 @@ internal static class VectorServersBenchmark
             throw new ArgumentException($"--plot: expected a file in an existing directory, found '{plot}'");
         }
 
-        var (redis, postgres, chroma) = (await RedisServer.FindAsync(), await PgvectorServer.FindAsync(), ChromaServer.Find());
+        var (redis, postgres, chroma) = (await RedisServer.FindAsync(), await PgvectorServer.FindAsync(), BackgroundProcess.Find("chroma"));
+        report.Note(chroma is null ? "Chroma is left out: chroma is not on the PATH" : $"Chroma: {chroma}");
         var data = await Dataset.OpenAsync(report, kind, rows);
         var folder = Directory.CreateDirectory(Bench.NewFolder("vectors")).FullName;
         try
@@ -30,8 +32,8 @@ internal static class VectorServersBenchmark
             await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "minimilvus")));
             await using var redisServer = await RedisServer.StartAsync(redis, folder);
             await using var pgvectorServer = await PgvectorServer.StartAsync(postgres, folder, data);
-            await using var chromaServer = await ChromaServer.StartAsync(chroma, folder);
-            IVectorServer[] servers = [ours, redisServer, pgvectorServer, chromaServer];
+            await using var chromaServer = chroma is null ? null : await ChromaServer.StartAsync(chroma, folder);
+            IVectorServer[] servers = [.. new[] { ours, redisServer, pgvectorServer, chromaServer }.OfType<IVectorServer>()];
 
             await LoadAsync(report, data, servers);
             var curves = await new EffortSweep(data, rounds, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);

@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using MiniMilvus.Benchmarks.Measuring;
+
+namespace MiniMilvus.Benchmarks.Headline;
+
+/// <summary>The generated tables of the benchmark page and the README. Each replaces the paragraph that starts with its marker.</summary>
+internal static partial class HeadlineTables
+{
+    private const string Startup = "startup NATIVE COMPOSITE", Index = "index --data real";
+    private const string Vectors = "vectors --data real --plot docs/images/vector-servers.svg";
+
+    private static readonly Row[] s_rows =
+    [
+        .. Build("native"),
+        .. Build("composite"),
+        new("log", "wal throughput", "1 KiB records, 1 producer: against", "1 KiB records, one producer", "fastest write loop"),
+        new("log", "wal throughput", "64 KiB records, 64 producers: against", "64 KiB records, 64 producers", "fastest write loop"),
+        new("log readme", "wal latency", "lone append of 4 KiB", "single 4 KiB append, p50", "write and sync"),
+        new("fresh readme", "ingest", "durable", "durable inserts", "write and sync"),
+        new("fresh", "ingest", "server memory", "memory after the last insert", "raw vectors"),
+        new("fresh readme", "freshness", "hit, p99", "acknowledgment to first hit, p99", "one insert, p50"),
+        new("fresh", "strong", "4 shards, during writes", "Strong search during writes to MinIO, p50", "Eventually"),
+        new("servers readme", Vectors, "k 10, recall 0.95, 8 clients: MiniMilvus", "search at recall@10 0.95"),
+        new("servers readme", Vectors, "k 10, recall 0.99, 8 clients: MiniMilvus", "search at recall@10 0.99"),
+        new("servers", Vectors, "k 100, recall 0.95, 8 clients: MiniMilvus", "search at recall@100 0.95"),
+        new("servers", Vectors, "k 10, recall 0.95, one client: MiniMilvus", "one client, recall@10 0.95"),
+        new("servers", Vectors, "MiniMilvus: CPU to load", "CPU to load and index", "Redis", "Redis.*: CPU to load"),
+        new("servers readme", Vectors, "MiniMilvus: resident", "memory with 40,000 embeddings", "Redis", "Redis.*: resident"),
+        new("index", Index, "build: rows/s", "indexing"),
+        new("index", Index, "by codes.*0.95", "search at recall@10 0.95"),
+        new("index", Index, "by codes.*0.99", "search at recall@10 0.99"),
+        new("index", Index, "by whole vectors.*0.95", "at 0.95, without quantization"),
+        new("index", Index, "filtered search, 10 %", "at 0.95, with a filter that passes 10%"),
+        new("index", Index, "memory of graph", "memory of graph and vectors"),
+    ];
+
+    public static IEnumerable<string> Commands => s_rows.Select(row => row.Command).Distinct();
+
+    public static void Write(string origin, ILookup<string, Measurement> results)
+    {
+        foreach (var page in (string[])["docs/benchmarks.md", "README.md"])
+        {
+            File.WriteAllText(page, Generated().Replace(File.ReadAllText(page), m => m.Groups[1].Value + Text(m.Groups[2].Value)));
+        }
+
+        string Text(string table) => table == "origin" ? origin : "| metric | measured | baseline | ratio |\n|---|---|---|---|\n"
+            + string.Join('\n', s_rows.Where(row => row.Tables.Split(' ').Contains(table)).Select(row => Line(row, results[row.Command])));
+    }
+
+    private static Row[] Build(string kind) =>
+    [
+        new("builds", Startup, $"{kind}: launch to the first result", $"{kind}: launch to first result"),
+        new("builds", Startup, $"{kind}: peak memory", $"{kind}: resident memory by then"),
+        new("builds", Startup, $"{kind}: .*unflushed", $"{kind}: recovery"),
+        new("builds", Startup, $"{kind}: .*first second", $"{kind}: CPU per search, first second", "warm", $"{kind}: .*warm"),
+        new("builds", $"search 30000 --server {kind.ToUpperInvariant()} --before JIT", "searches/s", $"{kind}: warm search", "JIT"),
+    ];
+
+    private static string Line(Row row, IEnumerable<Measurement> results)
+    {
+        var figure = Find(row.Pattern);
+        var baseline = (row.BaselinePattern is null ? figure.Reference : Find(row.BaselinePattern).Value)
+            ?? throw new FormatException($"{row.Command}: '{figure.Name}' has no baseline; install the peer and measure again");
+        var unit = figure.Unit switch { "us" => "µs", "QPS" => "searches/s", var other => other };
+        return string.Create(CultureInfo.InvariantCulture, $"| {row.Label} | {Round(figure.Value)} {unit} | "
+            + $"{row.Baseline ?? figure.ReferenceName}: {Round(baseline)} | {figure.Value / baseline:0.00} |");
+
+        Measurement Find(string pattern) => results.FirstOrDefault(m => Regex.IsMatch(m.Name, pattern))
+            ?? throw new FormatException($"{row.Command}: expected a figure that matches '{pattern}', found none");
+    }
+
+    private static string Round(double value) =>
+        double.Parse(value.ToString("G3", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
+            .ToString("#,0.###", CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"(<!--headline:(\w+)-->\n).+(\n.+)*")]
+    private static partial Regex Generated();
+
+    /// <param name="Pattern">Matches the name of a figure of the command.</param>
+    /// <param name="BaselinePattern">Matches another figure, which replaces the first one's own reference.</param>
+    private sealed record Row(
+        string Tables, string Command, string Pattern, string Label, string? Baseline = null, string? BaselinePattern = null);
+}
