@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>Members superseded by <see cref="AppendBatchAsync"/>, kept for compatibility.</summary>
+// Members superseded by AppendBatchAsync, kept for compatibility.
 public partial interface ILogWriter
 {
     private const string Instead = "Call AppendBatchAsync, which takes all entries that belong together or none.";

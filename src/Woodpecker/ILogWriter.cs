@@ -5,8 +5,10 @@ namespace MiniMilvus.Woodpecker;
 /// <summary>The one writer of a log in its term. The first failure is sticky: everything later fails with it (W2).</summary>
 public partial interface ILogWriter : IAsyncDisposable
 {
+    /// <summary>The log's name.</summary>
     string Log { get; }
 
+    /// <summary>The term in which this writer opened the log.</summary>
     Term Term { get; }
 
     /// <summary>The exclusive end of what is acked: entries below are readable.</summary>
@@ -37,5 +39,6 @@ public partial interface ILogWriter : IAsyncDisposable
     /// <summary>Completes (never faults) when the writer has failed or was disposed; <see cref="Failure"/> says why.</summary>
     Task Stopped { get; }
 
+    /// <summary>The first failure, or null if the writer is running or was closed cleanly.</summary>
     Exception? Failure { get; }
 }

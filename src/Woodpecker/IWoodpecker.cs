@@ -36,8 +36,10 @@ namespace MiniMilvus.Woodpecker;
 /// </summary>
 public interface IWoodpecker : IAsyncDisposable
 {
+    /// <summary>Creates an empty log. Throws Conflict if it exists.</summary>
     ValueTask CreateAsync(string log, CancellationToken ct);
 
+    /// <summary>Whether the log exists and is not being deleted.</summary>
     ValueTask<bool> ExistsAsync(string log, CancellationToken ct);
 
     /// <summary>Names of all logs, in ordinal order.</summary>
@@ -60,6 +62,10 @@ public interface IWoodpecker : IAsyncDisposable
     /// get the preceding group. Throws NotFound for any other start below the truncation point, and Corrupted if confirmed data is damaged
     /// (W16).
     /// </summary>
+    /// <remarks>
+    /// To recover state, call <see cref="OpenWriterAsync"/> first and read until <see cref="ILogWriter.Confirmed"/>, or use
+    /// <see cref="DurableLog"/>. A crashed writer's last acknowledged entries are not confirmed until the next writer recovers them.
+    /// </remarks>
     IAsyncEnumerable<LogEntry> ReadAsync(string log, LogPosition from, LogPosition until, CancellationToken ct);
 
     /// <summary>
@@ -68,5 +74,9 @@ public interface IWoodpecker : IAsyncDisposable
     /// </summary>
     ValueTask TruncateAsync(string log, LogPosition until, CancellationToken ct);
 
+    /// <summary>
+    /// Returns the log's end positions. Before this instance opens a writer, they may exclude the last acknowledged entries; see
+    /// <see cref="LogWatermarks.IsLowerBound"/>.
+    /// </summary>
     ValueTask<LogWatermarks> GetWatermarksAsync(string log, CancellationToken ct);
 }

@@ -23,7 +23,7 @@ namespace MiniMilvus.Woodpecker;
 /// <summary>
 /// Implements the log on top of any storage backend. This class orders the metadata updates that open, fence, truncate and delete a log.
 /// </summary>
-public abstract class WoodpeckerEngine : IWoodpecker
+public abstract partial class WoodpeckerEngine : IWoodpecker
 {
     private readonly ILogBackend _backend;
     private readonly LogMetadata _metadata;
@@ -72,6 +72,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
     /// <summary>Runs garbage collection for one log immediately, until no more work is due.</summary>
     internal ValueTask CollectAsync(string log, CancellationToken ct) => _gcScheduler.CollectAsync(log, ct);
 
+    /// <inheritdoc/>
     public async ValueTask CreateAsync(string log, CancellationToken ct)
     {
         LogKeys.Check(log);
@@ -87,11 +88,14 @@ public abstract class WoodpeckerEngine : IWoodpecker
         }
     }
 
+    /// <inheritdoc/>
     public async ValueTask<bool> ExistsAsync(string log, CancellationToken ct) =>
         await _metadata.FindLogAsync(LogKeys.Check(log), ct) is { Record.Deleted: false };
 
+    /// <inheritdoc/>
     public ValueTask<IReadOnlyList<string>> ListAsync(CancellationToken ct) => _metadata.ListLogsAsync(ct);
 
+    /// <inheritdoc/>
     public async ValueTask DeleteAsync(string log, CancellationToken ct)
     {
         LogKeys.Check(log);
@@ -111,6 +115,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
         }
     }
 
+    /// <inheritdoc/>
     public async ValueTask<ILogWriter> OpenWriterAsync(string log, Term term, CancellationToken ct)
     {
         var opening = OpenAsync(LogKeys.Check(log), term, ct).AsTask();
@@ -204,6 +209,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
         }
     }
 
+    /// <inheritdoc/>
     public IAsyncEnumerable<LogEntry> ReadAsync(string log, LogPosition from, LogPosition until, CancellationToken ct) =>
         from == LogPosition.Max
             ? ReadLatestAsync(log, until, ct)
@@ -217,7 +223,11 @@ public abstract class WoodpeckerEngine : IWoodpecker
         }
     }
 
-    public async ValueTask TruncateAsync(string log, LogPosition until, CancellationToken ct)
+    /// <inheritdoc/>
+    public ValueTask TruncateAsync(string log, LogPosition until, CancellationToken ct) => TruncateAsync(log, until, owner: null, ct);
+
+    /// <summary>If <paramref name="owner"/> is given, throws Fenced unless it is still the log's term.</summary>
+    internal async ValueTask TruncateAsync(string log, LogPosition until, Term? owner, CancellationToken ct)
     {
         LogKeys.Check(log);
         using var turn = await _logs.EnterAsync(log, ct);
@@ -230,7 +240,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
 
         // Update the metadata first so that no new reader starts in the truncated range. The data is deleted later, when readers and
         // retention allow it (W12).
-        var truncated = await _metadata.RaiseTruncationAsync(log, until, ct);
+        var truncated = await _metadata.RaiseTruncationAsync(log, until, owner, ct);
         if (!(await _garbageCollector.MarkAsync(log, truncated, await _metadata.ListSegmentsAsync(log, ct), ct)).IsEmpty)
         {
             _gcScheduler.Start();
@@ -238,6 +248,7 @@ public abstract class WoodpeckerEngine : IWoodpecker
         }
     }
 
+    /// <inheritdoc/>
     public async ValueTask<LogWatermarks> GetWatermarksAsync(string log, CancellationToken ct)
     {
         var record = (await _metadata.GetLogAsync(LogKeys.Check(log), ct)).Record;
@@ -247,11 +258,13 @@ public abstract class WoodpeckerEngine : IWoodpecker
             return new LogWatermarks(record.TruncatedUntil, confirmed, confirmed, writer.Tail);
         }
 
-        var known = await DeriveConfirmedAsync(log, ct);
+        var newest = await _metadata.ListSegmentsAsync(log, ct) is [.., var last] ? last.Record : null;
+        var known = newest is null ? LogPosition.Beginning : await DeriveConfirmedAsync(log, newest, ct);
         known = known > record.TruncatedUntil ? known : record.TruncatedUntil;
-        return new LogWatermarks(record.TruncatedUntil, known, known, known);
+        return new LogWatermarks(record.TruncatedUntil, known, known, known) { IsLowerBound = newest?.State == LogSegmentState.Active };
     }
 
+    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _epochs.DisposeAsync();
@@ -316,15 +329,8 @@ public abstract class WoodpeckerEngine : IWoodpecker
     /// Computes a lower bound on the confirmed position without the writer, from the segment metadata and the block headers of the newest
     /// segment.
     /// </summary>
-    private async ValueTask<LogPosition> DeriveConfirmedAsync(string log, CancellationToken ct)
+    private async ValueTask<LogPosition> DeriveConfirmedAsync(string log, LogSegmentRecord newest, CancellationToken ct)
     {
-        var segments = await _metadata.ListSegmentsAsync(log, ct);
-        if (segments.Length == 0)
-        {
-            return LogPosition.Beginning;
-        }
-
-        var newest = segments[^1].Record;
         var known = newest.State == LogSegmentState.Active ? new LogPosition(newest.Number, 0) : newest.End;
         if (newest.State != LogSegmentState.Active || await _backend.OpenSegmentAsync(log, newest, ct) is not { } reader)
         {

@@ -45,6 +45,7 @@ public sealed partial record WoodpeckerOptions
     [Range(1.0, 1L << 40)]
     public long QueueBytesMax { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>The limit on unflushed entries per log. Further appends wait.</summary>
     [Range(1, 100_000_000)]
     public int QueueEntriesMax { get; init; } = 100_000;
 
@@ -67,9 +68,11 @@ public sealed partial record WoodpeckerOptions
     [Range(1.0, 1L << 40)]
     public long SegmentBytesMax { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>The number of blocks at which a segment rolls over.</summary>
     [Range(1, 100_000_000)]
     public int SegmentBlocksMax { get; init; } = 100_000;
 
+    /// <summary>The age at which a segment rolls over.</summary>
     [TimeRange("00:00:00.001", "365.00:00:00")]
     public TimeSpan SegmentAgeMax { get; init; } = TimeSpan.FromMinutes(10);
 
@@ -80,6 +83,7 @@ public sealed partial record WoodpeckerOptions
     [Range(0.0, 1L << 30)]
     public long PreallocateBytesFirst { get; init; } = 64 * 1024;
 
+    /// <summary>The maximum preallocation.</summary>
     [Range(0.0, 1L << 30)]
     public long PreallocateBytesMax { get; init; } = 16 * 1024 * 1024;
 
@@ -144,6 +148,7 @@ public sealed partial record WoodpeckerOptions
         return left <= 0 ? 1 : left >= DiskSlowBytes ? 0 : 1 - (left / DiskSlowBytes);
     }
 
+    /// <summary>How often the free disk space is checked.</summary>
     [TimeRange("00:00:00", "01:00:00")]
     public TimeSpan DiskSpaceLookInterval { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -192,6 +197,7 @@ public sealed partial record WoodpeckerOptions
     [Range(1, 1000)]
     public int ObjectAttemptsMax { get; init; } = 18;
 
+    /// <summary>The delay before the first retry of an object store request.</summary>
     [TimeRange("00:00:00", "00:01:00")]
     public TimeSpan ObjectRetryDelay { get; init; } = TimeSpan.FromMilliseconds(100);
 
@@ -203,6 +209,7 @@ public sealed partial record WoodpeckerOptions
     [Range(1, 10_000)]
     public int MetadataAttemptsMax { get; init; } = 100;
 
+    /// <summary>The delay between attempts of a metadata write.</summary>
     [TimeRange("00:00:00", "00:01:00")]
     public TimeSpan MetadataRetryDelay { get; init; } = TimeSpan.FromMilliseconds(100);
 

@@ -18,5 +18,6 @@ public sealed record LogInspection(
     /// </summary>
     public IReadOnlyList<(string Process, long Segment)> Readers { get; init; } = [];
 
+    /// <summary>The stored size of all segments.</summary>
     public long FileBytes => Segments.Sum(s => s.FileBytes ?? 0);
 }

@@ -19,6 +19,7 @@ public sealed class StoreIdentity
 
     private StoreIdentity(IDisk disk, IMetaStore meta, StoreFile file) => (_disk, _meta, _file) = (disk, meta, file);
 
+    /// <summary>The id of the store's disk.</summary>
     public string Id => _file.Id;
 
     /// <summary>The metadata key of the store's session.</summary>

@@ -22,8 +22,10 @@ public sealed class StoreWatch(IMetaStore meta, TimeProvider time, Action<StoreS
 
     private volatile ImmutableList<StoreStatus>? _current;
 
+    /// <summary>The most recently observed status of each store.</summary>
     public IReadOnlyList<StoreStatus> Current => _current ?? [];
 
+    /// <summary>Follows the stores' metadata until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var backoff = new Backoff(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(2));

@@ -277,12 +277,12 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         }, ct);
 
     /// <summary>The truncation point never moves back.</summary>
-    public ValueTask<LogPosition> RaiseTruncationAsync(string log, LogPosition until, CancellationToken ct) =>
+    public ValueTask<LogPosition> RaiseTruncationAsync(string log, LogPosition until, Term? owner, CancellationToken ct) =>
         RetryAsync($"truncation of log '{log}'", async _ =>
         {
             while (true)
             {
-                var current = await GetLogAsync(log, ct);
+                var current = owner is { } term ? await RequireOwnedAsync(log, term, ct) : await GetLogAsync(log, ct);
                 if (current.Record.TruncatedUntil >= until)
                 {
                     return current.Record.TruncatedUntil;

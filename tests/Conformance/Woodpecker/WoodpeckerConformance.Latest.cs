@@ -5,6 +5,23 @@ namespace MiniMilvus.Conformance.Woodpecker;
 public abstract partial class WoodpeckerConformance
 {
     [Fact]
+    public async Task Watermarks_are_marked_as_a_lower_bound_until_a_writer_has_recovered_the_log()
+    {
+        var (_, abandoned) = await OpenAsync();
+        await AppendAsync(abandoned, 0, 3);
+        var restarted = Start();
+        Assert.True((await restarted.GetWatermarksAsync(Log, Never)).IsLowerBound);
+
+        var writer = await restarted.OpenWriterAsync(Log, new Term(2), Never);
+        var marks = await restarted.GetWatermarksAsync(Log, Never);
+        Assert.False(marks.IsLowerBound);
+        Assert.Equal(Enumerable.Range(0, 3), await NumbersAsync(restarted, LogPosition.Beginning, marks.Confirmed));
+
+        await writer.DisposeAsync();
+        Assert.False((await Start().GetWatermarksAsync(Log, Never)).IsLowerBound);
+    }
+
+    [Fact]
     public async Task Read_from_the_latest_position_misses_nothing_later()
     {
         const int more = 4;

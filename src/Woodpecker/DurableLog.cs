@@ -1,0 +1,188 @@
+using System.Runtime.CompilerServices;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage.Disk;
+using MiniMilvus.Storage.S3;
+using MiniMilvus.Woodpecker.Metadata;
+using MiniMilvus.Woodpecker.Standalone;
+using MiniMilvus.Woodpecker.Writing;
+
+namespace MiniMilvus.Woodpecker;
+
+/// <summary>An append-only log in a folder or a bucket, recovered and owned by this instance. All members are thread-safe.</summary>
+/// <remarks>
+/// The log reports errors as <see cref="MiniMilvusException"/>. After a takeover (<see cref="ErrorKind.Fenced"/>) or a failed write
+/// (<see cref="ErrorKind.OutcomeUnknown"/>), every call fails. To continue, dispose the log, open it again and replay it.
+/// </remarks>
+public sealed class DurableLog : IAsyncDisposable
+{
+    private readonly ILogLocation _location;
+    private readonly WoodpeckerEngine _engine;
+    private readonly ILogWriter _writer;
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly Lazy<Task> _disposal;
+    private volatile bool _isDisposed;
+
+    private DurableLog(ILogLocation location, WoodpeckerEngine engine, ILogWriter writer)
+    {
+        (_location, _engine, _writer, _disposal) = (location, engine, writer, new(() => WithoutContext(CloseAsync)));
+        _ = writer.Stopped.ContinueWith(_ => _stopped.Cancel(), TaskScheduler.Default);
+    }
+
+    /// <summary>This instance's term, which is higher than that of every earlier owner. It can serve as a fencing token.</summary>
+    public Term Term => _writer.Term;
+
+    /// <summary>
+    /// Opens or creates a log, takes the next term and recovers every acknowledged entry. A folder stays locked until the log is disposed
+    /// or the process exits. In a bucket, the previous owner is fenced.
+    /// </summary>
+    /// <param name="location">
+    /// A folder, <c>s3://BUCKET/PATH?region=REGION</c> or <c>s3://BUCKET/PATH?endpoint=URL</c>. The bucket must exist. Its credentials come
+    /// from the AWS default chain, such as <c>AWS_ACCESS_KEY_ID</c> and <c>AWS_SECRET_ACCESS_KEY</c>.
+    /// </param>
+    /// <param name="name">The log's name: 1 to 200 letters, digits, '.', '_' or '-'.</param>
+    /// <param name="options">Limits and intervals, or null for the defaults.</param>
+    /// <param name="ct">Cancels opening. The previous owner may already be fenced.</param>
+    /// <exception cref="MiniMilvusException">
+    /// Conflict: the folder is in use. Fenced: a concurrent call won the bucket. Invalid: the location is unsuitable or belongs to a
+    /// database. Corrupted: entries or metadata are damaged or missing. Unavailable: the storage failed.
+    /// </exception>
+    /// <exception cref="IOException">The folder cannot be created.</exception>
+    public static Task<DurableLog> OpenAsync(
+        string location, string name, WoodpeckerOptions? options = null, CancellationToken ct = default)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(location);
+        return location.Contains("://", StringComparison.Ordinal)
+            ? OpenAsync(BucketLocation.Parse(location), name, options, ct)
+            : OpenAtAsync(new FolderLocation(Path.GetFullPath(location), new RealDisk(location), TimeProvider.System), name, options, ct);
+    }
+
+    /// <summary>Opens or creates a log in a bucket with explicit credentials or connection settings.</summary>
+    /// <inheritdoc cref="OpenAsync(string, string, WoodpeckerOptions, CancellationToken)"/>
+    public static Task<DurableLog> OpenAsync(
+        S3Options bucket, string name, WoodpeckerOptions? options = null, CancellationToken ct = default) =>
+        OpenAtAsync(new BucketLocation(bucket, TimeProvider.System), name, options, ct);
+
+    internal static Task<DurableLog> OpenAtAsync(ILogLocation location, string name, WoodpeckerOptions? options, CancellationToken ct) =>
+        WithoutContext(async () =>
+        {
+            WoodpeckerEngine? engine = null;
+            try
+            {
+                engine = await location.OpenAsync(LogKeys.Check(name), options ?? new(), ct);
+                return new DurableLog(location, engine, await engine.OpenNextTermAsync(name, ct));
+            }
+            catch
+            {
+                await (engine?.DisposeAsync() ?? default);
+                await location.DisposeAsync();
+                throw;
+            }
+        });
+
+    /// <summary>
+    /// Appends an entry and returns its position once it is durable. Concurrent appends are stored in call order and share a flush.
+    /// </summary>
+    /// <param name="entry">Up to <see cref="WoodpeckerOptions.EntryBytesMax"/> bytes. They are copied before the call returns.</param>
+    /// <param name="ct">Cancels the wait. The entry may still be appended.</param>
+    /// <exception cref="MiniMilvusException">
+    /// Unavailable: the entry was not appended, for example because the disk is full. Fenced or OutcomeUnknown: it may have been appended.
+    /// </exception>
+    public Task<LogPosition> AppendAsync(ReadOnlyMemory<byte> entry, CancellationToken ct = default) => WithoutContext(async () =>
+    {
+        ThrowIfStopped();
+        var pending = await _writer.EnqueueAsync(entry.ToArray(), ct);
+        await pending.Durable.WaitAsync(ct);
+        return pending.Position;
+    });
+
+    /// <summary>Returns, in order, the entries that any owner acknowledged before the enumeration began.</summary>
+    /// <param name="from">
+    /// The inclusive start; by default, the oldest retained entry. To resume after an entry, pass its <see cref="LogPosition.Next"/>.
+    /// </param>
+    /// <param name="ct">Cancels the enumeration.</param>
+    /// <exception cref="MiniMilvusException">NotFound: the start has been truncated. Corrupted: an entry is damaged.</exception>
+    public IAsyncEnumerable<LogEntry> ReplayAsync(LogPosition from = default, CancellationToken ct = default) =>
+        ReadAsync(from, until: null, ct);
+
+    /// <summary>Replays the log and then waits for new entries. Throws when it is cancelled, or the log fails or is disposed.</summary>
+    /// <inheritdoc cref="ReplayAsync"/>
+    public IAsyncEnumerable<LogEntry> TailAsync(LogPosition from = default, CancellationToken ct = default) =>
+        ReadAsync(from, LogPosition.Max, ct);
+
+    /// <summary>
+    /// Discards the entries below <paramref name="until"/>. Whole segments are deleted in the background after
+    /// <see cref="WoodpeckerOptions.RetentionTime"/>.
+    /// </summary>
+    /// <exception cref="MiniMilvusException">Invalid: the position is beyond the end of the log.</exception>
+    public Task TruncateAsync(LogPosition until, CancellationToken ct = default) => WithoutContext(async () =>
+    {
+        ThrowIfStopped();
+        await _engine.TruncateAsync(_writer.Log, until, Term, ct);
+    });
+
+    /// <summary>Completes the queued appends, stops the readers and releases the storage.</summary>
+    public ValueTask DisposeAsync() => new(_disposal.Value);
+
+    /// <summary>The engine stays on its caller's synchronization context, for the simulation. A UI thread must not run it.</summary>
+    private static T WithoutContext<T>(Func<T> start)
+    {
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            return start();
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+    }
+
+    private async IAsyncEnumerable<LogEntry> ReadAsync(LogPosition from, LogPosition? until, [EnumeratorCancellation] CancellationToken ct)
+    {
+        ThrowIfStopped();
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, _stopped.Token);
+        await using var entries = _engine.ReadAsOwnerAsync(_writer, from, until ?? _writer.Confirmed, either.Token)
+            .GetAsyncEnumerator(either.Token);
+        var moveNext = MoveNextAsync;
+        while (await WithoutContext(moveNext))
+        {
+            yield return entries.Current;
+        }
+
+        async Task<bool> MoveNextAsync()
+        {
+            try
+            {
+                either.Token.ThrowIfCancellationRequested();
+                return await entries.MoveNextAsync();
+            }
+            catch
+            {
+                ct.ThrowIfCancellationRequested();
+                ThrowIfStopped(); // Report the cause, not the cancellation or the closed store.
+                throw;
+            }
+        }
+    }
+
+    private void ThrowIfStopped()
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        if (_writer.Failure is { } failure)
+        {
+            throw WriterFailure.InDoubt(failure); // Unavailable would invite retries that cannot succeed.
+        }
+    }
+
+    private async Task CloseAsync()
+    {
+        _isDisposed = true;
+        await using (_location)
+        {
+            _stopped.Cancel();
+            await _engine.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using System.Runtime.CompilerServices;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
+
+namespace MiniMilvus.Woodpecker;
+
+// Operations for a DurableLog, which has no coordinator to create it, assign its terms or stop a deposed owner.
+public abstract partial class WoodpeckerEngine
+{
+    /// <summary>Creates the log if needed and opens it in the next term. Throws Fenced if a concurrent call wins.</summary>
+    internal async ValueTask<ILogWriter> OpenNextTermAsync(string log, CancellationToken ct)
+    {
+        if (!await ExistsAsync(log, ct))
+        {
+            // List the data first: a concurrent creator writes the metadata before any data.
+            if ((await _backend.ListSegmentsAsync(log, long.MaxValue, ct)).Count > 0 && await _metadata.FindLogAsync(log, ct) is null)
+            {
+                throw MiniMilvusException.Corrupted($"log '{log}' has segments, but its metadata is lost or stored elsewhere");
+            }
+
+            try
+            {
+                await CreateAsync(log, ct);
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict)
+            {
+                // A concurrent call created it.
+            }
+        }
+
+        return await OpenWriterAsync(log, new Term((await _metadata.GetLogAsync(log, ct)).Record.Epoch + 1), ct);
+    }
+
+    /// <summary>Checks the term first, because a deposed writer would silently miss its successor's entries.</summary>
+    internal async IAsyncEnumerable<LogEntry> ReadAsOwnerAsync(
+        ILogWriter writer, LogPosition from, LogPosition until, [EnumeratorCancellation] CancellationToken ct)
+    {
+        await _metadata.RequireOwnedAsync(writer.Log, writer.Term, ct);
+        await foreach (var entry in ReadAsync(writer.Log, from, until, ct))
+        {
+            yield return entry;
+        }
+    }
+
+    internal void AbandonWriter(string log, Exception why) => _logs.WriterOf(log)?.Abandon(MiniMilvusException.Fenced(why.Message, why));
+}

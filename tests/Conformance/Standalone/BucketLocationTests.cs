@@ -1,0 +1,57 @@
+using MiniMilvus.Conformance.S3;
+using MiniMilvus.Conformance.Support;
+using MiniMilvus.Conformance.Woodpecker;
+using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
+using MiniMilvus.Storage.S3;
+using MiniMilvus.Woodpecker;
+using MiniMilvus.Woodpecker.Standalone;
+
+namespace MiniMilvus.Conformance.Standalone;
+
+public sealed class BucketLocationTests
+{
+    [Fact]
+    public void Url_names_the_bucket_path_and_region() => Assert.Equal(
+        new S3Options { Profile = S3Profile.S3, Bucket = "shop", RootPath = "a b/c", Region = "eu-west-1" },
+        BucketLocation.Parse("s3://shop/a b/c/?region=eu-west-1"));
+
+    [Theory]
+    [InlineData("gs://shop/a")]
+    [InlineData("s3://key:secret@shop/a")]
+    [InlineData("s3://localhost:9000/shop")]
+    [InlineData("s3://shop/a?key=secret")]
+    [InlineData("s3://shop/a?endpoint=")]
+    public void Malformed_url_is_rejected_without_quoting_it(string url) =>
+        Assert.DoesNotContain("secret", Expect.Kind(ErrorKind.Invalid, () => BucketLocation.Parse(url)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("If-Match", OnCondition.Ignores)]
+    [InlineData("If-Match", OnCondition.Rejects)]
+    [InlineData("If-None-Match", OnCondition.Ignores)]
+    [InlineData("If-None-Match", OnCondition.Rejects)]
+    public async Task Store_that_cannot_fence_is_rejected(string header, OnCondition behavior)
+    {
+        await using var server = await FakeS3.StartAsync();
+        server.As(S3Profile.Generic).Conditions[header] = behavior;
+        var error = await Expect.KindAsync(ErrorKind.Invalid, () => DurableLog.OpenAsync(server.Options(S3Profile.Generic), "orders"));
+        Assert.Equal(ErrorReason.NotSupported, error.Reason);
+    }
+
+    [Fact]
+    public async Task Metadata_object_loses_no_concurrent_transaction_when_puts_fail_or_lose_their_replies()
+    {
+        var objects = new DisorderlyObjects(new MemoryObjectStore(), seed: 1, lostReplies: 0.2, failures: 0.2);
+        var retry = new Retry(TimeProvider.System, TimeSpan.Zero, TimeSpan.Zero);
+        await Task.WhenAll(Enumerable.Range(0, 30).Select(i => retry.RunAsync("put", ct => Open().TransactAsync(
+            [MetaCompare.IsAbsent($"k{i}")], [new MetaOperation.Put($"k{i}", new byte[1])], ct), default).AsTask()));
+
+        var all = await Open().RangeAsync("", default);
+        Assert.Equal((30, 31L), (all.Entries.Length, all.Revision));
+        Assert.True(objects is { Lost: > 0, Failed: > 0 });
+
+        ObjectMetaStore Open() => new(objects, "meta", TimeSpan.FromSeconds(1), TimeProvider.System);
+    }
+}

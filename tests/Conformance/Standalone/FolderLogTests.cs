@@ -1,0 +1,151 @@
+using MiniMilvus.Conformance.Support;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Disk;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Woodpecker;
+using MiniMilvus.Woodpecker.Standalone;
+
+namespace MiniMilvus.Conformance.Standalone;
+
+public sealed class FolderLogTests : DurableLogConformance, IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    protected override string Location => _folder.Path;
+
+    public void Dispose() => _folder.Delete();
+
+    [Fact]
+    public async Task Second_opener_is_rejected_and_the_first_continues()
+    {
+        await using var first = await OpenAsync();
+        await Expect.KindAsync(ErrorKind.Conflict, OpenAsync);
+        await first.AppendAsync(Entry(1));
+        Assert.Equal([1], await ReplayAsync(first));
+    }
+
+    [Fact]
+    public async Task Folder_of_the_released_sample_opens_whole()
+    {
+        await RunSampleAsync("ReleasedLog", Location);
+        Assert.Equal(["read   0/2  a cake", "read   1/0  the bill", "acked  2/0"], await RunSampleAsync("Log", Location, "1"));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("objects/deployment.json")]
+    [InlineData("logstore/STORE")]
+    [InlineData("STORE")]
+    public async Task Folder_of_a_server_is_rejected_and_unchanged(string? file)
+    {
+        if (file is null)
+        {
+            await using var meta = await EmbeddedMetaStore.OpenAsync(new RealDisk(Location), "meta", TimeProvider.System, new(), default);
+            await meta.TransactAsync([], [new MetaOperation.Put(DeploymentMark.MetaKey, Entry(1))], default);
+        }
+        else
+        {
+            Directory.CreateDirectory(Path.Combine(Location, Path.GetDirectoryName(file)!));
+            await File.WriteAllTextAsync(Path.Combine(Location, file), "{}");
+        }
+
+        var before = Files();
+        await Expect.KindAsync(ErrorKind.Invalid, OpenAsync);
+        Assert.Equal(before, Files());
+
+        List<(string, DateTime)> Files() => [.. Directory.GetFileSystemEntries(Location, "*", SearchOption.AllDirectories)
+            .Order(StringComparer.Ordinal).Select(path => (path, File.GetLastWriteTimeUtc(path)))];
+    }
+
+    [Fact]
+    public async Task Full_disk_rejects_appends_but_the_log_reopens_replays_and_truncates()
+    {
+        var disk = new SimulatedDisk(TimeProvider.System, seed: 1, capacityBytes: 4 << 20).Mount();
+        var options = Options with { DiskFreeBytesMin = 1 << 20, DiskSpaceLookInterval = TimeSpan.Zero };
+        LogPosition last;
+        await using (var log = await OpenOnAsync(disk, options))
+        {
+            await log.AppendAsync(Entry(1));
+            last = await log.AppendAsync(Entry(2));
+        }
+
+        await using (var ballast = await disk.OpenAsync("ballast", DiskOpenMode.CreateNew, default))
+        {
+            for (var bytes = 4 << 20; bytes > 0; bytes /= 2)
+            {
+                var failure = await Record.ExceptionAsync(() => ballast.WriteAtAsync(ballast.Length, new byte[bytes], default).AsTask());
+                Assert.True(failure is null or IOException);
+            }
+        }
+
+        await using var full = await OpenOnAsync(disk, options);
+        Assert.Equal(ErrorReason.DiskFull, (await Expect.KindAsync(ErrorKind.Unavailable, () => full.AppendAsync(Entry(3)))).Reason);
+        Assert.Equal([1, 2], await ReplayAsync(full));
+        await full.TruncateAsync(last);
+
+        await disk.DeleteFileAsync("ballast", default);
+        await full.AppendAsync(Entry(4));
+        Assert.Equal([2, 4], await ReplayAsync(full));
+    }
+
+    [Fact]
+    public async Task Write_that_runs_out_of_space_stops_the_log_until_it_is_reopened()
+    {
+        var disk = new SimulatedDisk(TimeProvider.System, seed: 1, capacityBytes: 2 << 20).Mount();
+        await using (var log = await OpenOnAsync(disk, Options))
+        {
+            await log.AppendAsync(Entry(1));
+            var tail = log.TailAsync().CountAsync().AsTask();
+            await Expect.KindAsync(ErrorKind.OutcomeUnknown, () => log.AppendAsync(new byte[3 << 20]));
+            await Expect.KindAsync(ErrorKind.OutcomeUnknown, () => tail.WaitAsync(Patience));
+            await Expect.KindAsync(ErrorKind.OutcomeUnknown, () => log.AppendAsync(Entry(2)));
+        }
+
+        await using var reopened = await OpenOnAsync(disk, Options);
+        await reopened.AppendAsync(Entry(3));
+        Assert.Equal([1, 3], await ReplayAsync(reopened));
+    }
+
+    [Fact]
+    public async Task Engine_does_not_run_on_the_synchronization_context_of_the_caller()
+    {
+        var (original, context) = (SynchronizationContext.Current, new CountingContext());
+        var log = await Call(OpenAsync);
+        var position = await Call(() => log.AppendAsync(Entry(1)));
+        await Call(() => log.TruncateAsync(position.Next));
+        await Call(() => log.DisposeAsync().AsTask());
+        Assert.Equal(0, context.Posts);
+
+        T Call<T>(Func<T> call)
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+            var result = call();
+            SynchronizationContext.SetSynchronizationContext(original);
+            return result;
+        }
+    }
+
+    protected override Task<DurableLog> OpenAsync() => DurableLog.OpenAsync(Location, Name, Options);
+
+    protected override Task DeleteMetadataAsync()
+    {
+        Directory.Delete(Path.Combine(Location, "meta"), recursive: true);
+        return Task.CompletedTask;
+    }
+
+    private Task<DurableLog> OpenOnAsync(IDisk disk, WoodpeckerOptions options) =>
+        DurableLog.OpenAtAsync(new FolderLocation(Location, disk, TimeProvider.System), Name, options, default);
+
+    private sealed class CountingContext : SynchronizationContext
+    {
+        public int Posts { get; private set; }
+
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            Posts++;
+            base.Post(d, state);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using MiniMilvus.Conformance.S3;
+using MiniMilvus.Conformance.Support;
+using MiniMilvus.Conformance.Tools;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.S3;
+using MiniMilvus.Woodpecker;
+
+namespace MiniMilvus.Conformance.Standalone;
+
+[NeedsTool("minio")]
+[Collection(MinioBucketTests.Name)]
+public sealed class MinioLogTests(MinioBucket bucket) : DurableLogConformance, IAsyncLifetime
+{
+    private S3ObjectStore _store = null!;
+
+    protected override string Location => $"s3://{_store.Options.Bucket}/{_store.Options.RootPath}?endpoint={_store.Options.Endpoint}";
+
+    public async Task InitializeAsync() =>
+        _store = await S3ObjectStore.OpenAsync(await bucket.OptionsAsync(), TimeProvider.System, default);
+
+    public Task DisposeAsync()
+    {
+        _store.Dispose();
+        return Task.CompletedTask;
+    }
+
+    [Fact]
+    public async Task Second_opener_sees_every_entry_and_fences_an_owner_that_has_not_noticed()
+    {
+        var rarelyPolling = Options with { ForeignPollIntervalMax = TimeSpan.FromMinutes(1) };
+        await using var first = await DurableLog.OpenAsync(_store.Options, Name, rarelyPolling);
+        var position = await first.AppendAsync(Entry(1));
+        await using var second = await OpenAsync();
+        await second.AppendAsync(Entry(2));
+
+        await Expect.KindAsync(ErrorKind.Fenced, () => ReplayAsync(first));
+        await Expect.KindAsync(ErrorKind.Fenced, () => first.TruncateAsync(position.Next));
+        await Expect.KindAsync(ErrorKind.Fenced, () => first.AppendAsync(Entry(3)));
+        Assert.Equal([1, 2], await ReplayAsync(second));
+    }
+
+    [Fact]
+    public async Task Tail_of_an_idle_owner_fails_after_a_takeover()
+    {
+        await using var first = await OpenAsync();
+        var tail = first.TailAsync().CountAsync().AsTask();
+        await using var second = await OpenAsync();
+        await Expect.KindAsync(ErrorKind.Fenced, () => tail.WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task Racing_openers_get_distinct_terms_and_lose_no_acknowledged_entry()
+    {
+        var acked = new List<(long Term, int Number)>();
+        for (var round = 0; round < (Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 40 : 3); round++)
+        {
+            var winners = (await Task.WhenAll(RaceAsync(2 * round), RaceAsync((2 * round) + 1))).OfType<(long, int)>().ToList();
+            Assert.NotEmpty(winners);
+            acked.AddRange(winners);
+        }
+
+        Assert.Distinct(acked.Select(a => a.Term));
+        var expected = acked.Order().Select(a => a.Number).ToList();
+        await using var last = await OpenAsync();
+        Assert.Equal(expected, (await ReplayAsync(last)).Where(expected.Contains));
+
+        async Task<(long, int)?> RaceAsync(int number)
+        {
+            try
+            {
+                await using var log = await OpenAsync();
+                await log.AppendAsync(Entry(number));
+                return (log.Term.Value, number);
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
+            {
+                return null;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Bucket_of_a_server_is_rejected_and_unchanged()
+    {
+        using var meta = new MemoryMetaStore(TimeProvider.System);
+        await DeploymentMark.RequireAsync(meta, _store, "bucket", "id", _ => new(false), default);
+        var before = await _store.ListAsync("", default).ToListAsync();
+        await Expect.KindAsync(ErrorKind.Invalid, OpenAsync);
+        Assert.Equal(before, await _store.ListAsync("", default).ToListAsync());
+    }
+
+    protected override Task<DurableLog> OpenAsync() => DurableLog.OpenAsync(_store.Options, Name, Options);
+
+    protected override async Task DeleteMetadataAsync() => await _store.DeleteAsync("log-meta/orders", default);
+}
