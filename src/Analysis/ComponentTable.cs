@@ -1,3 +1,5 @@
+using MiniMilvus.Core.Errors;
+
 namespace MiniMilvus.Analysis;
 
 /// <summary>A tokenizer or a filter: its name, its options besides <c>type</c>, and its factory.</summary>
@@ -5,6 +7,8 @@ internal sealed record Component<T>(string Name, string[] Options, Func<Analyzer
 {
     /// <summary>If set, only these options are rejected, and other unknown ones have no effect.</summary>
     public string[]? RejectedOptions { get; init; }
+
+    public OptionalPackage? Package { get; init; }
 }
 
 /// <summary>Creates a component from its name, or from an object with its name in <c>type</c>.</summary>
@@ -26,6 +30,7 @@ internal sealed class ComponentTable<T>(string kind, params Component<T>[] compo
             throw options.Unsupported("option", rejected, component.Options);
         }
 
+        component.Package?.Require($"{kind} '{name}'");
         return component.Create(options, context);
     }
 

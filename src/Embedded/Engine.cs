@@ -24,7 +24,9 @@ internal sealed class Engine(RoleHost roles) : IAsyncDisposable
         var engine = new Engine(roles);
         try
         {
+            RequiredPackages.Check(options);
             await roles.OpenAsync(logs, ct);
+            await RequiredPackages.CheckAsync(roles.Meta, ct);
             await roles.StartAsync("embedded", ct);
             return engine;
         }

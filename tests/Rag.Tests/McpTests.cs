@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.EndToEnd;
 using MiniMilvus.Launcher;
@@ -26,8 +27,8 @@ public sealed class McpTests : IDisposable
         await RunAsync("dotnet", "tool", "install", "MiniMilvus.Rag", "--tool-path", tools, "--source", "packages");
 
         var folders = Directory.GetDirectories(tools, "*", SearchOption.AllDirectories).Select(Path.GetFileName).ToList();
-        Assert.Contains("win-x64", folders);
-        Assert.DoesNotContain(folders, name => name is "android" or "ios");
+        Assert.Contains(RuntimeInformation.RuntimeIdentifier, folders);
+        Assert.DoesNotContain(folders, name => name is "android" or "ios" or "win-x86");
         await RunScenarioAsync("installed", [Path.Combine(tools, "minimilvus-rag")]);
     }
 

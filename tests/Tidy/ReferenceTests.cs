@@ -17,7 +17,8 @@ public sealed class ReferenceTests
         ["Storage"] = ["Core", "Testing"],
         ["Transport"] = ["Core", "Contracts", "Storage", "Woodpecker", "Coordinator"],
         ["Index"] = ["Core"],
-        ["Analysis"] = ["Core"],
+        ["Languages"] = [],
+        ["Analysis"] = ["Core", "Languages"],
         ["Woodpecker"] = ["Core", "Storage"],
         ["Segments"] = ["Core", "Storage"],
         ["Coordinator"] = ["Core", "Storage", "Segments"],
@@ -32,7 +33,7 @@ public sealed class ReferenceTests
             "QueryNode", "DataNode", "Maintenance", "Analysis", "Transport", "LiveView", "Import"],
         ["Host"] = ["Engine"],
         ["VectorData"] = ["Client"],
-        ["Embedded"] = ["Client", "Woodpecker", "Engine"],
+        ["Embedded"] = ["Client", "Languages", "Woodpecker", "Engine", "Host"],
     };
 
     private static readonly string[] Trees = ["src", "tests", "samples", "benchmarks", "course"];
@@ -43,7 +44,7 @@ public sealed class ReferenceTests
     public void Projects_reference_only_what_the_table_allows()
     {
         var offenders = new List<string>();
-        foreach (var folder in Repository.Folders("src"))
+        foreach (var folder in Repository.Folders("src").Except(["Packages"]))
         {
             if (!Allowed.TryGetValue(folder, out var allowed))
             {
@@ -80,16 +81,20 @@ public sealed class ReferenceTests
     [Fact]
     public void Embedded_package_contains_every_role_and_declares_its_dependencies()
     {
-        var embedded = XDocument.Load(Repository.Full("src/Embedded/Embedded.csproj"));
+        const string Shared = "src/Embedded/Engine.props";
         var roles = Allowed["Engine"].Append("Engine")
-            .Where(p => !Repository.Read($"src/{p}/{p}.csproj").Contains("<IsPackable>", StringComparison.Ordinal));
-        Assert.Equal(roles.Order(), embedded.Descendants("_Role").SelectMany(e => ((string)e.Attribute("Include")!).Split(';')).Order());
+            .Where(p => !Repository.Read($"src/{p}/{p}.csproj").Contains("<IsPackable>", StringComparison.Ordinal)).ToList();
+        Assert.Equal(roles.Order(), Items(Shared, "Contained").Order());
+        string[] required = [.. Items(Shared, "PackageReference"), .. Packages("Client"), .. Packages("Contracts")];
+        var optional = Repository.Files("src/Packages", ".csproj").SelectMany(file => Items(file, "PackageReference"));
+        Repository.None(roles.SelectMany(Packages).Except(required).Except(Packages("Embedded")), "MiniMilvus.Embedded lacks:");
         Repository.None(
-            roles.SelectMany(Packages).Except(Packages("Embedded")).Except(Packages("Client")).Except(Packages("Contracts")),
-            "src/Embedded/Embedded.csproj lacks:");
+            roles.Concat(["Storage", "Woodpecker"]).SelectMany(Packages).Except(required).Except(optional), "src/Packages lacks:");
 
-        static IEnumerable<string> Packages(string project) => XDocument.Load(Repository.Full($"src/{project}/{project}.csproj"))
-            .Descendants("PackageReference").Select(e => (string)e.Attribute("Include")!);
+        static IEnumerable<string> Packages(string project) => Items($"src/{project}/{project}.csproj", "PackageReference");
+
+        static IEnumerable<string> Items(string file, string kind) =>
+            XDocument.Load(Repository.Full(file)).Descendants(kind).SelectMany(e => ((string)e.Attribute("Include")!).Split(';'));
     }
 
     [Fact]

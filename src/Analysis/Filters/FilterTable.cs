@@ -1,6 +1,7 @@
 using System.Text;
 using Lucene.Net.Analysis.Miscellaneous;
 using MiniMilvus.Analysis.Normalization;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Analysis.Filters;
@@ -13,14 +14,20 @@ internal static class FilterTable
     public static ComponentTable<TokenFilter> Components { get; } = new(
         "filter",
         new("lowercase", [], (_, context) => Lowercase(context)),
-        new("asciifolding", [], (_, context) => Map(context.AddFolding(context.Normalizes ? FoldWithMarks : FoldToAscii))),
+        new("asciifolding", [], (_, context) => Map(context.AddFolding(context.Normalizes ? FoldWithMarks : FoldToAscii)))
+        {
+            Package = OptionalPackage.Languages,
+        },
         new("alphanumonly", [], (_, _) => Keep(token => token.All(char.IsAsciiLetterOrDigit))),
         new("cncharonly", [], (_, _) => Keep(token => token.EnumerateRunes().Any(IsHan))),
         new("cnalphanumonly", [], (_, _) => Keep(token => token.Any(char.IsAsciiLetterOrDigit) || token.EnumerateRunes().Any(IsHan))),
         new("removepunct", [], (_, context) => Keep(token => !HasPunctuation(token) || (context.Normalizes && IsOneWord(token)))),
         new("length", ["max"], (options, _) => Length(options.Get("max").AsCount())),
         new("stop", ["stop_words"], (options, context) => Stop(options.Find("stop_words"), context)),
-        new("stemmer", ["language"], (options, context) => Map(Stemmers.Of(options.Get("language"), context))),
+        new("stemmer", ["language"], (options, context) => Map(Stemmers.Of(options.Get("language"), context)))
+        {
+            Package = OptionalPackage.Languages,
+        },
         new("decompounder", ["word_list"], (options, context) => new Decompounder(options.Get("word_list"), context).Filter));
 
     /// <param name="words">Null selects the English list.</param>

@@ -4,6 +4,7 @@ using Lucene.Net.Analysis.Core;
 using Lucene.Net.Analysis.Snowball;
 using Lucene.Net.Analysis.Util;
 using Lucene.Net.Util;
+using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Analysis.Filters;
 
@@ -30,17 +31,23 @@ internal static class StopWords
 
     public static IEnumerable<string> Lists => s_lists.Keys;
 
-    public static IReadOnlySet<string> English => s_lists["_english_"].Value;
+    public static IReadOnlySet<string> English => BuiltIn("_english_");
 
     /// <param name="words">Stop words and names of built-in lists.</param>
     public static IReadOnlySet<string> Of(AnalyzerOptions words) => words.Items().SelectMany(Expand).ToHashSet();
 
     private static IEnumerable<string> Expand(AnalyzerOptions item) => item.AsText() switch
     {
-        var name when s_lists.TryGetValue(name, out var list) => list.Value,
+        var name when s_lists.ContainsKey(name) => BuiltIn(name),
         ['_', >= 'a' and <= 'z', .., '_'] name => throw item.Unsupported("stop list", name, Lists),
         var word => [word],
     };
+
+    private static FrozenSet<string> BuiltIn(string name)
+    {
+        OptionalPackage.Languages.Require($"stop list '{name}'");
+        return s_lists[name].Value;
+    }
 
     private static Lazy<FrozenSet<string>> Snowball(string language, string removed = "", string added = "") => new(() =>
     {

@@ -1,5 +1,4 @@
 using System.Text;
-using ICU4N.Text;
 using MiniMilvus.Analysis.Tokenizers;
 using MiniMilvus.Core.Texts;
 
@@ -9,7 +8,7 @@ namespace MiniMilvus.Analysis.Normalization;
 /// Rewrites a text one cluster (a character and its combining marks) at a time, so that offsets can be mapped back to the original.
 /// Thread-safe.
 /// </summary>
-/// <param name="rewriteAscii">The same mapping for ASCII text, without loading ICU. Must preserve offsets.</param>
+/// <param name="rewriteAscii">The same mapping for ASCII text, without loading the Unicode table. Must preserve offsets.</param>
 internal sealed class CharacterMap(Func<string, string> rewrite, Func<string, string> rewriteAscii)
 {
     /// <summary>Normalization sorts the marks of a cluster in quadratic time.</summary>
@@ -60,5 +59,5 @@ internal sealed class CharacterMap(Func<string, string> rewrite, Func<string, st
 
     /// <summary>The Thai and Lao vowel AA can be the second half of the vowel AM.</summary>
     private bool IsAttached(Rune rune) => !rune.IsAscii && (rune.Value is 0x0E32 or 0x0EB2
-        || !Normalizer2.NFKCInstance.HasBoundaryBefore(rune.Value) || (rune.IsBmp && Rewrite((char)rune.Value).Length == 0));
+        || UnicodeTable.CombinesBackward(rune.Value) || (rune.IsBmp && Rewrite((char)rune.Value).Length == 0));
 }

@@ -1,10 +1,8 @@
 using System.Text.RegularExpressions;
-using ICU4N;
-using ICU4N.Text;
 
 namespace MiniMilvus.Analysis.Normalization;
 
-/// <summary>The spellings that analyzer version 3 treats as equal. The Unicode data is ICU4N's, never the host's.</summary>
+/// <summary>The spellings that analyzer version 3 treats as equal.</summary>
 internal static partial class Spellings
 {
     /// <summary>Runs before every tokenizer: NFKC, without invisible characters and optional marks, with one form of each letter.</summary>
@@ -15,9 +13,9 @@ internal static partial class Spellings
 
     private static string Normalize(string cluster)
     {
-        var decomposed = Symbol().IsMatch(cluster) ? Normalizer2.NFDInstance.Normalize(cluster)
-            : HalfSpace().Replace(Normalizer2.NFKDInstance.Normalize(OwnWord().Replace(cluster, " $0 ")), " ");
-        return Normalizer2.NFCInstance.Normalize(string.Concat(Optional().Replace(decomposed, "").Select(Unify)))
+        var decomposed = Symbol().IsMatch(cluster) ? UnicodeTable.Nfd(cluster)
+            : HalfSpace().Replace(UnicodeTable.Nfkd(OwnWord().Replace(cluster, " $0 ")), " ");
+        return UnicodeTable.Nfc(string.Concat(Optional().Replace(decomposed, "").Select(Unify)))
             // NFKC splits the vowel AM, but the Thai and Lao dictionaries do not.
             .Replace("\u0E4D\u0E32", "\u0E33", StringComparison.Ordinal).Replace("\u0ECD\u0EB2", "\u0EB3", StringComparison.Ordinal);
     }
@@ -35,14 +33,14 @@ internal static partial class Spellings
         '\u0649' or '\u06CC' => "\u064A",
         '\u06A9' => "\u0643",
         '\u0629' or '\u06C1' or '\u06D5' => "\u0647",
-        >= '\u1C90' and <= '\u1CBF' => ((char)(c - 0x1C90 + 0x10D0)).ToString(), // ICU 60 predates Georgian capitals.
+        >= '\u1C90' and <= '\u1CBF' => ((char)(c - 0x1C90 + 0x10D0)).ToString(), // Unicode 10 predates Georgian capitals.
         _ => (char.IsDigit(c) ? (char)('0' + (int)char.GetNumericValue(c)) : c).ToString(),
     };
 
     private static string FoldCase(string cluster)
     {
-        var folded = UChar.FoldCase(Normalizer2.NFDInstance.Normalize(cluster), true).Replace('ı', 'i');
-        return Normalizer2.NFCInstance.Normalize(LostInCapitals().Replace(folded, ""));
+        var folded = UnicodeTable.FoldCase(UnicodeTable.Nfd(cluster)).Replace('ı', 'i');
+        return UnicodeTable.Nfc(LostInCapitals().Replace(folded, ""));
     }
 
     /// <summary>NFKC would join these to the word before them: "Java™", "1½". CJK symbols and width variants are not exempt.</summary>

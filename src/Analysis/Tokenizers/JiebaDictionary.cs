@@ -18,7 +18,7 @@ internal sealed class JiebaDictionary(JiebaDictionary? parent)
 
     private double LogTotal => Math.Log(Math.Max(_total, 1));
 
-    public static Stream OpenResource(string name) => typeof(JiebaDictionary).Assembly.GetManifestResourceStream($"jieba/{name}")!;
+    public static Stream OpenResource(string name) => Languages.JiebaData.Open(name);
 
     public bool Contains(ReadOnlySpan<char> word) => Frequency(word) > 0;
 

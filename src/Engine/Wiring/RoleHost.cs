@@ -99,6 +99,8 @@ internal sealed class RoleHost(HostOptions options, bool showsNames, MemoryBudge
 
     public MemoryBudget Memory => memory;
 
+    public IMetaStore Meta => _meta;
+
     /// <summary>Who may do what; known once the stores are open.</summary>
     public AccessControl Access { get; private set; } = null!;
 

@@ -34,6 +34,11 @@ internal static partial class RowSources
             {
                 throw MiniMilvusException.Invalid($"file '{path}': expected one of {string.Join(", ", s_rowFiles)} or {Numpy}");
             }
+
+            if (ExtensionOf(path) == ".parquet")
+            {
+                OptionalPackage.Parquet.Require($"file '{path}'");
+            }
         }
 
         if (paths.Length > 1 && paths.Any(p => ExtensionOf(p) != Numpy))

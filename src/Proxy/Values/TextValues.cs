@@ -47,10 +47,18 @@ internal static class TextValues
         }
     }
 
-    /// <summary>Converts the default value of a new field in place. Throws Invalid, also for a Timestamptz in an unknown zone.</summary>
+    /// <summary>
+    /// Converts the default value of a new field in place. Throws Invalid, also for a Timestamptz in an unknown zone and for a Geometry
+    /// without its package.
+    /// </summary>
     /// <param name="properties">Of the collection.</param>
     public static void ParseDefault(FieldSchema field, IReadOnlyDictionary<string, string> properties)
     {
+        if (field.DataType == DataType.Geometry)
+        {
+            OptionalPackage.Geometry.Require($"Geometry field '{field.Name}'");
+        }
+
         var zone = field.DataType == DataType.Timestamptz ? TimeZones.Of(properties) : DateTimeZone.Utc;
         try
         {

@@ -11,7 +11,10 @@ public sealed class PackageFolder : IAsyncLifetime
     private readonly DataFolder _folder = new();
 
     public static IReadOnlyList<string> Projects { get; } =
-        ["Client", "Contracts", "Core", "Embedded", "Host", "Rpc", "Storage", "Testing", "VectorData", "Woodpecker"];
+    [
+        "Client", "Contracts", "Core", "Embedded", "Embedded.Core", "Embedded.Etcd", "Embedded.Geometry", "Embedded.Parquet", "Embedded.S3",
+        "Host", "Languages", "Rpc", "Storage", "Testing", "VectorData", "Woodpecker",
+    ];
 
     public string Path => System.IO.Path.Combine(_folder.Path, "packages");
 
@@ -23,7 +26,7 @@ public sealed class PackageFolder : IAsyncLifetime
         await DotnetAsync(
             Tools.Root, "pack", "src/packages.slnf", "-c", "Release", "--no-build", $"-p:PackageOutputPath={Path}", "-v", "quiet");
         Version = Directory.GetFiles(Path, "*.nupkg")
-            .Select(p => Regex.Match(System.IO.Path.GetFileName(p), @"\d+\.\d+\.\d+[\w.-]*(?=\.nupkg)").Value).Distinct().Single();
+            .Select(p => Regex.Match(System.IO.Path.GetFileName(p), @"\b\d+\.\d+\.\d+[\w.-]*(?=\.nupkg)").Value).Distinct().Single();
     }
 
     public Task DisposeAsync()

@@ -52,9 +52,9 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         await using var server = await ServerProcess.StartAsync(
             [Path.Combine(tools, "minimilvus"), "run", "--data", folder.Data, "--grpc-port", "0", "--http-port", "0",
                 "--common.security.authorizationEnabled", "true"]);
-        var platform = HasCompiler ? RuntimeInformation.RuntimeIdentifier : "any";
+        Assert.InRange(BytesIn(tools), 1, 150 << 20);
         var mapped = await File.ReadAllTextAsync($"/proc/{server.Id}/maps");
-        Assert.Contains($"/tools/net10.0/{platform}/minimilvus.dll", mapped, StringComparison.Ordinal);
+        Assert.Contains($"/tools/net10.0/{RuntimeInformation.RuntimeIdentifier}/minimilvus.dll", mapped, StringComparison.Ordinal);
         Directory.CreateDirectory(sample);
         File.Copy(Path.Combine(Tools.Root, "samples/HelloVectors/Program.cs"), Path.Combine(sample, "Program.cs"));
         await File.WriteAllTextAsync(Path.Combine(sample, "Sample.csproj"), Project(cache, "MiniMilvus.Client"));
@@ -80,6 +80,9 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         await PackageFolder.DotnetAsync(sample, "build", "-v", "quiet", "-warnaserror:MSB3277", "-p:UseSharedCompilation=false");
 
         Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "bin/Debug/net10.0/Sample.dll")).Trim());
+        var image = $"runtimes/{RuntimeInformation.RuntimeIdentifier}/lib/net10.0/MiniMilvus.Core.dll";
+        var assets = await File.ReadAllTextAsync(Path.Combine(sample, "bin/Debug/net10.0/Sample.deps.json"));
+        Assert.Equal(HasCompiler, assets.Contains(image, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -89,9 +92,11 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         Assert.All(built, assembly => Assert.Equal(IsToBeCompiled(Path.GetFileName(assembly)), IsCompiled(File.OpenRead(assembly))));
         using var package = ZipFile.OpenRead(Path.Combine(made.Path, $"MiniMilvus.{made.Version}.nupkg"));
         var tools = package.Entries.Where(e => e.Name.EndsWith(".dll", StringComparison.Ordinal)).ToLookup(e => e.FullName.Split('/')[^2]);
-        Assert.All(tools["any"], assembly => Assert.False(IsCompiled(assembly.Open()), assembly.FullName));
-        var compiled = tools[RuntimeInformation.RuntimeIdentifier].Where(assembly => IsCompiled(assembly.Open()));
-        Assert.Equal(tools["any"].Select(e => e.Name).Where(IsToBeCompiled), compiled.Select(e => e.Name));
+        var packed = tools[RuntimeInformation.RuntimeIdentifier].ToList();
+        Assert.Equal(built.Length, packed.Count);
+        Assert.All(
+            ["minimilvus.dll", "MiniMilvus.Proxy.dll", "Google.Protobuf.dll"],
+            name => Assert.Equal(HasCompiler, IsCompiled(packed.Single(e => e.Name == name).Open())));
     }
 
     /// <summary>What the page of a package shows, and what a debugger looks for.</summary>
@@ -107,7 +112,8 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             var told = XDocument.Load(specification).Descendants().ToLookup(e => e.Name.LocalName, e => e.Value);
             Assert.Equal((path, "Apache-2.0", "README.md"), (path, told["license"].Single(), told["readme"].Single()));
             Assert.True(package.GetEntry("README.md")?.Length > 100, path);
-            if (package.Entries.Any(e => e.Name.EndsWith(".dll", StringComparison.Ordinal)))
+            // The assemblies of Embedded.Core are copies from other packages.
+            if (told["id"].Single() != CorePackage && package.Entries.Any(e => e.Name.EndsWith(".dll", StringComparison.Ordinal)))
             {
                 using var symbols = ZipFile.OpenRead(Path.ChangeExtension(path, ".snupkg"));
                 Assert.Contains(symbols.Entries, e => e.Name.EndsWith(".pdb", StringComparison.Ordinal));

@@ -1,0 +1,81 @@
+using MiniMilvus.Conformance.S3;
+using MiniMilvus.Storage.S3;
+
+namespace MiniMilvus.EndToEnd;
+
+public sealed partial class PackageTests
+{
+    private const string CorePackage = "MiniMilvus.Embedded.Core";
+
+    /// <summary>The steps of CoreProgram.cs that need a package.</summary>
+    private static readonly (string Step, string Package)[] s_optional =
+    [
+        ("geometry", "Geometry"), ("added-geometry", "Geometry"), ("english", "Languages"), ("chinese", "Languages"), ("icu", "Languages"),
+        ("stop", "Languages"), ("asciifolding", "Languages"), ("parquet", "Parquet"), ("s3", "S3"), ("etcd", "Etcd"),
+    ];
+
+    [ToolFact("etcd")]
+    public Task Core_package_is_small_searches_without_ASP_NET_and_names_each_missing_package() => CheckCoreAsync(isTrimmed: false);
+
+    [LongFact("etcd")]
+    public Task Trimmed_program_on_the_core_package_detects_its_optional_packages() => CheckCoreAsync(isTrimmed: true);
+
+    private async Task CheckCoreAsync(bool isTrimmed)
+    {
+        using var folder = new DataFolder();
+        await using var bucket = (await FakeS3.StartAsync()).As(S3Profile.Generic);
+        await using var services = new ZeroDiskServices(folder.Data, bucket);
+        services.Start();
+        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "etcd.settings"), ["MetaType=Etcd", $"Etcd:Endpoints={services.Etcd}"]);
+        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "s3.settings"),
+        [
+            "StorageType=Remote", $"Minio:Address={bucket.Endpoint}", $"Minio:BucketName={FakeS3.Bucket}",
+            $"Minio:AccessKeyId={FakeS3.AccessKey}", $"Minio:SecretAccessKey={FakeS3.SecretKey}",
+        ]);
+        var steps = s_optional.Select(o => o.Step).ToArray();
+        var core = await PublishAsync("core");
+        var extended = await PublishAsync("extended", s_optional.Select(o => $"MiniMilvus.Embedded.{o.Package}").Distinct());
+        Assert.InRange(BytesIn(core), 1, isTrimmed ? 50_000_000 : 20_000_000); // A trimmed program includes the runtime.
+        Assert.DoesNotContain(
+            "AspNetCore", await File.ReadAllTextAsync(Path.Combine(core, "Sample.runtimeconfig.json")), StringComparison.Ordinal);
+
+        var results = await RunAsync(core, ["write", "search", "provider", .. steps, .. steps.Select(step => $"open:{step}")]);
+        Assert.Equal(("vector 2, text 1, hybrid 1 2", "fox"), (results["search"], results["provider"]));
+        Assert.All(s_optional, o => AssertMissing(o.Package, results[o.Step]));
+        Assert.All(steps, step => Assert.Equal("opened", results[$"open:{step}"])); // A rejected request has stored nothing.
+
+        results = await RunAsync(extended, ["search", .. steps]);
+        Assert.Equal("vector 2, text 1, hybrid 1 2", results["search"]);
+        Assert.All(steps.Except(["parquet"]), step => Assert.Equal("1", results[step]));
+        Assert.Contains("absent.parquet", results["parquet"], StringComparison.Ordinal);
+        Assert.DoesNotContain(results.Values, result => result.Contains("needs the package", StringComparison.Ordinal));
+
+        results = await RunAsync(core, "open:geometry", "open:chinese");
+        AssertMissing("Geometry", results["open:geometry"]);
+        AssertMissing("Languages", results["open:chinese"]);
+
+        async Task<string> PublishAsync(string name, params IEnumerable<string> packages)
+        {
+            var sample = Directory.CreateDirectory(Path.Combine(folder.Path, name)).FullName;
+            File.Copy(Path.Combine(Tools.Root, "tests/EndToEnd/Packaging/CoreProgram.cs"), Path.Combine(sample, "Program.cs"));
+            await File.WriteAllTextAsync(
+                Path.Combine(sample, "Sample.csproj"),
+                Project(Path.Combine(folder.Path, "cache"), [CorePackage, "MiniMilvus.VectorData", .. packages]));
+            await PackageFolder.DotnetAsync(
+                sample, "publish", "-o", "out", "-v", "quiet", $"-p:PublishTrimmed={isTrimmed}", "-p:UseSharedCompilation=false");
+            return Path.Combine(sample, "out");
+        }
+
+        async Task<Dictionary<string, string>> RunAsync(string program, params string[] names)
+        {
+            var (code, output) = await Tools.RunAsync(TimeSpan.FromMinutes(4), Path.Combine(program, "Sample"), names, folder.Path);
+            Assert.True(code == 0, output);
+            return output.Trim().Split('\n').Select(line => line.Split(" = ", 2)).ToDictionary(parts => parts[0], parts => parts[1]);
+        }
+
+        static void AssertMissing(string package, string result) =>
+            Assert.Contains($"needs the package MiniMilvus.Embedded.{package};", result, StringComparison.Ordinal);
+    }
+
+    private static long BytesIn(string folder) => new DirectoryInfo(folder).GetFiles("*", SearchOption.AllDirectories).Sum(f => f.Length);
+}
