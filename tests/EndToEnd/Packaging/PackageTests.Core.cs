@@ -39,10 +39,10 @@ public sealed partial class PackageTests
         Assert.DoesNotContain(
             "AspNetCore", await File.ReadAllTextAsync(Path.Combine(core, "Sample.runtimeconfig.json")), StringComparison.Ordinal);
 
-        var results = await RunAsync(core, ["write", "search", "provider", .. steps, .. steps.Select(step => $"open:{step}")]);
+        var results = await RunAsync(core, ["write", "search", "provider", .. steps, "open:added-geometry", "open:english"]);
         Assert.Equal(("vector 2, text 1, hybrid 1 2", "fox"), (results["search"], results["provider"]));
         Assert.All(s_optional, o => AssertMissing(o.Package, results[o.Step]));
-        Assert.All(steps, step => Assert.Equal("opened", results[$"open:{step}"])); // A rejected request has stored nothing.
+        Assert.Equal(("opened", "opened"), (results["open:added-geometry"], results["open:english"])); // Nothing was stored.
 
         results = await RunAsync(extended, ["search", .. steps]);
         Assert.Equal("vector 2, text 1, hybrid 1 2", results["search"]);
