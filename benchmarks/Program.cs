@@ -104,9 +104,9 @@ try
             break;
         default:
             Console.Error.WriteLine(
-                "expected one of headline, ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, ivf, filters, "
-                + "vectors, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, bm25, folder, wal; "
-                + $"found '{args.FirstOrDefault()}'");
+                "expected one of headline, ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, "
+                + "ivf, filters, vectors, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, "
+                + $"bm25, folder, wal; found '{args.FirstOrDefault()}'");
             return 2;
     }
 }
