@@ -3,6 +3,7 @@
 FROM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
 WORKDIR /source
 COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
+COPY LICENSE THIRD-PARTY-NOTICES.md ./
 COPY src ./src
 # Composite or Native (docs/operating/running.md).
 ARG BUILD=Composite

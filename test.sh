@@ -133,14 +133,14 @@ set_up_tools() {
   if [ ${#missing[@]} -gt 0 ] && [ "$install" = 1 ]; then install_packages "${missing[@]}"; fi
 }
 
-# Debian and Ubuntu have no package of MinIO; conda-forge has one.
-minio_home=${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus/minio
-export PATH="$PATH:$minio_home/bin"
-set_up_minio() {
-  command -v minio > /dev/null || [ "$install" = 0 ] && return
-  command -v micromamba > /dev/null || { echo "no micromamba: install it, or MinIO by hand"; return; }
-  micromamba create -q -y -p "$minio_home" -c conda-forge minio-server > "$results/minio.log" 2>&1 \
-    || { echo "micromamba could not install minio-server:"; tail -3 "$results/minio.log"; }
+# Debian and Ubuntu have no packages of MinIO and actionlint; conda-forge has both.
+conda_home=${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus
+export PATH="$PATH:$conda_home/minio/bin:$conda_home/actionlint/bin"
+set_up_from_conda() { # program, package
+  command -v "$1" > /dev/null || [ "$install" = 0 ] && return
+  command -v micromamba > /dev/null || { echo "no micromamba: install it, or $1 by hand"; return; }
+  micromamba create -q -y -p "$conda_home/$1" -c conda-forge "$2" > "$results/$1.log" 2>&1 \
+    || { echo "micromamba could not install $2:"; tail -3 "$results/$1.log"; }
 }
 
 # Only the long tests of the Helm chart and the compose profile need these. The etcd package provides etcdctl.
@@ -164,7 +164,9 @@ set_up_node_packages() {
 
 step "Set up"
 set_up_dotnet
-if [ "$quick" = 0 ]; then set_up_tools; set_up_minio; set_up_kubernetes; set_up_node_packages; fi > "$results/setup.log" 2>&1 &
+if [ "$quick" = 0 ]; then
+  set_up_tools; set_up_from_conda minio minio-server; set_up_from_conda actionlint actionlint; set_up_kubernetes; set_up_node_packages
+fi > "$results/setup.log" 2>&1 &
 setup=$!
 
 # ---- build once, while the tools install ------------------------------------------------------------------------

@@ -16,7 +16,7 @@ internal static class ScratchCopy
     private static readonly string[] s_buildFiles =
     [
         "global.json", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "BannedSymbols.txt",
-        "src/Host/ReadyToRun/ReadyToRun.targets",
+        "src/Host/ReadyToRun/ReadyToRun.targets", "src/Release.targets",
     ];
 
     public static bool Holds(string folder, int number) =>

@@ -48,11 +48,13 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         var (sample, cache, tools) =
             (Path.Combine(folder.Path, "sample"), Path.Combine(folder.Path, "cache"), Path.Combine(folder.Path, "tools"));
         await PackageFolder.DotnetAsync(
-            folder.Path, "tool", "install", "MiniMilvus", "--tool-path", tools, "--version", made.Version, "--add-source", made.Path);
+            folder.Path, "tool", "install", "MiniMilvus", "--tool-path", tools, "--source", made.Path);
         await using var server = await ServerProcess.StartAsync(
             [Path.Combine(tools, "minimilvus"), "run", "--data", folder.Data, "--grpc-port", "0", "--http-port", "0",
                 "--common.security.authorizationEnabled", "true"]);
         Assert.InRange(BytesIn(tools), 1, 150 << 20);
+        var licenses = Assert.Single(Directory.GetDirectories(tools, "licenses", SearchOption.AllDirectories));
+        Assert.All(["../LICENSE", "Lucene.Net/NOTICE.txt"], name => Assert.True(File.Exists(Path.Combine(licenses, name)), name));
         var mapped = await File.ReadAllTextAsync($"/proc/{server.Id}/maps");
         Assert.Contains($"/tools/net10.0/{RuntimeInformation.RuntimeIdentifier}/minimilvus.dll", mapped, StringComparison.Ordinal);
         Directory.CreateDirectory(sample);
@@ -112,6 +114,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             var told = XDocument.Load(specification).Descendants().ToLookup(e => e.Name.LocalName, e => e.Value);
             Assert.Equal((path, "Apache-2.0", "README.md"), (path, told["license"].Single(), told["readme"].Single()));
             Assert.True(package.GetEntry("README.md")?.Length > 100, path);
+            Assert.All(["LICENSE", "THIRD-PARTY-NOTICES.md"], name => Assert.NotNull(package.GetEntry(name)));
             // The assemblies of Embedded.Core are copies from other packages.
             if (told["id"].Single() != CorePackage && package.Entries.Any(e => e.Name.EndsWith(".dll", StringComparison.Ordinal)))
             {

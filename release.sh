@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# Builds the files of a release in out/release. It uploads nothing.
+#   ./release.sh STEP [ARGUMENT…]      the arguments go to dotnet, docker or helm
+#   version    print the version
+#   packages   the libraries and both tools
+#   server     the self-contained server for this platform
+#   native     the native server for this platform
+#   image      the container image; needs Docker
+#   chart      the Helm chart; needs Helm
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")"
+version=$(sed -n 's|.*<VersionPrefix>\(.*\)</VersionPrefix>.*|\1|p' Directory.Build.props)
+out=$PWD/out/release
+mkdir -p "$out"
+
+publish() { # name, arguments of dotnet publish
+  local name
+  name=$1-$version-$(dotnet msbuild src/Host -getProperty:NETCoreSdkPortableRuntimeIdentifier)
+  rm -rf "out/$name"
+  dotnet publish src/Host -c Release -o "out/$name" "${@:2}"
+  tar -czf "$out/$name.tar.gz" -C out "$name"
+}
+
+case "${1:-}" in
+  version) echo "$version" ;;
+  packages)
+    # A feed holds one package for all platforms.
+    for project in src/packages.slnf samples/Rag; do
+      dotnet pack "$project" -c Release -p:PortableTool=true -p:PackageOutputPath="$out" "${@:2}"
+    done ;;
+  server) publish minimilvus -p:Composite=true "${@:2}" ;;
+  native) publish minimilvus-native -p:Native=true "${@:2}" ;;
+  image)
+    docker build --tag "minimilvus:$version" --label "org.opencontainers.image.version=$version" "${@:2}" .
+    docker save "minimilvus:$version" | gzip > "$out/minimilvus-image-$version.tar.gz" ;;
+  chart) helm package deploy/helm/minimilvus --destination "$out" "${@:2}" ;;
+  *) sed -n '2,9s/^# //p' release.sh >&2; exit 2 ;;
+esac
