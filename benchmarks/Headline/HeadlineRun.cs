@@ -27,7 +27,7 @@ internal static class HeadlineRun
 
         var lines = Stored();
         HeadlineTables.Write(
-            $"Commit {lines[0]["commit"]}, on {lines[0]["machine"]}.",
+            $"Commit {lines[0]["commit"]}, on {lines[0]["machine"]} ([results](../{Results})).",
             lines.Skip(1).ToLookup(line => $"{line["benchmark"]}", line => line.Deserialize(MeasurementJson.Default.Measurement)!));
     }
 

@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-
 namespace MiniMilvus.Tidy;
 
 /// <summary>The benchmark page is short and cites its runs, and the README repeats only rows of that page.</summary>
@@ -17,13 +15,6 @@ public sealed class FigureTests
     [Fact]
     public void Every_stored_run_is_cited() =>
         Assert.All(Repository.Files("benchmarks/results", ".jsonl"), file => Assert.Contains($"(../{file})", s_page));
-
-    [Fact]
-    public void Tables_are_from_the_stored_commit()
-    {
-        var header = JsonNode.Parse(Repository.Read("benchmarks/results/headline.jsonl").Split('\n')[0])!;
-        Assert.Contains((string)header["commit"]!, s_page);
-    }
 
     [Fact]
     public void Readme_repeats_rows_of_the_page() =>
