@@ -15,6 +15,7 @@ jobs:
         # Split because a job may run for six hours at most.
         arguments:
           - --long EndToEnd
+          - --native EndToEnd
           - --long Simulation
           - --long $(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | grep -vE 'EndToEnd|Simulation')
           - --mutations --arm Tidy

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel.DataAnnotations;
 using System.Net;
 using MiniMilvus.Coordinator;
+using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Index.Quantized.Kernels;
@@ -74,6 +75,7 @@ public sealed record HostOptions : IValidatableObject
     public TimeSpan ClusterVersionDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a stopping node keeps serving while other nodes take over its channels or shards.</summary>
+    [TimeRange("00:00:00", "1.00:00:00")]
     public TimeSpan HandOverTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>

@@ -159,7 +159,8 @@ public sealed class StreamingNodeRole(
     private RecoveryStore? Checkpoints =>
         Objects is null || options.RecoveryCheckpointBytes == 0 ? null : new RecoveryStore(Objects, time, logger);
 
-    private bool CanHandOverChannels(CatalogSnapshot view) => view.Assignments.Values.Any(a => a.NodeId == _node)
+    private bool CanHandOverChannels(CatalogSnapshot view) =>
+        view.Assignments.Values.Any(a => a.NodeId == _node && !_service.IsDamaged(a.Channel))
         && view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.NodeId != _node && !s.IsLeaving);
 
     private async Task WhenOpenAsync(ChannelAssignment assignment, TimeSpan within, CancellationToken ct)

@@ -103,12 +103,12 @@ public sealed class DurableLog : IAsyncDisposable
     /// <param name="ct">Cancels the enumeration.</param>
     /// <exception cref="MiniMilvusException">NotFound: the start has been truncated. Corrupted: an entry is damaged.</exception>
     public IAsyncEnumerable<LogEntry> ReplayAsync(LogPosition from = default, CancellationToken ct = default) =>
-        ReadAsync(from, until: null, ct);
+        new Entries(ReadAsync(from, until: null, ct));
 
     /// <summary>Replays the log and then waits for new entries. Throws when it is cancelled, or the log fails or is disposed.</summary>
     /// <inheritdoc cref="ReplayAsync"/>
     public IAsyncEnumerable<LogEntry> TailAsync(LogPosition from = default, CancellationToken ct = default) =>
-        ReadAsync(from, LogPosition.Max, ct);
+        new Entries(ReadAsync(from, LogPosition.Max, ct));
 
     /// <summary>
     /// Discards the entries below <paramref name="until"/>. Whole segments are deleted in the background after
@@ -145,8 +145,7 @@ public sealed class DurableLog : IAsyncDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, _stopped.Token);
         await using var entries = _engine.ReadAsOwnerAsync(_writer, from, until ?? _writer.Confirmed, either.Token)
             .GetAsyncEnumerator(either.Token);
-        var moveNext = MoveNextAsync;
-        while (await WithoutContext(moveNext))
+        while (await MoveNextAsync())
         {
             yield return entries.Current;
         }
@@ -184,5 +183,20 @@ public sealed class DurableLog : IAsyncDisposable
             _stopped.Cancel();
             await _engine.DisposeAsync();
         }
+    }
+
+    private sealed class Entries(IAsyncEnumerable<LogEntry> inner) : IAsyncEnumerable<LogEntry>
+    {
+        public IAsyncEnumerator<LogEntry> GetAsyncEnumerator(CancellationToken cancellationToken) =>
+            new Reader(inner.GetAsyncEnumerator(cancellationToken));
+    }
+
+    private sealed class Reader(IAsyncEnumerator<LogEntry> inner) : IAsyncEnumerator<LogEntry>
+    {
+        public LogEntry Current => inner.Current;
+
+        public ValueTask<bool> MoveNextAsync() => WithoutContext(inner.MoveNextAsync);
+
+        public ValueTask DisposeAsync() => WithoutContext(inner.DisposeAsync);
     }
 }

@@ -15,7 +15,7 @@ namespace MiniMilvus.Proxy.Reading;
 /// <param name="connect">Creates a client for a query node's address.</param>
 public sealed class ReplicaRouter(CatalogView catalog, Func<string, IQueryNode> connect, TimeProvider time) : IQueryRouter
 {
-    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100), s_refreshTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>After this delay, a pending read starts checking whether its node has been replaced.</summary>
     private static readonly TimeSpan s_quiet = TimeSpan.FromMilliseconds(250);
@@ -55,13 +55,16 @@ public sealed class ReplicaRouter(CatalogView catalog, Func<string, IQueryNode> 
 
     public async ValueTask<bool> RefreshAsync(CollectionRecord collection, CancellationToken ct)
     {
+        using var timeout = new CancellationTokenSource(s_refreshTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            var (known, current) = (catalog.Current, await catalog.RefreshAsync(ct));
+            var (known, current) = (catalog.Current, await catalog.RefreshAsync(either.Token));
             return collection.Channels.Any(c => !known.ReplicasOf(c).SequenceEqual(current.ReplicasOf(c)));
         }
-        catch (MiniMilvusException e) when (e.IsRetriable)
+        catch (Exception e) when (e is MiniMilvusException { IsRetriable: true } or OperationCanceledException)
         {
+            ct.ThrowIfCancellationRequested();
             return false; // The read reports its own failure.
         }
     }

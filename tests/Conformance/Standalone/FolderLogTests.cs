@@ -113,7 +113,11 @@ public sealed class FolderLogTests : DurableLogConformance, IDisposable
     {
         var (original, context) = (SynchronizationContext.Current, new CountingContext());
         var log = await Call(OpenAsync);
+        var tail = log.TailAsync().GetAsyncEnumerator();
+        var waiting = Call(() => tail.MoveNextAsync().AsTask());
         var position = await Call(() => log.AppendAsync(Entry(1)));
+        Assert.True(await waiting);
+        await Call(() => tail.DisposeAsync().AsTask());
         await Call(() => log.TruncateAsync(position.Next));
         await Call(() => log.DisposeAsync().AsTask());
         Assert.Equal(0, context.Posts);
