@@ -77,7 +77,7 @@ public sealed record QueryNodeOptions
     /// <summary>Bytes of growing rows at which this node stops reading the log until a handoff frees some (Q8).</summary>
     public long GrowingBytesMax { get; init; } = 2L << 30;
 
-    /// <summary>Bytes of sealed segments above which no further one is loaded (Q8).</summary>
+    /// <summary>The memory limit for sealed segments, in bytes. A segment that would exceed it is not loaded (Q8).</summary>
     public long SealedBytesMax { get; init; } = 8L << 30;
 
     /// <summary>A segment that is not read for this long is evicted. Zero keeps a bucket's segments cold and local ones resident.</summary>
@@ -86,7 +86,7 @@ public sealed record QueryNodeOptions
     /// <summary>Sealed segments of a shard that are loaded at once.</summary>
     public int LoadConcurrency { get; init; } = 4;
 
-    /// <summary>Rows that one retrieve may return or sort.</summary>
+    /// <summary>The maximum number of rows that one scalar query may return or sort.</summary>
     public int RetrieveRowsMax { get; init; } = 4_000_000;
 
     /// <summary>The maximum size of the vectors in a result. Text and JSON are limited only by the message size.</summary>

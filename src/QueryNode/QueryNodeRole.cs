@@ -68,7 +68,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         _logger = loggers.CreateLogger("MiniMilvus.QueryNode");
         _parts = new ShardParts(catalog, store, coordinator, pool, building, memory, time, stations, _metrics, _logger, options);
         var budget = _parts.Growing;
-        // When it is full, shards stop reading the log and reads stall, so writes must be throttled earlier.
+        // When the growing quota is full, shards stop reading the log and reads stall, so writes must be throttled earlier.
         memory.Watch(() => (double)budget.Used / budget.BytesMax);
         _positions = new ReaderPositions(coordinator, options, time, _logger);
         var idle = new ConcurrentDictionary<PChannel, IdleShards>();
@@ -117,7 +117,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 var view = revision < 0 ? _catalog.Current : await NextViewAsync(revision, background, ct);
                 revision = view.Revision;
                 _drain.Update(_shards.All, view, node);
-                _shards.Reconcile(Wanted(view, node), stop.Token);
+                _shards.Reconcile(WantedShards(view, node), stop.Token);
                 SetReconciled(view);
                 if (!isReporting && !view.Replicas.IsEmpty)
                 {
@@ -140,10 +140,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         var (record, shards) = await PrepareAsync(request.Collection, request.SchemaVersion, request.Channels, ct);
         var field = record.Schema.Find(request.VectorField);
-        var isInBytes = field is { Type: DataType.SparseFloatVector or DataType.BinaryVector }
+        var hasByteQueries = field is { Type: DataType.SparseFloatVector or DataType.BinaryVector }
             && request.ByteQueries.Length == request.QueryCount;
         var isDense = field is { Type: DataType.FloatVector } && request.Queries.Length == (long)request.QueryCount * field.Dim;
-        if (!(isDense || isInBytes) || request.TopK < 1 || request.QueryCount < 1 || (request.IsPage && request.QueryCount != 1))
+        if (!(isDense || hasByteQueries) || request.TopK < 1 || request.QueryCount < 1 || (request.IsPage && request.QueryCount != 1))
         {
             throw MiniMilvusException.Invalid(
                 $"search: expected top-k ≥ 1 and queries of {field?.Dim ?? 0} floats, or bytes, on a field of such vectors, "
@@ -158,7 +158,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             request = request with { RangeFilter = null };
         }
 
-        using var view = await ViewAsync(
+        using var view = await OpenViewAsync(
             record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
         using var segments = SourceOf(view, record, [request.VectorField], request.OutputFields);
         await _parts.Postings.WhenIndexedAsync(view, ct);
@@ -182,7 +182,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             throw MiniMilvusException.Invalid($"query: expected offset and limit ≥ 0, found {request.Offset} and {request.Limit}");
         }
 
-        using var view = await ViewAsync(
+        using var view = await OpenViewAsync(
             record, shards, request.Guarantee, request.Cut, request.IsExact, request.Partitions, request.IgnoreGrowing, request.Filter, ct);
         using var segments = SourceOf(view, record, [], request.OutputFields);
         await _parts.Postings.WhenIndexedAsync(view, ct);
@@ -238,8 +238,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         return cold;
     }
 
-    /// <summary>Waits for the guarantee and takes the snapshots. Below a compaction's purge, a read runs later or fails (Q7, Q6).</summary>
-    private async ValueTask<ReadView> ViewAsync(
+    /// <summary>
+    /// Waits for the guarantee and takes the snapshots. If compaction may have purged rows visible at the read timestamp, the read retries
+    /// at a later timestamp, or fails if it requires that exact one (Q7, Q6).
+    /// </summary>
+    private async ValueTask<ReadView> OpenViewAsync(
         CollectionRecord record, ImmutableArray<LoadedShard> shards, Timestamp guarantee, ReadCut cut, bool isExact,
         ImmutableArray<PartitionId> partitions, bool ignoreGrowing, string filter, CancellationToken ct)
     {
@@ -269,7 +272,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             {
                 foreach (var segment in view.Segments)
                 {
-                    _parts.Postings.Offer(segment); // It may have been left out while memory was short.
+                    _parts.Postings.Offer(segment); // Indexing may have skipped it under memory pressure.
                 }
 
                 return view;
@@ -320,7 +323,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
     }
 
-    private Dictionary<VChannel, WantedShard> Wanted(CatalogSnapshot view, long node) =>
+    private Dictionary<VChannel, WantedShard> WantedShards(CatalogSnapshot view, long node) =>
         view.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created })
             .SelectMany(c => c.Channels.Where(v => IsAssigned(view, v, node) || _drain.Keeps(_shards.Find(v)))
                 .Select(v => KeyValuePair.Create(v, new WantedShard(c.Id, VectorIndexes(c))))).ToDictionary();
@@ -342,11 +345,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var (view, node) = (_catalog.Current, Volatile.Read(ref _node));
         return view.FindCollection(collection) is not { IsLoaded: true } record || (node != 0 && record.Channels.All(c =>
             IsAssigned(view, c, node)
-                ? _shards.Find(c) is { } runner && (runner.Progress == 100 || IsFinal(runner.Failure))
+                ? _shards.Find(c) is { } runner && (runner.Progress == 100 || IsPermanent(runner.Failure))
                 : !view.ReplicasOf(c).IsEmpty));
     }
 
-    private static bool IsFinal(Exception? failure) => failure is MiniMilvusException { Kind: ErrorKind.Corrupted };
+    private static bool IsPermanent(Exception? failure) => failure is MiniMilvusException { Kind: ErrorKind.Corrupted };
 
     private async ValueTask<(CollectionRecord Record, ImmutableArray<LoadedShard> Shards)> PrepareAsync(
         CollectionId collection, int schemaVersion, ImmutableArray<VChannel> channels, CancellationToken ct)
@@ -391,14 +394,14 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, loadTimeout.Token);
         foreach (var channel in wanted)
         {
-            shards.Add(await ReadyAsync(record, channel, either.Token, ct));
+            shards.Add(await WaitUntilReadyAsync(record, channel, either.Token, ct));
         }
 
         return (record, shards.MoveToImmutable());
     }
 
     /// <summary>Waits briefly for a shard that is loading. If it is still not ready, the entire read fails (Q6).</summary>
-    private async ValueTask<LoadedShard> ReadyAsync(
+    private async ValueTask<LoadedShard> WaitUntilReadyAsync(
         CollectionRecord record, VChannel channel, CancellationToken loadTimeout, CancellationToken ct)
     {
         while (true)
@@ -415,7 +418,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             {
                 ct.ThrowIfCancellationRequested();
                 // Corruption is not transient, so a retriable error would only hide it.
-                throw IsFinal(failure)
+                throw IsPermanent(failure)
                     ? MiniMilvusException.Corrupted(ErrorReason.SegmentLoadFailed, $"collection {record.Name}: {failure!.Message}", failure)
                     : MiniMilvusException.Unavailable(
                         ErrorReason.CollectionNotFullyLoaded, $"collection {record.Name}: channel {channel} is at {runner?.Progress ?? 0} "

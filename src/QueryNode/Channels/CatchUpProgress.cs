@@ -11,9 +11,9 @@ internal sealed class CatchUpProgress(Timestamp from, TimeProvider time)
     {
         get
         {
-            var all = Math.Max(1, time.GetUtcNow().ToUnixTimeMilliseconds() - from.UnixMilliseconds);
+            var totalMilliseconds = Math.Max(1, time.GetUtcNow().ToUnixTimeMilliseconds() - from.UnixMilliseconds);
             return (int)Math.Clamp(
-                100 * (new Timestamp(Volatile.Read(ref _reached)).UnixMilliseconds - from.UnixMilliseconds) / all, 0, 99);
+                100 * (new Timestamp(Volatile.Read(ref _reached)).UnixMilliseconds - from.UnixMilliseconds) / totalMilliseconds, 0, 99);
         }
     }
 

@@ -15,7 +15,7 @@ internal sealed class CrowdedNode(
     CatalogView catalog, ICoordinator coordinator, ShardRunners shards, MemoryQuota budget, QueryNodeOptions options, TimeProvider time,
     ILogger logger)
 {
-    /// <summary>Consecutive checks that must find a shard waiting for memory. A handoff usually frees some before then.</summary>
+    /// <summary>Consecutive checks that must find a shard waiting for memory. A handoff usually frees memory sooner.</summary>
     private const int ChecksMin = 2;
 
     public async Task RunAsync(long node, CancellationToken ct)
@@ -25,7 +25,7 @@ internal sealed class CrowdedNode(
         {
             await Task.Delay(options.ReportInterval, time, ct);
             (checks, reported) = budget.IsWaitedFor ? (checks + 1, reported) : (0, null);
-            if ((FindWithoutFiles(node) ?? (checks >= ChecksMin ? FindLargest(node) : null)) is { } report)
+            if ((FindFailedReload(node) ?? (checks >= ChecksMin ? FindLargest(node) : null)) is { } report)
             {
                 checks = 0;
                 try
@@ -47,7 +47,7 @@ internal sealed class CrowdedNode(
     }
 
     /// <summary>Finds a ready replica whose reload ran out of memory. <see cref="ReplicaReporter"/> covers initial loads.</summary>
-    private ReportReplica? FindWithoutFiles(long node) =>
+    private ReportReplica? FindFailedReload(long node) =>
         (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
          where shard.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Ready)
              && shards.Find(shard.Channel)?.LastingFailure?.Reason == ErrorReason.CapacityExceeded

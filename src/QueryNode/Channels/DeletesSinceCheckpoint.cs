@@ -45,9 +45,9 @@ internal sealed class DeletesSinceCheckpoint(Reservation memory)
     public void CutBelow(LogPosition checkpoint)
     {
         var (deletes, count) = _state;
-        var cut = deletes.Take(count).TakeWhile(d => d.Position < checkpoint).Count();
-        _state = cut == 0 ? _state : new State(deletes[cut..count], count - cut);
-        memory.Add(-deletes.Take(cut).Sum(d => d.Bytes));
+        var discarded = deletes.Take(count).TakeWhile(d => d.Position < checkpoint).Count();
+        _state = discarded == 0 ? _state : new State(deletes[discarded..count], count - discarded);
+        memory.Add(-deletes.Take(discarded).Sum(d => d.Bytes));
     }
 
     private sealed record State(LoggedDelete[] Deletes, int Count)

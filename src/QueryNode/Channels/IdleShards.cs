@@ -19,10 +19,10 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     private volatile string? _reader;
 
     /// <summary>The timestamp that the shared reader has reached.</summary>
-    private Timestamp _passed;
+    private Timestamp _readerTick;
 
-    /// <summary>A read from this position includes everything after that timestamp.</summary>
-    private LogPosition _from;
+    /// <summary>A read from this position includes every message after <see cref="_readerTick"/>.</summary>
+    private LogPosition _resumePosition;
 
     public void Enter()
     {
@@ -62,11 +62,11 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
 
             if (_reader is null)
             {
-                (_reader, _passed, _from) = (shard.Name, safeTime.Value, from);
+                (_reader, _readerTick, _resumePosition) = (shard.Name, safeTime.Value, from);
                 return null;
             }
 
-            if (_passed > safeTime.Value)
+            if (_readerTick > safeTime.Value)
             {
                 return null;
             }
@@ -94,27 +94,27 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
 
             if (next.Message is { } message)
             {
-                _from = message.ResumePosition;
+                _resumePosition = message.ResumePosition;
                 if (message.Channel == reader)
                 {
-                    HandOver(); // Applying the message may be slow.
+                    HandOver(); // Applying the message may be slow, and must not delay the waiting shards.
                     return;
                 }
 
                 if (message.Channel is { } shard && _waiting.TryGetValue(shard, out var idle) && message.CommitTick > idle.SafeTime.Value)
                 {
                     _waiting.Remove(shard);
-                    idle.Resume.SetResult(_from);
+                    idle.Resume.SetResult(_resumePosition);
                 }
             }
 
-            _passed = Timestamp.Later(_passed, next.Reached);
+            _readerTick = Timestamp.Later(_readerTick, next.Reached);
             foreach (var (shard, (safeTime, _)) in _waiting)
             {
                 safeTime.AdvanceTo(next.Reached);
                 if (next.Message is not null)
                 {
-                    positions.Consumed(shard, _from);
+                    positions.Consumed(shard, _resumePosition);
                 }
             }
         }
@@ -128,7 +128,7 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
         {
             _reader = shard.Name;
             _waiting.Remove(shard);
-            resume.SetResult(_from);
+            resume.SetResult(_resumePosition);
             return;
         }
     }

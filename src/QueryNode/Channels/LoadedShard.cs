@@ -42,7 +42,7 @@ namespace MiniMilvus.QueryNode.Channels;
 // A cold segment has no delete mask. One is rebuilt from its delete files and the buffer, so the two must never leave a gap (Q10):
 //   - The handoff gives every stored segment its new delete files (Update) before it trims the buffer (CutDeletes).
 //   - A reader takes the buffer before the snapshot and the files.
-//   - A compacted segment gets no newer files, because they may lack its deletes. It holds back the buffer until it is replaced.
+//   - A compacted segment gets no newer files, because they may lack its deletes. The buffer retains them until it is replaced.
 
 /// <summary>
 /// The state of one loaded vchannel. The log reader and the handoff modify it under one lock, in short steps without I/O. Reads use only
@@ -53,8 +53,8 @@ internal sealed class LoadedShard(
 {
     private readonly Lock _gate = new();
     private readonly HashSet<SegmentId> _settled = [];
-    private readonly Dictionary<SegmentId, LogPosition> _began = [];
-    private IReadOnlySet<SegmentId> _awaited = new HashSet<SegmentId>();
+    private readonly Dictionary<SegmentId, LogPosition> _startPositions = [];
+    private IReadOnlySet<SegmentId> _awaitingRebuild = new HashSet<SegmentId>();
     private bool _hasCaughtUp;
     private LogPosition _coveredUntil;
     private LogPosition _deletesCutUntil;
@@ -111,7 +111,7 @@ internal sealed class LoadedShard(
     }
 
     /// <summary>Applies a message of this vchannel. Rows of settled segments and dropped partitions are skipped (S5).</summary>
-    /// <param name="memory">Reserved for the message. The shard absorbs it if it keeps the message.</param>
+    /// <param name="memory">Reserved for the message. If the shard keeps the message, it takes over the reservation.</param>
     public void Apply(LogMessage message, Reservation memory)
     {
         switch (message.Body)
@@ -156,7 +156,7 @@ internal sealed class LoadedShard(
     {
         lock (_gate)
         {
-            (_coveredUntil, _awaited, ReadsFrom) = (checkpoint, awaited, checkpoint);
+            (_coveredUntil, _awaitingRebuild, ReadsFrom) = (checkpoint, awaited, checkpoint);
         }
     }
 
@@ -193,7 +193,7 @@ internal sealed class LoadedShard(
     {
         lock (_gate)
         {
-            return _began.TryGetValue(growing, out var at) ? at : null;
+            return _startPositions.TryGetValue(growing, out var at) ? at : null;
         }
     }
 
@@ -224,7 +224,10 @@ internal sealed class LoadedShard(
         }
     }
 
-    /// <summary>A faster publish for a segment whose growing form has the same rows and all their deletes, unless that is gone.</summary>
+    /// <summary>
+    /// Publishes a segment with the delete mask of its growing form, which must have the same rows and all their deletes. Does nothing if
+    /// the growing form has left the snapshot.
+    /// </summary>
     public void PublishWithDeletesOf(GrowingSegment growing, SealedSegment segment)
     {
         lock (_gate)
@@ -383,7 +386,7 @@ internal sealed class LoadedShard(
 
     // Below the covered position, even an unsettled segment is skipped: it was compacted and left the catalog before this node saw it.
     private bool Skips(InsertBody insert, LogPosition position) =>
-        (position < _coveredUntil && !_awaited.Contains(insert.Segment))
+        (position < _coveredUntil && !_awaitingRebuild.Contains(insert.Segment))
         || _settled.Contains(insert.Segment) || _snapshot.Dropped.Contains(insert.Partition);
 
     private void Insert(InsertBody insert, LogMessage message, Reservation memory)
@@ -416,7 +419,7 @@ internal sealed class LoadedShard(
 
     private GrowingSegment Open(InsertBody insert, LogPosition position)
     {
-        _began[insert.Segment] = position;
+        _startPositions[insert.Segment] = position;
         var segment = GrowingSegment.Create(insert.Segment, insert.Partition, schema(), searchOf, parts.Options);
         segment.ChargeTo(parts.Growing);
         segment.Postings.IndexValues(IndexedValues);
@@ -446,7 +449,7 @@ internal sealed class LoadedShard(
 
     private void Retire(GrowingSegment growing)
     {
-        _began.Remove(growing.Id);
+        _startPositions.Remove(growing.Id);
         parts.Metrics.AddGrowingRows(-growing.Rows);
         growing.Retire();
         parts.SavedGraphs.Forget(growing);

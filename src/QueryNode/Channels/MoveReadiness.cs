@@ -15,7 +15,7 @@ namespace MiniMilvus.QueryNode.Channels;
 /// <param name="connect">Creates a client for another query node's address. If null, only the indexes are checked.</param>
 internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardParts parts, TimeProvider time)
 {
-    /// <summary>Under heavy writes, indexing never catches up, on the old node either (W13).</summary>
+    /// <summary>Limits the wait, because under heavy writes indexing never catches up on either node (W13).</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan s_lagMax = TimeSpan.FromMilliseconds(100);
@@ -59,7 +59,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return false; // It is busy. If it is frozen, its session will end.
+            return false; // The old node is busy. If it has hung, its session will expire.
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
         lock (_gate)
         {
             _needed[channel] = (from, from);
-            lowest = Lowest(channel.PChannel);
+            lowest = LowestPositionOf(channel.PChannel);
         }
 
         await coordinator.ReportReaderPositionAsync(node, channel.PChannel, lowest, ct);
@@ -71,7 +71,7 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
         while (true)
         {
             await Task.Delay(options.ReportInterval, time, ct);
-            foreach (var (channel, position) in Changed())
+            foreach (var (channel, position) in FindChangedPositions())
             {
                 try
                 {
@@ -90,15 +90,15 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
         }
     }
 
-    private List<(PChannel Channel, LogPosition Position)> Changed()
+    private List<(PChannel Channel, LogPosition Position)> FindChangedPositions()
     {
         lock (_gate)
         {
-            return [.. _reported.Keys.Select(c => (c, Lowest(c))).Where(p => p.Item2 != _reported[p.c])];
+            return [.. _reported.Keys.Select(c => (c, LowestPositionOf(c))).Where(p => p.Item2 != _reported[p.c])];
         }
     }
 
-    private LogPosition Lowest(PChannel channel)
+    private LogPosition LowestPositionOf(PChannel channel)
     {
         var lowest = LogPosition.Max;
         foreach (var (shard, needed) in _needed)

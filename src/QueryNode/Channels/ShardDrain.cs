@@ -11,7 +11,7 @@ internal sealed class ShardDrain(TimeProvider time)
     /// <summary>A shard is released after one such interval without a read.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
 
-    /// <summary>A proxy that is cut off from the coordinator never switches (W13).</summary>
+    /// <summary>Limits the drain, because a proxy that cannot reach the coordinator never switches to the new node (W13).</summary>
     private const int IntervalsMax = 40;
 
     private Dictionary<ShardRunner, (long CheckedAt, int Intervals)> _draining = [];
@@ -20,7 +20,9 @@ internal sealed class ShardDrain(TimeProvider time)
 
     public bool Keeps(ShardRunner? runner) => runner is not null && _draining.ContainsKey(runner);
 
-    /// <summary>Call it after each catalog change, and once per interval while it is active.</summary>
+    /// <summary>
+    /// Updates the set of draining shards. Call it after each catalog change, and once per interval while any shard is draining.
+    /// </summary>
     public void Update(IEnumerable<ShardRunner> runners, CatalogSnapshot view, long node)
     {
         var draining = new Dictionary<ShardRunner, (long, int)>();

@@ -22,7 +22,7 @@ internal sealed class ShardParts
         (Options, Metrics, Stations, Pool, Memory) = (options, metrics, stations, pool, memory);
         (Growing, Loads) = (memory.NewQuota(options.GrowingBytesMax), new MemoryQuota(options.LoadConcurrency));
         Store = new SegmentStore(objects, pool);
-        Store.Cache?.Invalidate(ObjectPaths.DeletesRoot); // Their records have no checksum that would reveal a stale copy.
+        Store.Cache?.Invalidate(ObjectPaths.DeletesRoot); // The catalog has no checksums to detect stale cached delete files.
         Eviction = new EvictionPolicy(Store, catalog, options, time);
         Sealed = new SealedBudget(Store, Eviction, memory, options);
         Damage = new DamageReports(Store, coordinator, logger);
@@ -51,10 +51,12 @@ internal sealed class ShardParts
     public SavedGraphs SavedGraphs { get; }
     public PostingBuilder Postings { get; }
 
-    /// <summary>Growing segments and buffered deletes. When it is full, shards stop reading the log until a handoff (Q8).</summary>
+    /// <summary>
+    /// The memory quota for growing segments and buffered deletes. When it is full, shards stop reading the log until a handoff (Q8).
+    /// </summary>
     public MemoryQuota Growing { get; }
 
-    /// <summary>Counts the background loads of all shards, not bytes.</summary>
+    /// <summary>Limits the concurrent background loads of all shards. Its unit is one load, not one byte.</summary>
     public MemoryQuota Loads { get; }
 
     /// <summary>Pulsed when a shard replaces or removes a segment, or fails to load a cold one.</summary>

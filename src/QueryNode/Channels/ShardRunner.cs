@@ -33,7 +33,7 @@ internal sealed class ShardRunner(
 {
     private static readonly TimeSpan s_capacityWait = TimeSpan.FromSeconds(10);
 
-    /// <summary>A shard is idle this long after its last message.</summary>
+    /// <summary>A shard counts as idle once it has received no message for this long.</summary>
     private static readonly TimeSpan s_idleDelay = TimeSpan.FromSeconds(1);
     private volatile LoadedShard? _shard;
     private volatile Exception? _failure;
@@ -261,7 +261,7 @@ internal sealed class ShardRunner(
     private async Task<Task<LogPosition>?> ReadAsync(LoadedShard shard, LogPosition from, Action caughtUp, CancellationToken ct)
     {
         var applied = shard.SafeTime.Value;
-        var busyAt = applied;
+        var lastMessageTick = applied;
         await foreach (var next in log.ReadAsync(channel.PChannel, from, ct).WithCancellation(ct))
         {
             ct.ThrowIfCancellationRequested(); // A busy log never blocks, so check for cancellation here.
@@ -285,7 +285,7 @@ internal sealed class ShardRunner(
                     Log.CaughtUp(logger, channel);
                 }
 
-                if (next.Tick.Tick > busyAt.Plus(s_idleDelay) && idle.TryWait(channel, shard.SafeTime, from) is { } resume)
+                if (next.Tick.Tick > lastMessageTick.Plus(s_idleDelay) && idle.TryWait(channel, shard.SafeTime, from) is { } resume)
                 {
                     return resume;
                 }
@@ -297,7 +297,7 @@ internal sealed class ShardRunner(
             if (message.Channel == channel)
             {
                 await ApplyAsync(shard, message, ct);
-                busyAt = message.CommitTick;
+                lastMessageTick = message.CommitTick;
             }
 
             from = message.ResumePosition;

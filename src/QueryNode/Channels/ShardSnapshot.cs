@@ -22,7 +22,7 @@ internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, Imm
     /// <summary>The flushed segments, cold or resident.</summary>
     public IEnumerable<StoredSegment> Stored => Cold.Concat(Sealed.Select(s => s.Residency!.Stored));
 
-    /// <summary>Rows deleted at or below this may have been purged, so no earlier read may use this snapshot (Q7).</summary>
+    /// <summary>Rows deleted at or below this timestamp may have been purged, so no earlier read may use this snapshot (Q7).</summary>
     public Timestamp Horizon { get; init; }
 
     /// <summary>Partitions dropped in this shard's log. Other shards may still have their segments.</summary>

@@ -31,7 +31,9 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
 
     public long UsedBytes => Centroids.Used + Ranges.Used + Columns.Used;
 
-    /// <summary>Limits what one read may wait for at once, so that other reads do not queue behind a whole scan.</summary>
+    /// <summary>
+    /// Creates a per-read quota that limits the read's pending reservations, so that other reads do not queue behind a whole scan.
+    /// </summary>
     public MemoryQuota NewQueue() => new(Columns.BytesMax);
 
     public async Task<Reservation> ReserveAsync(long bytes, MemoryQuota queue, CancellationToken ct)
@@ -53,7 +55,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
                 $"segment {record.Id}: expected capacity for {needed} bytes, found QueryNode:SealedBytesMax = {options.SealedBytesMax}");
         }
 
-        // Vectors count as well, because the cache falls back to the heap.
+        // Vectors count as well, because they are read to the heap if the cache cannot map them.
         var space = await ReserveAsync(heap + mappable + (BytesPerDelete * files.Deletes.Sum(f => f.Deletes)), queue, ct);
         var loading = store.LoadColumnsAsync(record, reader, columns, MappedBytesMin, space, ct);
         try
@@ -68,7 +70,10 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
         }
     }
 
-    /// <summary>Reads some rows by range, in the order of the fields. Fields that are newer than the segment are left out.</summary>
+    /// <summary>
+    /// Fetches the given rows with range reads, and returns the columns in the order of the fields. Fields added after the segment was
+    /// written are omitted.
+    /// </summary>
     public async Task<Column[]> ReadRowsAsync(SegmentReader reader, IEnumerable<FieldId> fields, int[] rows, CancellationToken ct)
     {
         const long BlockBytesPerRow = 16 << 10;
@@ -78,7 +83,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
         return await Task.WhenAll(files.Select(f => reader.ReadRowsAsync(f.Field, rows, ct).AsTask()));
     }
 
-    /// <summary>Reads every column past the cache, one at a time. Throws if one is damaged.</summary>
+    /// <summary>Reads every column, one at a time, bypassing the cache. Throws if one is damaged.</summary>
     public async Task VerifyAsync(SegmentRecord record, CancellationToken ct)
     {
         var reader = await SegmentStore.OpenAsync(store.Origin, record, ct);

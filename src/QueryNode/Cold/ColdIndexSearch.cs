@@ -28,14 +28,17 @@ namespace MiniMilvus.QueryNode.Cold;
 /// <summary>Searches the cold segments that have a cold index. Scores are exact, but a neighbor may be missed, as with a graph.</summary>
 internal sealed class ColdIndexSearch
 {
-    /// <summary>The approximate bytes of range reads for each hit. A search that would read more than all vectors scans them.</summary>
+    /// <summary>
+    /// The approximate bytes that range reads fetch per hit. If the total would exceed the size of all vectors, the search scans the
+    /// vectors instead.
+    /// </summary>
     private const long BytesPerHit = 64 << 10;
 
-    /// <summary>Reading this many more bytes is cheaper than another request.</summary>
+    /// <summary>Ranges at most this far apart are merged, because reading the gap is cheaper than another request.</summary>
     private const int GapBytesMax = 64 << 10;
 
-    /// <summary>About as many segments as a search has candidates, so most of their manifests will be needed.</summary>
-    private const int FewSegments = 32;
+    /// <summary>With at most this many segments, all manifests are prefetched, because most segments will contain a candidate.</summary>
+    private const int PrefetchedManifestsMax = 32;
 
     private readonly ColdRead _read;
     private readonly SearchRequest _request;
@@ -61,7 +64,7 @@ internal sealed class ColdIndexSearch
         var hasLists = IndexFormat.Of(field, index)?.Options.HasFlag(TuningOptions.Probes) == true;
         var probed = hasLists ? (double)request.Probes / IvfOptions.Of(IndexKind.Of(field, index)).Lists : 0;
         _space = new VectorSpace(request.Metric, field.Dim);
-        // A request for more than the default ef, or for more than an eighth of the IVF lists, gets proportionally more here too.
+        // Increase the effort proportionally if the request exceeds the default ef or probes more than 1/8 of the IVF lists.
         _effort = Math.Max(1, Math.Max(8 * probed, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
         var targets = read.Parts
             .SelectMany(p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (part, file) => (part, file))
@@ -133,7 +136,7 @@ internal sealed class ColdIndexSearch
         var hasFilter = _read.Resident.Filter is not null;
         await Concurrently.ForEachAsync(group, group.Count, (target, token) => Task.WhenAll(
             target.OpenAsync(_space, token),
-            hasFilter || _targets.Length <= FewSegments ? _read.OpenAsync(target.Part.Stored, token) : Task.CompletedTask), ct);
+            hasFilter || _targets.Length <= PrefetchedManifestsMax ? _read.OpenAsync(target.Part.Stored, token) : Task.CompletedTask), ct);
 
         // The nearest rows that pass a filter, or that remain after many deletes, may be in any list.
         var effort = hasFilter ? double.PositiveInfinity : _effort;

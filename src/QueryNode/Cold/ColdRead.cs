@@ -38,7 +38,10 @@ internal sealed record ColdPart(StoredSegment Stored, ReadOnlyMemory<LoggedDelet
 /// </summary>
 internal sealed class ColdRead : ISegmentSource
 {
-    /// <summary>Hides the bucket's latency. Memory is bounded separately, by the quotas of <see cref="ColdFiles"/>.</summary>
+    /// <summary>
+    /// The number of segments read concurrently, to hide the bucket's latency. Memory is bounded separately, by the quotas of <see
+    /// cref="ColdFiles"/>.
+    /// </summary>
     public const int SegmentsAtOnce = 64;
 
     private readonly CollectionRecord _collection;
@@ -66,7 +69,7 @@ internal sealed class ColdRead : ISegmentSource
     /// <summary>The segments that have the searched field and the filter's fields in memory.</summary>
     public ReadView Resident { get; }
 
-    /// <summary>The other segments.</summary>
+    /// <summary>The segments that lack one of those fields in memory and must be read from storage.</summary>
     public ImmutableArray<ColdPart> Parts { get; }
 
     /// <returns>Null if everything that the read needs is in memory.</returns>
@@ -83,9 +86,9 @@ internal sealed class ColdRead : ISegmentSource
     public async Task<long> CountAsync(
         ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct)
     {
-        var byAll = Parts.Where(p => p.MayHave(keys)).ToLookup(SeesAllOf);
-        var rows = byAll[true].Sum(p => p.Stored.Record.Rows) + await count(Resident, ct);
-        await StreamAsync(byAll[false], async (view, token) => Interlocked.Add(ref rows, await count(view, token)), ct);
+        var byFullVisibility = Parts.Where(p => p.MayHave(keys)).ToLookup(SeesAllOf);
+        var rows = byFullVisibility[true].Sum(p => p.Stored.Record.Rows) + await count(Resident, ct);
+        await StreamAsync(byFullVisibility[false], async (view, token) => Interlocked.Add(ref rows, await count(view, token)), ct);
         return rows;
     }
 
@@ -93,7 +96,7 @@ internal sealed class ColdRead : ISegmentSource
     public async Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct)
     {
         var indexed = new ColdIndexSearch(this, hits.Request, _collection, _node.Options, _node.Pool);
-        indexed.Parts.ToList().ForEach(p => _used.Enqueue(p.Stored)); // Even a head alone would cost each later search a round trip.
+        indexed.Parts.ToList().ForEach(p => _used.Enqueue(p.Stored)); // Load them all later: even reading an index head costs a round trip.
         var probing = indexed.TryRunAsync(hits, ct);
         await Task.WhenAll(probing, StreamAsync(Parts.Except(indexed.Parts), search, ct), search(Resident, ct));
         await StreamAsync(await probing ? [] : indexed.Parts, search, ct);
@@ -160,7 +163,7 @@ internal sealed class ColdRead : ISegmentSource
         Resident.Dispose();
         foreach (var stored in _used)
         {
-            stored.RequestLoad(); // Only now, so that the downloads do not compete with this read.
+            stored.RequestLoad(); // Deferred until the end, so that the downloads do not compete with this read.
         }
     }
 

@@ -11,7 +11,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.QueryNode.Cold;
 
 /// <summary>One segment of a <see cref="ColdIndexSearch"/>. A damaged index sets <see cref="IsDamaged"/> instead of throwing.</summary>
-/// <param name="keyBase">Added to its row numbers to form the keys of candidates.</param>
+/// <param name="keyBase">Added to the segment's row numbers to form the keys of candidates.</param>
 internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecord file, long keyBase, IComputePool pool)
 {
     private readonly string _path = ObjectPaths.ColdIndexOf(file.Path);
@@ -22,7 +22,7 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
 
     public ColdIndex? Head { get; private set; }
 
-    /// <summary>The memory of the head and the bitmap of visible rows, which are held until <see cref="Close"/>.</summary>
+    /// <summary>The memory of the index head and the bitmap of visible rows, which are held until <see cref="Close"/>.</summary>
     public long OpenBytes => file.ColdHeadBytes + (part.Stored.Record.Rows / 8);
 
     /// <summary>The number of visible rows, or an upper bound if no list was scanned.</summary>

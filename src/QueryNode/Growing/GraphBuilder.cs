@@ -24,14 +24,16 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     /// </summary>
     public (IComputePool Pool, int Workers)? Urgent { get; init; }
 
-    /// <summary>Under pressure, the graphs of flushed segments stop growing, and the data node indexes their remaining rows.</summary>
+    /// <summary>
+    /// Under memory pressure, the graphs of flushed segments stop growing, and the data node indexes their remaining rows.
+    /// </summary>
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
 
     /// <summary>Pulsed when a graph has grown.</summary>
     public AsyncSignal Extended { get; } = new();
 
     /// <summary>Restores one graph at a time, leaving the other threads to searches.</summary>
-    private readonly AsyncGate _takeovers = new();
+    private readonly AsyncGate _restoreGate = new();
 
     /// <summary>Queues a segment without blocking. If the queue is full, the segment is offered again at its next insert.</summary>
     public void Offer(GrowingSegment segment)
@@ -77,11 +79,11 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     {
         if (!_queue.Reader.TryRead(out var segment))
         {
-            return; // another worker has it
+            return; // Another worker took it.
         }
 
         Volatile.Write(ref segment.IsQueued, 0);
-        if (!segment.IsWorthGraphs || (segment.IsReleased && Memory.Pressure > 0) || !segment.TryAcquire())
+        if (!segment.NeedsGraphs || (segment.IsReleased && Memory.Pressure > 0) || !segment.TryAcquire())
         {
             return;
         }
@@ -106,16 +108,16 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
             Offer(segment); // Another worker can index another field.
             // First quantize the unindexed rows of all fields, to speed up scans during this step.
             await pool.RunAsync(() => segment.EncodeWaiting(ct), ct);
-            var (urgent, all) = Urgent ?? (pool, workers);
-            var taken = await vectors.TryTakeOverAsync(_takeovers, urgent, all, ct);
-            var linked = taken ?? await vectors.ExtendAsync(pool, workers, ct);
-            if (taken > 0)
+            var (restorePool, restoreWorkers) = Urgent ?? (pool, workers);
+            var restoredRows = await vectors.TryRestoreAsync(_restoreGate, restorePool, restoreWorkers, ct);
+            var indexedRows = restoredRows ?? await vectors.ExtendAsync(pool, workers, ct);
+            if (restoredRows > 0)
             {
-                Log.GraphTakenOver(logger, segment.Id, linked);
+                Log.GraphTakenOver(logger, segment.Id, indexedRows);
             }
 
             segment.ChargeGraphs();
-            metrics.AddWaitingRows(-segment.SubtractWaiting(linked));
+            metrics.AddWaitingRows(-segment.SubtractWaiting(indexedRows));
             metrics.GraphsBuilt.Add(1);
             Extended.Pulse();
             return true;

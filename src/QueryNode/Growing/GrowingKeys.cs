@@ -41,7 +41,7 @@ internal sealed class GrowingKeys
         }
 
         var row = _texts.GetValueOrDefault(text, None);
-        Volatile.ReadBarrier(); // Otherwise, on Arm, Before could read a stale array that is too short.
+        Volatile.ReadBarrier(); // Otherwise, on Arm, Before() could read a stale array that is too short.
         return row;
     }
 

@@ -101,7 +101,7 @@ internal sealed class GrowingSegment : Segment
     public volatile InterimIndex? Interim;
 
     /// <summary>Whether a search may still use one of its graphs.</summary>
-    public bool IsWorthGraphs => !IsReleased || Interim is not null;
+    public bool NeedsGraphs => !IsReleased || Interim is not null;
 
     /// <summary>The memory used by its graphs and by the quantized copies of unindexed rows.</summary>
     public long GraphBytes => _vectors.Sum(v => v.IndexBytes);
@@ -172,7 +172,7 @@ internal sealed class GrowingSegment : Segment
     /// <summary>Charges a quota for the segment's rows and graphs until <see cref="Retire"/>.</summary>
     public void ChargeTo(MemoryQuota quota) => (RowMemory, _graphMemory) = (quota.Charge(), quota.Charge());
 
-    /// <summary>Charges for the largest size that the graphs have had.</summary>
+    /// <summary>Charges the quota for the peak size of the graphs.</summary>
     public void ChargeGraphs()
     {
         _graphMemory?.Resize(Math.Max(_graphMemory.Bytes, GraphBytes));

@@ -25,7 +25,7 @@ namespace MiniMilvus.QueryNode.Growing;
 internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, GrowingSearch search, int stepRows)
 {
     /// <summary>A backlog of this many steps, typical after a restart, is indexed in parallel.</summary>
-    private const int SharedSteps = 8;
+    private const int ParallelSteps = 8;
 
     /// <summary>
     /// Even a low-priority thread can delay a search for milliseconds, until the next scheduler tick. The builder therefore yields the CPU
@@ -43,11 +43,11 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     private const int LinkBytesPerRow = 160;
 
     private readonly BatchedVectors _rows = new(space);
-    private readonly AsyncSignal _freed = new();
+    private readonly AsyncSignal _graphUnlocked = new();
     private GrowingIndex? _graph;
     private int _isGraphLocked;
     private int _isQuantizing;
-    private int _holds;
+    private int _suspendCount;
     private Func<CancellationToken, ValueTask<GrowingGraph?>>? _findSaved;
     private GrowingGraph? _saved;
     private int _awaitedRows;
@@ -64,7 +64,10 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// <summary>The number of rows not yet in the graph.</summary>
     public int WaitingRows => _rows.Count - LinkedRows;
 
-    /// <summary>Whether more rows are unindexed than under steady writes, when one step runs and the next fills.</summary>
+    /// <summary>
+    /// Whether at least two steps of rows are unindexed. Steady writes stay below that: one step is being indexed while the rows of the
+    /// next arrive.
+    /// </summary>
     public bool HasBacklog => HasGraph && WaitingRows >= 2 * stepRows;
 
     public bool HasWork
@@ -72,7 +75,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         get
         {
             Interlocked.MemoryBarrier(); // Orders the preceding append before the lock check. See UnlockGraph.
-            return Volatile.Read(ref _isGraphLocked) == 0 && HasStep;
+            return Volatile.Read(ref _isGraphLocked) == 0 && IsStepDue;
         }
     }
 
@@ -81,8 +84,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
 
     private GrowingIndex? Graph => Volatile.Read(ref _graph);
 
-    private bool HasStep =>
-        HasGraph && Volatile.Read(ref _holds) == 0 && WaitingRows >= Math.Max(stepRows, Volatile.Read(ref _awaitedRows));
+    private bool IsStepDue =>
+        HasGraph && Volatile.Read(ref _suspendCount) == 0 && WaitingRows >= Math.Max(stepRows, Volatile.Read(ref _awaitedRows));
 
     /// <param name="values">The vectors in row-major order.</param>
     /// <param name="valid">Which rows have a vector. Null means all.</param>
@@ -135,12 +138,12 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// <summary>Locks the graph if a step is due. The caller extends the graph and then unlocks it.</summary>
     public bool TryLockGraph()
     {
-        if (!HasStep || Interlocked.Exchange(ref _isGraphLocked, 1) != 0)
+        if (!IsStepDue || Interlocked.Exchange(ref _isGraphLocked, 1) != 0)
         {
             return false;
         }
 
-        if (HasStep)
+        if (IsStepDue)
         {
             return true;
         }
@@ -153,17 +156,17 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     public void UnlockGraph()
     {
         Interlocked.Exchange(ref _isGraphLocked, 0);
-        _freed.Pulse();
+        _graphUnlocked.Pulse();
     }
 
     /// <summary>Looks for a saved graph, and restores it once its rows have been replayed.</summary>
     /// <returns>The number of newly indexed rows, or null if there is no usable saved graph.</returns>
-    public async ValueTask<int?> TryTakeOverAsync(AsyncGate turns, IComputePool pool, int workers, CancellationToken ct)
+    public async ValueTask<int?> TryRestoreAsync(AsyncGate restoreGate, IComputePool pool, int workers, CancellationToken ct)
     {
         if (Interlocked.Exchange(ref _findSaved, null) is { } find && await find(ct) is { } found)
         {
             _saved = found;
-            // Wait for its rows, because replaying them is faster than indexing them.
+            // Wait for the saved graph's rows, because replaying them is faster than indexing them.
             Interlocked.Exchange(ref _awaitedRows, found.Rows);
             Interlocked.And(ref _awaitedRows, Volatile.Read(ref _isReplayed) ? 0 : -1);
             return 0;
@@ -174,7 +177,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
             return null;
         }
 
-        using var turn = await turns.EnterAsync(ct);
+        using var lease = await restoreGate.EnterAsync(ct);
         if (await pool.RunAsync(() => TryResumeFrom(saved), ct) is not { } graph)
         {
             return null;
@@ -196,10 +199,10 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// </summary>
     public async ValueTask<int> ExtendAsync(IComputePool pool, int workers, CancellationToken ct)
     {
-        var (before, isShared) = (LinkedRows, workers > 1 && WaitingRows >= SharedSteps * stepRows);
-        var end = before + Math.Min(WaitingRows, isShared ? SharedSteps * stepRows : stepRows);
-        var graph = Graph ?? (search.IsWhole ? new HnswGraph(_rows, search.Graph!) : GrowingIndex.Create(_rows, search.Graph!));
-        if (isShared)
+        var (before, isParallel) = (LinkedRows, workers > 1 && WaitingRows >= ParallelSteps * stepRows);
+        var end = before + Math.Min(WaitingRows, isParallel ? ParallelSteps * stepRows : stepRows);
+        var graph = Graph ?? (search.IsFullPrecision ? new HnswGraph(_rows, search.Graph!) : GrowingIndex.Create(_rows, search.Graph!));
+        if (isParallel)
         {
             await graph.AddUpToAsync(end, pool, workers, ct);
         }
@@ -221,7 +224,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
             return null;
         }
 
-        Interlocked.Increment(ref _holds);
+        Interlocked.Increment(ref _suspendCount);
         var isExported = false;
         try
         {
@@ -231,7 +234,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
         finally
         {
-            Interlocked.Add(ref _holds, isExported ? 0 : -1);
+            Interlocked.Add(ref _suspendCount, isExported ? 0 : -1);
         }
     }
 
@@ -243,14 +246,14 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
             return null;
         }
 
-        Interlocked.Increment(ref _holds);
+        Interlocked.Increment(ref _suspendCount);
         try
         {
             return await WriteAsync(isLast: false, pool, ct);
         }
         finally
         {
-            Interlocked.Decrement(ref _holds);
+            Interlocked.Decrement(ref _suspendCount);
         }
     }
 
@@ -260,7 +263,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         try
         {
             return saved.Rows <= _rows.Count && _rows.ChecksumOf(saved.Rows) == saved.Checksum
-                && GrowingIndex.Continue(saved.Links.Span, _rows, search.Graph!) is var graph && (graph is HnswGraph || !search.IsWhole)
+                && GrowingIndex.Continue(saved.Links.Span, _rows, search.Graph!) is var graph
+                && (graph is HnswGraph || !search.IsFullPrecision)
                     ? graph
                     : null;
         }
@@ -273,9 +277,9 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// <summary>Waits for the running step and serializes the graph. The caller must have suspended further steps.</summary>
     private async ValueTask<GrowingGraph> WriteAsync(bool isLast, IComputePool pool, CancellationToken ct)
     {
-        for (var freed = _freed.Next; Interlocked.Exchange(ref _isGraphLocked, 1) != 0; freed = _freed.Next)
+        for (var unlocked = _graphUnlocked.Next; Interlocked.Exchange(ref _isGraphLocked, 1) != 0; unlocked = _graphUnlocked.Next)
         {
-            await freed.WaitAsync(ct);
+            await unlocked.WaitAsync(ct);
         }
 
         try

@@ -7,21 +7,21 @@ namespace MiniMilvus.QueryNode.Growing;
 /// <param name="rowsMin">Fewer new rows than this are cheaper to reindex than to save.</param>
 internal sealed class SaveSchedule(int rowsMin)
 {
-    private int _saved;
-    private long _seen;
+    private int _savedRows;
+    private long _lastProgress;
     private int _idleChecks;
 
     /// <summary>Called once a second with the row counts of the graph and the segment.</summary>
     public bool IsDue(int linked, int rows)
     {
-        _idleChecks = (long)linked + rows == _seen ? Math.Min(_idleChecks + 1, 30) : 0;
-        _seen = (long)linked + rows;
-        return linked - _saved >= Math.Max(rowsMin, (_saved / 2) >> _idleChecks);
+        _idleChecks = (long)linked + rows == _lastProgress ? Math.Min(_idleChecks + 1, 30) : 0;
+        _lastProgress = (long)linked + rows;
+        return linked - _savedRows >= Math.Max(rowsMin, (_savedRows / 2) >> _idleChecks);
     }
 
     /// <summary>Whether a save can become due without further rows.</summary>
-    public bool IsPending(int linked) => linked - _saved >= rowsMin;
+    public bool IsPending(int linked) => linked - _savedRows >= rowsMin;
 
     /// <summary>Records a save, whether or not it succeeded.</summary>
-    public void Saved(int rows) => _saved = rows;
+    public void Saved(int rows) => _savedRows = rows;
 }

@@ -10,7 +10,7 @@ namespace MiniMilvus.QueryNode.Loading;
 /// <summary>Tracks the damaged files that a node has found, and asks the data node to write them again.</summary>
 internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator, ILogger logger)
 {
-    // Index and delete files. A repaired file has a new path.
+    // The paths of reported index and delete files. A repaired file has a new path.
     private readonly ConcurrentDictionary<string, bool> _reported = new(StringComparer.Ordinal);
 
     /// <summary>Segments whose columns or delete files failed a read. They are verified when their shard reloads.</summary>
@@ -39,7 +39,7 @@ internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator
         }
     }
 
-    /// <summary>Reads delete files past the cache, and returns the unusable ones.</summary>
+    /// <summary>Reads delete files, bypassing the cache, and returns the unusable ones.</summary>
     public async Task<List<DamagedDeletes>> FindAsync(IEnumerable<DeleteFileRecord> files, CancellationToken ct)
     {
         var damaged = new List<DamagedDeletes>();

@@ -56,7 +56,9 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     public bool IsPinned(CollectionRecord? collection) =>
         collection?.Prewarm is { TimeToLive.Ticks: > 0 } prewarm && AgeOf(prewarm) < prewarm.TimeToLive;
 
-    /// <summary>Whether the idle timeout has passed since then. A timeout of zero disables the eviction of local segments.</summary>
+    /// <summary>
+    /// Whether the idle timeout has elapsed since the given time. A timeout of zero disables the eviction of local segments.
+    /// </summary>
     public bool HasExpired(TimeSpan since) =>
         since <= Now - options.SegmentIdleTimeout && !(store.IsLocal && options.SegmentIdleTimeout <= TimeSpan.Zero);
 
@@ -64,11 +66,14 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
         ? residency.Stored.UsedAt <= Now - EmptyTimeout
         : HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && (!store.IsLocal || CanBeRestored(residency));
 
-    /// <summary>Whether all rows are deleted. A segment that a read of the past has brought back gets the usual timeout.</summary>
+    /// <summary>
+    /// Whether all rows are deleted. False for a segment that was reloaded for a read at an earlier timestamp, so that it gets the normal
+    /// idle timeout.
+    /// </summary>
     public static bool IsEmpty(Residency residency) => residency.Stored.EmptyFrom < Timestamp.Max && !residency.WasEmptyAtLoad;
 
     /// <summary>The segments to evict so that another one fits. Empty if all candidates together would not free enough.</summary>
-    /// <param name="isPrewarm">If so, it also displaces other collections that are in use, unless they were prewarmed later.</param>
+    /// <param name="isPrewarm">A prewarm also displaces other collections that are in use, unless they were prewarmed later.</param>
     public List<Residency> FindVictims(IEnumerable<Residency> residents, Residency arriving, long heap, long disk, bool isPrewarm)
     {
         var victims = new List<Residency>();
@@ -91,7 +96,10 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
         CollectionRecord? OwnerOf(Residency of) => catalog.Current.FindCollection(of.Stored.Record.Collection);
     }
 
-    /// <summary>An interim index is in no file, and the files of a compacted or damaged segment may be gone.</summary>
+    /// <summary>
+    /// Whether the segment could be reloaded unchanged after an eviction. An interim index is not persisted, and the files of a compacted
+    /// or damaged segment may no longer exist.
+    /// </summary>
     private bool CanBeRestored(Residency residency) => residency is { Segment.Interim: null, Stored.Record: var record }
         && catalog.Current.FindSegment(record.Collection, record.Id) is { State: SegmentState.Flushed, IsDamaged: false };
 }

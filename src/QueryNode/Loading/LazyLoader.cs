@@ -18,16 +18,19 @@ namespace MiniMilvus.QueryNode.Loading;
 internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, CatalogView catalog, SegmentPublisher publisher,
     ShardParts parts, TimeProvider time, ILogger logger)
 {
-    /// <summary>How often a prewarm tries to load a segment while memory is in transient use.</summary>
+    /// <summary>The maximum number of attempts to prewarm a segment during a temporary memory shortage.</summary>
     private const int ShortagesMax = 3;
 
-    /// <summary>A prewarm request stays in the catalog. A node that loads the shard later than this does not repeat it.</summary>
+    /// <summary>
+    /// Prewarm requests stay in the catalog. A node that loads a shard from a bucket ignores a request older than this, unless the
+    /// collection is still pinned.
+    /// </summary>
     private static readonly TimeSpan s_prewarmTtl = TimeSpan.FromMinutes(5);
 
     private readonly PrewarmRecord? _prewarmAtLoad = catalog.Current.FindCollection(collection)?.Prewarm;
     private volatile PrewarmProgress _prewarm = new(default, 100, null);
 
-    /// <summary>Pulsed when the catalog changes or a read leaves a request.</summary>
+    /// <summary>Pulsed when the catalog changes or a read requests a load or reports damage.</summary>
     public AsyncSignal Changed { get; } = new();
 
     public PrewarmProgress Prewarm => _prewarm;
@@ -84,7 +87,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
 
     private ImmutableArray<FieldId> SkippedOf(CollectionRecord record) => parts.Store.IsLocal ? [] : record.SkippedFields ?? [];
 
-    /// <summary>Evicts what is no longer wanted, and returns the next segments to load.</summary>
+    /// <summary>Evicts the segments that are no longer needed, and returns the next segments to load.</summary>
     private List<StoredSegment> Plan(CollectionRecord record)
     {
         var now = Eviction.Now;

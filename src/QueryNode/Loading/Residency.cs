@@ -30,7 +30,7 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
     /// <summary>Null until the rows are loaded.</summary>
     public SealedSegment? Segment { get; set; }
 
-    /// <summary>The shard that has published the copy. Only then can it be evicted.</summary>
+    /// <summary>The shard that published the copy, or null before publication. Only a published copy can be evicted.</summary>
     public LoadedShard? Shard { get; set; }
 
     /// <summary>False after an eviction, although a fork or a read may still hold the copy.</summary>

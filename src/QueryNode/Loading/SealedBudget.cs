@@ -17,12 +17,15 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
     private readonly HashSet<Residency> _loading = [];
     private ImmutableList<Residency> _residents = [];
 
-    /// <summary>Rows, index files and interim indexes.</summary>
+    /// <summary>The heap memory of rows, index files and interim indexes.</summary>
     public MemoryQuota Heap { get; } = memory.NewQuota();
 
     public MemoryQuota Postings { get; } = memory.NewQuota();
 
-    /// <summary>The memory of evicted local segments. New segments cannot have it, because a restart loads them all.</summary>
+    /// <summary>
+    /// The memory that evicted local segments occupied. It is not available to new segments, because all local segments must fit in memory
+    /// after a restart.
+    /// </summary>
     public MemoryQuota Evicted { get; } = new(long.MaxValue);
 
     public MemoryQuota Disk { get; } = new(long.MaxValue);
@@ -80,7 +83,10 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
         long DiskDeficit() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
     }
 
-    /// <summary>Adjusts a reservation to what was loaded. A bucket's segment keeps its estimate, which covers later deletes.</summary>
+    /// <summary>
+    /// Adjusts a reservation to the loaded size. A segment from a bucket keeps at least its estimate, which includes memory for later
+    /// deletes.
+    /// </summary>
     public void Settle(Residency residency)
     {
         lock (_reserving)

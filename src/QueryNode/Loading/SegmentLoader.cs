@@ -43,7 +43,8 @@ internal sealed class SegmentLoader(
             var residency = new Residency(budget, stored, skipped, isMapped);
             try
             {
-                // Without its indexes, a local segment is scanned. A bucket's segment is better off cold, with its cold index.
+                // A segment from a bucket is loaded only if its indexes fit too; otherwise it stays cold and uses its cold index. A local
+                // segment is loaded regardless, and scanned.
                 residency.Indexes.UnionWith(record.Indexes.Where(i => !store.IsLocal && !skipped.Contains(i.Field)));
                 var files = columns.Select(f => new NeededFile(f.Path, f.Bytes, SegmentStore.IsMappable(f)));
                 var heap = store.HeapBytes(columns, reader.Manifest.Rows);
@@ -97,7 +98,10 @@ internal sealed class SegmentLoader(
         return loaded;
     }
 
-    /// <summary>A fork shares the memory of a resident segment with the same files, and so does a source that was evicted.</summary>
+    /// <summary>
+    /// Acquires a resident segment with the same files, to share its memory. This applies to a fork's segment, and to an evicted source
+    /// segment whose memory a fork still holds.
+    /// </summary>
     private SealedSegment? TryAcquireLender(StoredSegment stored, ImmutableArray<FieldId> skipped) =>
         stored.Record.Inherited is not null || (stored.WasEvicted && skipped.IsEmpty)
             ? budget.Residents.Where(r => r.Stored.Record.ManifestPath == stored.Record.ManifestPath)
@@ -108,7 +112,8 @@ internal sealed class SegmentLoader(
         SealedSegment segment, SegmentRecord record, SegmentIndexRecord file, IndexRecord index, IndexFormat format, CancellationToken ct)
     {
         var residency = segment.Residency!;
-        var manifest = await SegmentStore.OpenAsync(SourceOf(residency), record, ct); // Its loss is not damage to the index.
+        // Outside the try block: a missing manifest must not be reported as a damaged index.
+        var manifest = await SegmentStore.OpenAsync(SourceOf(residency), record, ct);
         try
         {
             await FetchIndexAsync(residency, file, ct);
@@ -148,7 +153,7 @@ internal sealed class SegmentLoader(
         }
         catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && residency.Segment!.Interim is not null)
         {
-            residency.Segment.ReleaseInterim(); // It must not keep out the index that replaces it.
+            residency.Segment.ReleaseInterim(); // Free the interim index's memory for the index that replaces it.
             await FetchAsync(residency, 0, FilesOf(file), isPrewarm: false, ct);
         }
     }
@@ -181,7 +186,7 @@ internal sealed class SegmentLoader(
         }
         catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
         {
-            return true; // The load meets the same error, and knows whether the segment can do without the file.
+            return true; // The load will hit the same error, and decides whether the file is required.
         }
     }
 

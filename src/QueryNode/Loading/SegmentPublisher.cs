@@ -22,7 +22,7 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
         // Repeats if the catalog changes meanwhile, because deletes may then have moved from the buffer to new files.
         while (segments.Count > 0)
         {
-            var buffered = shard.Buffered; // Before the files (Q10).
+            var buffered = shard.Buffered; // Read the buffer before the file list, so that no delete is missed (Q10).
             var pending = segments.ConvertAll(s => (Segment: s, s.Residency!.Stored.Files));
             collection = catalog.Current.FindCollection(collection.Id) ?? collection;
             await Concurrently.ForEachAsync(segments, parts.Options.LoadConcurrency, async (segment, token) =>
@@ -67,7 +67,10 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
         bool IsCold() => shard.Snapshot.Cold.Contains(residency.Stored);
     }
 
-    /// <summary>Keeps searches as fast as on the earlier form. If the growing form has every delete, this publishes the segment.</summary>
+    /// <summary>
+    /// Keeps searches fast across the handoff: builds the inverted indexes of a compaction output, or reuses the growing form's graphs as
+    /// an interim index. If the growing form has every delete, this also publishes the segment.
+    /// </summary>
     private async Task InheritAsync(SealedSegment segment, CollectionRecord collection, CancellationToken ct)
     {
         var (stored, snapshot) = (segment.Residency!.Stored, shard.Snapshot);

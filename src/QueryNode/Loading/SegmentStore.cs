@@ -20,7 +20,7 @@ namespace MiniMilvus.QueryNode.Loading;
 /// </summary>
 internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
 {
-    /// <summary>The key index and the delete mask.</summary>
+    /// <summary>The estimated memory per row for the key index and the delete mask.</summary>
     private const int IndexBytesPerRow = 16;
 
     public IObjectStore Objects => objects;
@@ -45,7 +45,9 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     public static List<SegmentFile> ColumnsOf(SegmentManifest manifest, Func<FieldId, bool> wanted) =>
         [.. manifest.Files.Where(f => f.Field == manifest.PrimaryKey || f.Field == FieldId.Timestamp || wanted(f.Field))];
 
-    /// <summary>Estimates the heap of these columns, excluding the mappable ones. Local limits apply to the size of the files.</summary>
+    /// <summary>
+    /// Estimates the heap memory of these columns, excluding the mappable ones. With a local store, the estimate is the size of the files.
+    /// </summary>
     public long HeapBytes(IEnumerable<SegmentFile> files, long rows) => IsLocal
         ? files.Where(f => !IsMappable(f)).Sum(f => f.Bytes)
         : (IndexBytesPerRow * rows) + files.Where(f => !IsMappable(f)).Sum(f => f.Type switch
@@ -55,7 +57,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
             _ => f.Bytes,
         });
 
-    /// <summary>Runs a read, and repeats it from the bucket if the cached files do not verify.</summary>
+    /// <summary>Runs a read, and repeats it from the bucket if the cached files fail verification.</summary>
     public async Task<T> RefetchingAsync<T>(SegmentRecord record, Func<Task<T>> read)
     {
         try
@@ -73,7 +75,10 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         }
     }
 
-    /// <summary>Like <see cref="RefetchingAsync"/>, but damage in the store starts the shard's recovery and is retriable (Q6).</summary>
+    /// <summary>
+    /// Like <see cref="RefetchingAsync"/>, but damage in the store starts the shard's recovery and fails the read with a retriable error
+    /// (Q6).
+    /// </summary>
     public async Task<T> ReadAsync<T>(StoredSegment stored, Func<Task<T>> read)
     {
         try
@@ -106,7 +111,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
 
     /// <summary>Loads columns as a segment without deletes or indexes. The caller releases it.</summary>
     /// <param name="mappedBytesMin">Smaller vector files are read to the heap.</param>
-    /// <param name="space">What was reserved for the segment. It is disposed with the segment, or if the load fails.</param>
+    /// <param name="space">The segment's reservation. It is disposed with the segment, or if the load fails.</param>
     public async Task<SealedSegment> LoadColumnsAsync(
         SegmentRecord record, SegmentReader reader, List<SegmentFile> files, int mappedBytesMin, IDisposable space, CancellationToken ct)
     {

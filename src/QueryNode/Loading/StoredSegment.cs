@@ -45,7 +45,7 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
     /// <summary>The earliest time for another attempt to load it.</summary>
     public TimeSpan RetryAt { get; set; }
 
-    /// <summary>How often a load has run out of memory since the last prewarm request.</summary>
+    /// <summary>How many times a load has run out of memory since the last prewarm request.</summary>
     public int Shortages { get; set; }
 
     public bool IsRequested { get; set; }

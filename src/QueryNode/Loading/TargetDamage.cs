@@ -27,7 +27,7 @@ internal sealed record TargetDamage(IReadOnlyList<DamagedSegment> Segments, IRea
 
     public string Name => Segments.Count > 0 ? $"segment {Segments[0].Record.Id}" : $"delete file {Deletes[0].Record.Id}";
 
-    /// <summary>Whether the catalog no longer lists a file, which was then garbage-collected, not damaged.</summary>
+    /// <summary>Whether one of the files has left the catalog, which means that it was garbage-collected rather than damaged.</summary>
     public bool IsStale(CatalogSnapshot now, VChannel channel, CollectionId collection) =>
         Segments.Any(
             d => now.SegmentsOf(collection).GetValueOrDefault(d.Record.Id) is not { State: SegmentState.Flushed } known

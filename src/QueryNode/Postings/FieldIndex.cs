@@ -8,7 +8,7 @@ namespace MiniMilvus.QueryNode.Postings;
 /// An in-memory index of a field: consecutive blocks from the segment's first row. Each step appends a block and merges small ones, so
 /// there are few blocks and each row is sorted only a few times. A read uses the existing blocks and scans the remaining rows.
 /// </summary>
-/// <param name="rowsPerStep">Limits a step to some hundredths of a second.</param>
+/// <param name="rowsPerStep">Limits a step to tens of milliseconds.</param>
 /// <param name="entriesMax">The most postings or values in a merged block.</param>
 internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int entriesMax)
 {
@@ -70,7 +70,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
 
     public virtual bool IsStored(Segment segment) => false;
 
-    /// <summary>Builds the block that follows the given ones. It takes at least one row, and may fill up before the last.</summary>
+    /// <summary>Builds the block that follows the given ones. It consumes at least one row, and stops early if the block is full.</summary>
     protected abstract Block Build(Block[] before, IEnumerable<Cell> rows);
 
     /// <summary>Builds one block from consecutive blocks, or from their rows.</summary>

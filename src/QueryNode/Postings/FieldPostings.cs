@@ -17,7 +17,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
 {
     public override long Bytes => base.Bytes + (TokensOf(Blocks)?.Bytes ?? 0);
 
-    /// <summary>The indexed rows whose texts have enough of the words.</summary>
+    /// <summary>The indexed rows that contain at least the query's minimum number of tokens.</summary>
     public BitSet FindWords(TextQuery query)
     {
         var blocks = Blocks;

@@ -7,7 +7,7 @@ namespace MiniMilvus.QueryNode.Postings;
 internal sealed class FieldValues(IndexedValue value)
     : FieldIndex(value.Field.Id, value.Field.Type == DataType.Json ? DocumentsPerStep : ValueBlock.RowsMax, ValueBlockBuilder.ValuesMax)
 {
-    /// <summary>Fewer than for other types, because documents must be parsed.</summary>
+    /// <summary>JSON fields index fewer rows per step than other types, because documents must be parsed.</summary>
     private const int DocumentsPerStep = 16_384;
 
     public IndexedValue Value => value;

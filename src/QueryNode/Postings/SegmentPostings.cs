@@ -57,7 +57,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
     /// <summary>Shares the indexes with another form of the segment, which must have the same rows and is charged for them.</summary>
     public SegmentPostings HandOver() => new(Fields);
 
-    /// <summary>Charges the quota for their current size, unless they have been released.</summary>
+    /// <summary>Charges the quota for the current size of the indexes, unless they have been released.</summary>
     public void Charge(MemoryQuota quota)
     {
         lock (_charging)

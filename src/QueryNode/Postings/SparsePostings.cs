@@ -15,7 +15,7 @@ internal sealed class SparsePostings(FieldId indexedField)
     /// <summary>The blocks that cover the first rows of a segment. They are valid while the caller holds the segment.</summary>
     public static ImmutableArray<PackedPostings> BlocksOf(Segment segment, FieldId field)
     {
-        // Read first: the blocks in memory are dropped once the stored ones are there.
+        // Read the in-memory blocks first, because they are dropped once the stored postings are loaded.
         var built = segment.Postings.Find(field) is SparsePostings postings ? postings.Blocks : [];
         return segment.StoredPostings(field) ?? [.. built.Select(b => ((SparseBlock)b).Postings)];
     }

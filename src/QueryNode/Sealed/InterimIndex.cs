@@ -22,7 +22,9 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
 
     public GrowingSegment Growing => growing;
 
-    /// <summary>Null if the segment needs none, or if there is no space. Both forms must have the same rows.</summary>
+    /// <summary>
+    /// Returns null if the segment needs no interim index, or if memory is insufficient. Both forms must have the same rows.
+    /// </summary>
     public static InterimIndex? TryCreate(
         SealedSegment segment, GrowingSegment growing, CollectionRecord collection, SealedBudget budget, QueryNodeMetrics metrics)
     {

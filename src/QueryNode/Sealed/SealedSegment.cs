@@ -29,7 +29,7 @@ internal sealed class SealedSegment : Segment
     private readonly ConcurrentDictionary<FieldId, LoadedIndex> _indexes = [];
     private readonly IReadOnlyList<FileView> _views;
     private readonly ReferenceCount _viewReferences;
-    private readonly ConcurrentBag<LoadedIndex> _replaced = [];
+    private readonly ConcurrentBag<LoadedIndex> _replacedIndexes = [];
     private volatile InterimIndex? _interim;
     private readonly IDisposable? _space;
     private readonly ReferenceCount _references;
@@ -87,7 +87,7 @@ internal sealed class SealedSegment : Segment
     public override bool IsIndexed => _indexes.Values.Any(i => i.Index.Dense is not null);
     public override int Rows => _rows.Count;
 
-    /// <summary>Bytes without indexes.</summary>
+    /// <summary>The size of the rows, their ticks and the primary key index, excluding other indexes.</summary>
     public long DataBytes { get; }
 
     /// <summary>The bytes of rows and indexes, excluding mapped files and the interim index.</summary>
@@ -126,7 +126,7 @@ internal sealed class SealedSegment : Segment
         foreach (var run in growing.Runs(Rows))
         {
             var keys = run.Columns.First(c => c.Field == _rows.PrimaryKeyColumn.Field);
-            var tick = growing.TickOf(run.FirstRow); // A run is a message.
+            var tick = growing.TickOf(run.FirstRow); // All rows of a run come from one message and share its tick.
             for (var i = 0; i < run.Rows; i++)
             {
                 if (TickOf(run.FirstRow + i) != tick || KeyOf(run.FirstRow + i) != RowBatch.KeyOf(keys, i))
@@ -162,7 +162,7 @@ internal sealed class SealedSegment : Segment
         MemoryBytes += index.MemoryBytes;
         if (_indexes.TryGetValue(field, out var replaced))
         {
-            _replaced.Add(replaced); // Searches may still use it, so it is disposed with the segment.
+            _replacedIndexes.Add(replaced); // Searches may still use it, so it is disposed with the segment.
         }
 
         _indexes[field] = index;
@@ -270,7 +270,7 @@ internal sealed class SealedSegment : Segment
 
     private void FreeResources()
     {
-        foreach (var index in _indexes.Values.Concat(_replaced))
+        foreach (var index in _indexes.Values.Concat(_replacedIndexes))
         {
             index.Dispose();
         }

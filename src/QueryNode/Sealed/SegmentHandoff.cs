@@ -148,10 +148,10 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             {
                 if (!shard.IsSettled(segment.Id))
                 {
-                    if (!segment.CompactedFrom.IsEmpty && !CanReplace(segment, record, lineage, out var isLate))
+                    if (!segment.CompactedFrom.IsEmpty && !CanReplace(segment, record, lineage, out var isBehind))
                     {
                         // The compaction inputs continue to serve reads.
-                        hasIndexes &= !isLate;
+                        hasIndexes &= !isBehind;
                         hasRows &= lineage.IsHeld(segment, shard.IsSettled);
                         continue;
                     }
@@ -176,16 +176,18 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     }
 
     /// <summary>Whether a compaction output can replace its inputs without hiding rows from a read or losing an index (Q7, Q2).</summary>
-    /// <param name="isLate">True if the shard only needs to catch up, so the caller must retry even if the catalog does not change.</param>
-    private bool CanReplace(SegmentRecord output, CollectionRecord record, Lineage lineage, out bool isLate)
+    /// <param name="isBehind">
+    /// True if the shard only needs to catch up, so the caller must retry even if the catalog does not change.
+    /// </param>
+    private bool CanReplace(SegmentRecord output, CollectionRecord record, Lineage lineage, out bool isBehind)
     {
         // Wait until tSafe passes the purge, unless replay is itself waiting for the memory that the replacement frees. In that case
         // replace now, and reads fail with a retriable error until tSafe catches up.
-        isLate = shard.SafeTime.Value < output.PurgedUntil && !parts.Growing.IsWaitedFor;
-        // The inputs hold back the delete buffer (Q10), so they cannot wait for an index while replay waits for memory.
-        if (isLate || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor)
+        isBehind = shard.SafeTime.Value < output.PurgedUntil && !parts.Growing.IsWaitedFor;
+        // The inputs prevent trimming of the delete buffer (Q10), so do not wait for the output's index if replay needs memory.
+        if (isBehind || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor)
         {
-            return !isLate;
+            return !isBehind;
         }
 
         var ancestors = lineage.AncestorsOf(output);

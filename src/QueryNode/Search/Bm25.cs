@@ -44,11 +44,11 @@ internal sealed class Bm25
     {
         lock (_counting)
         {
-            _documents += part.Texts;
+            _documents += part.Documents;
             _totalLength += part.Length;
             for (var i = 0; i < _tokens.Length; i++)
             {
-                _documentFrequency[i] += part.With[i];
+                _documentFrequency[i] += part.DocumentFrequency[i];
             }
         }
     }
@@ -114,17 +114,17 @@ internal sealed class Bm25
     /// <summary>Corpus statistics for a subset of the documents.</summary>
     internal sealed class Part(uint[] tokens)
     {
-        public int Texts { get; private set; }
+        public int Documents { get; private set; }
 
         public double Length { get; private set; }
 
         /// <summary>The document frequency of each query term.</summary>
-        public int[] With { get; } = new int[tokens.Length];
+        public int[] DocumentFrequency { get; } = new int[tokens.Length];
 
         public void Count(ReadOnlySpan<byte> text)
         {
             var elements = SparseVector.Elements(text);
-            Texts++;
+            Documents++;
             Length += LengthOf(elements);
             if (elements.Length < tokens.Length)
             {
@@ -132,7 +132,7 @@ internal sealed class Bm25
                 {
                     if (element.Value > 0 && Array.BinarySearch(tokens, element.Index) is >= 0 and var place)
                     {
-                        With[place]++;
+                        DocumentFrequency[place]++;
                     }
                 }
 
@@ -141,7 +141,7 @@ internal sealed class Bm25
 
             for (var i = 0; i < tokens.Length; i++)
             {
-                With[i] += SparseVector.ValueAt(elements, tokens[i]) > 0 ? 1 : 0;
+                DocumentFrequency[i] += SparseVector.ValueAt(elements, tokens[i]) > 0 ? 1 : 0;
             }
         }
 
@@ -150,26 +150,26 @@ internal sealed class Bm25
         public int Count(PackedPostings block, VisibleRows live)
         {
             var rows = Math.Min(block.End, live.Rows) - block.FirstRow;
-            var texts = live.Allowed?.Count(block.FirstRow, rows) ?? rows;
-            Texts += texts;
+            var documents = live.Allowed?.Count(block.FirstRow, rows) ?? rows;
+            Documents += documents;
             Length += block.TotalLength;
-            if (texts == block.Rows)
+            if (documents == block.Rows)
             {
                 for (var i = 0; i < tokens.Length; i++)
                 {
-                    With[i] += block.CountRows(tokens[i]);
+                    DocumentFrequency[i] += block.CountRows(tokens[i]);
                 }
 
                 return tokens.Length;
             }
 
-            Span<ulong> among = stackalloc ulong[block.Ranges];
+            Span<ulong> liveMasks = stackalloc ulong[block.Ranges];
             var lengths = block.Lengths;
-            for (var range = 0; range < among.Length; range++)
+            for (var range = 0; range < liveMasks.Length; range++)
             {
                 var first = range * PackedPostings.RangeRows;
-                among[range] = LiveWord(live, block.FirstRow + first);
-                for (var excluded = ~among[range]; excluded != 0; excluded &= excluded - 1)
+                liveMasks[range] = LiveMaskAt(live, block.FirstRow + first);
+                for (var excluded = ~liveMasks[range]; excluded != 0; excluded &= excluded - 1)
                 {
                     Length -= lengths[first + BitOperations.TrailingZeroCount(excluded)];
                 }
@@ -177,14 +177,14 @@ internal sealed class Bm25
 
             for (var i = 0; i < tokens.Length; i++)
             {
-                With[i] += block.CountRows(tokens[i], among);
+                DocumentFrequency[i] += block.CountRows(tokens[i], liveMasks);
             }
 
-            return (tokens.Length + 1) * among.Length;
+            return (tokens.Length + 1) * liveMasks.Length;
         }
 
         /// <summary>Bit i is set if row first + i is live.</summary>
-        private static ulong LiveWord(VisibleRows live, int first)
+        private static ulong LiveMaskAt(VisibleRows live, int first)
         {
             if (first >= live.Rows)
             {

@@ -31,7 +31,7 @@ internal sealed class ByteVectorSearch
     private readonly Bm25? _bm25;
     private readonly List<Part> _parts = [];
     private readonly int _elementBytes;
-    private readonly int _vectorsOfQuery;
+    private readonly int _vectorsPerQuery;
     private readonly VectorListQuery[]? _lists;
     private readonly CancellationToken _ct;
 
@@ -44,12 +44,12 @@ internal sealed class ByteVectorSearch
         {
             var space = new VectorSpace(request.Metric.OfVectors() ?? request.Metric, field.Dim);
             _lists = [.. request.ByteQueries.Select(q => new VectorListQuery(space, MemoryMarshal.Cast<byte, float>(q.Span)))];
-            _vectorsOfQuery = _lists.Max(q => q.Count);
+            _vectorsPerQuery = _lists.Max(q => q.Count);
         }
 
         foreach (var visible in segments)
         {
-            var (first, rowsOfPart) = (0, (int)Math.Max(1, options.SliceFloats / FloatsOfRow(visible)));
+            var (first, rowsPerPart) = (0, (int)Math.Max(1, options.SliceFloats / EstimateRowCost(visible)));
             var blocks = options.SearchPath == SearchPath.Scan ? [] : SparsePostings.BlocksOf(visible.Segment, field.Id);
             foreach (var block in blocks.Where(b => b.FirstRow < visible.Rows))
             {
@@ -57,9 +57,9 @@ internal sealed class ByteVectorSearch
                 first = block.End;
             }
 
-            for (; first < visible.Rows; first += rowsOfPart)
+            for (; first < visible.Rows; first += rowsPerPart)
             {
-                _parts.Add(new Part(visible, first, Math.Min(visible.Rows, first + rowsOfPart), null));
+                _parts.Add(new Part(visible, first, Math.Min(visible.Rows, first + rowsPerPart), null));
             }
         }
     }
@@ -91,11 +91,11 @@ internal sealed class ByteVectorSearch
         return cost;
     });
 
-    private long FloatsOfRow(VisibleRows visible) => _lists is null ? FloatsPerRow : Enumerable.Range(0, SampleRows)
-        .Max(i => Math.Max(FloatsPerRow, FloatsOf(VectorAt(visible.Segment, (int)((long)i * visible.Rows / SampleRows)))));
+    private long EstimateRowCost(VisibleRows visible) => _lists is null ? FloatsPerRow : Enumerable.Range(0, SampleRows)
+        .Max(i => Math.Max(FloatsPerRow, ScoringCostOf(VectorAt(visible.Segment, (int)((long)i * visible.Rows / SampleRows)))));
 
-    private long FloatsOf(ReadOnlySpan<byte> vector) =>
-        _lists is null ? FloatsPerRow : (long)vector.Length / sizeof(float) * _vectorsOfQuery;
+    private long ScoringCostOf(ReadOnlySpan<byte> vector) =>
+        _lists is null ? FloatsPerRow : (long)vector.Length / sizeof(float) * _vectorsPerQuery;
 
     private IEnumerable<(int Row, ReadOnlyMemory<byte> Vector)> Vectors(Part part)
     {
@@ -141,7 +141,7 @@ internal sealed class ByteVectorSearch
     private sealed class PartSearch(ByteVectorSearch search, int query, Part part, TopHits top) : ICandidates
     {
         private readonly float _radius = search._request.Options.Radius ?? 0;
-        private long _floats = 1;
+        private long _cost = 1;
 
         public long Distances { get; private set; }
 
@@ -162,7 +162,7 @@ internal sealed class ByteVectorSearch
                 long rows = part.Visible.Allowed?.Count(part.First, part.End - part.First) ?? part.End - part.First;
                 if (BlockMaxSearch.Run(block, terms, saturation, this, rows * FloatsPerRow / FloatsPerPosting) is { } postings)
                 {
-                    return (postings * FloatsPerPosting) + _floats;
+                    return (postings * FloatsPerPosting) + _cost;
                 }
             }
 
@@ -171,7 +171,7 @@ internal sealed class ByteVectorSearch
                 ScoreRow(row, vector.Span);
             }
 
-            return _floats;
+            return _cost;
         }
 
         public void Offer(int row)
@@ -184,9 +184,9 @@ internal sealed class ByteVectorSearch
 
         private void ScoreRow(int row, ReadOnlySpan<byte> vector)
         {
-            search._ct.ThrowIfCancellationRequested(); // For each row, because its cost grows with the length of the query.
+            search._ct.ThrowIfCancellationRequested(); // Checked per row, because scoring a long query can be slow.
             Distances++;
-            _floats += search.FloatsOf(vector);
+            _cost += search.ScoringCostOf(vector);
             var size = search._elementBytes > 0 ? search._elementBytes : vector.Length;
             for (var element = 0; element * size < vector.Length; element++)
             {

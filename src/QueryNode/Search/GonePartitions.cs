@@ -27,13 +27,16 @@ internal sealed class GonePartitions(ImmutableArray<PartitionRecord> known)
 
     // A partition missing from the catalog view counts as dropped, unless it is newer than the view.
     public bool Has(PartitionId partition) => IsDropped(partition)
-        || (_known.TryGetValue(partition, out var record) ? record.State == DdlState.Dropping : IsOlder(partition));
+        || (_known.TryGetValue(partition, out var record) ? record.State == DdlState.Dropping : PredatesCatalogView(partition));
 
     /// <summary>Whether the catalog view is stale. A drop is recorded in the catalog before it reaches any log.</summary>
     public bool IsCatalogOlder => _dropped.Count > 0 && _known.Values.Any(p => p.State == DdlState.Created && IsDropped(p.Id));
 
-    /// <summary>Partition ids are increasing, as are the numbers of a partition's imported parts.</summary>
-    private bool IsOlder(PartitionId partition) => partition.IsPart && _known.TryGetValue(partition.Whole, out var whole)
+    /// <summary>
+    /// Whether the partition was created before the catalog view. Partition ids are increasing, as are the numbers of a partition's
+    /// imported parts.
+    /// </summary>
+    private bool PredatesCatalogView(PartitionId partition) => partition.IsPart && _known.TryGetValue(partition.Whole, out var whole)
         ? partition.Value <= whole.Id.Part(whole.Parts).Value
         : partition.Whole.Value < _newest;
 

@@ -14,7 +14,9 @@ namespace MiniMilvus.QueryNode.Search;
 /// </summary>
 internal interface ISegmentSource : IDisposable
 {
-    /// <summary>Presents each segment once, in views that are valid during their visit. Visits may run concurrently.</summary>
+    /// <summary>
+    /// Passes each segment to the callback once, in a view that is valid only during that call. Calls may run concurrently.
+    /// </summary>
     /// <param name="keys">If given, segments that cannot contain any of these keys may be skipped.</param>
     Task VisitAsync(ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct);
 
@@ -31,7 +33,10 @@ internal interface ISegmentSource : IDisposable
 /// <summary>Identifies and orders a row without keeping its segment in memory.</summary>
 internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey Key, Timestamp Tick)
 {
-    /// <summary>Rows of one insert share a tick, and a restore puts the rows of many inserts into one.</summary>
+    /// <summary>
+    /// Orders rows by insertion. The tick alone is not enough: the rows of one insert share a tick, and a restore combines many inserts
+    /// into one.
+    /// </summary>
     public (Timestamp, long, int) LogOrder => (Tick, Segment.Value, Row);
 
     public static FoundRow Of(Segment segment, int row) => new(segment.Id, row, segment.KeyOf(row), segment.TickOf(row));

@@ -18,7 +18,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     /// <summary>A result of up to this many rows is not worth a job on the compute pool.</summary>
     public const int FewRows = 1024;
 
-    /// <summary>A key and a score.</summary>
+    /// <summary>The size of one key and one score.</summary>
     private const int HitBytes = 12;
 
     /// <summary>A <see cref="Hit"/> takes about twice the memory that <see cref="MessageRoom"/> assumes for its bytes.</summary>
@@ -28,7 +28,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     private readonly long _fixedBytes =
         HitBytes + fields.Sum(f => view.Schema.Find(f) is { Type: DataType.FloatVector } v ? sizeof(float) * v.Dim : 0);
 
-    private readonly (FieldId Field, long DefaultBytes)[] _variable =
+    private readonly (FieldId Field, long DefaultBytes)[] _variableFields =
     [
         .. fields.Select(f => view.Schema.Find(f)).OfType<FieldSchema>()
             .Where(f => f.Type is DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector)
@@ -42,17 +42,19 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
 
     public void CheckRows(long rows) => Check(rows, rows * _fixedBytes, node.Options.ResultBytesMax);
 
-    /// <summary>Reserves memory before hits are collected. Values of variable length count as large.</summary>
+    /// <summary>
+    /// Reserves memory before hits are collected. With variable-length output fields, the maximum result size is assumed.
+    /// </summary>
     public ValueTask ReserveHitsAsync(long hits, CancellationToken ct) => hits * HitBytes <= MessageRoom.SmallBytes
         ? default
         : node.Messages.EnterAsync(
-            CollectingFactor * Math.Min(_variable.Length > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
+            CollectingFactor * Math.Min(_variableFields.Length > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
 
     public Column KeysOf(List<FoundRow> rows) => _key.Type == DataType.Int64
         ? new ScalarColumn<long>(_key.Id, DataType.Int64, rows.Select(r => r.Key.Number).ToArray())
         : new StringColumn(_key.Id, rows.Select(r => r.Key.Text!).ToArray());
 
-    /// <param name="pageBytes">If positive, the rows after the key that reaches this size are removed from the list.</param>
+    /// <param name="pageBytes">If positive, the list is truncated at the first key boundary at or beyond this size.</param>
     public async ValueTask<ImmutableArray<Column>> ReadAsync(List<FoundRow> rows, long pageBytes, CancellationToken ct)
     {
         if (pageBytes > 0)
@@ -85,8 +87,8 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
 
     private long BytesOf(FoundRow row, Func<FoundRow, RowRun> runOf)
     {
-        var (bytes, run) = (_fixedBytes, _variable.Length > 0 ? runOf(row) : default);
-        foreach (var (field, defaultBytes) in _variable)
+        var (bytes, run) = (_fixedBytes, _variableFields.Length > 0 ? runOf(row) : default);
+        foreach (var (field, defaultBytes) in _variableFields)
         {
             bytes += field == _key.Id ? sizeof(int) + Encoding.UTF8.GetByteCount(row.Key.Text!)
                 : run.Find(field) is not { } column || (defaultBytes > 0 && column.IsNull(row.Row - run.FirstRow)) ? defaultBytes

@@ -21,7 +21,7 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class ReadView : ISegmentSource
 {
     /// <summary>Filtering up to this many rows is a short job.</summary>
-    private const int FewRows = 16_384;
+    private const int ShortJobRowsMax = 16_384;
 
     private readonly ReferenceCount _jobs;
     private readonly ColumnPredicate? _predicate;
@@ -43,13 +43,15 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>An upper bound for the number of visible rows.</summary>
     public long Rows => Segments.Sum(s => (long)s.Rows) + Cold.Sum(p => p.Stored.Record.Rows);
 
-    /// <summary>The read's timestamp. The shards of a <see cref="ReadCut"/> are read below it: see <see cref="TimestampOf"/>.</summary>
+    /// <summary>
+    /// The read's timestamp. Shards in a <see cref="ReadCut"/> are read at earlier timestamps: see <see cref="TimestampOf"/>.
+    /// </summary>
     public Timestamp At { get; }
 
     /// <summary>The lowest timestamp of any shard.</summary>
     public Timestamp Earliest { get; private init; }
 
-    /// <summary>Rows committed at or below this have expired. Zero means none.</summary>
+    /// <summary>Rows committed at or below this timestamp have expired. Zero means none.</summary>
     public Timestamp Expired { get; }
 
     /// <summary>Zero, unless compaction may have purged rows of this view. A read from this timestamp on is complete (Q7).</summary>
@@ -64,9 +66,9 @@ internal sealed class ReadView : ISegmentSource
 
     /// <summary>Whether finding the visible rows is a short job: there is no filter, or it has few rows to test.</summary>
     public bool IsShort => _predicate is null
-        || Segments.Sum(s => _predicate.CountFew(s.Postings.FindValues, s.Rows) ?? s.Rows) <= FewRows;
+        || Segments.Sum(s => _predicate.CountFew(s.Postings.FindValues, s.Rows) ?? s.Rows) <= ShortJobRowsMax;
 
-    /// <summary>The segments that are read below <see cref="At"/>.</summary>
+    /// <summary>The read timestamps of the segments that are read earlier than <see cref="At"/>.</summary>
     private Dictionary<SegmentId, Timestamp>? CutSegments { get; init; }
 
     public static ReadView Of(IEnumerable<LoadedShard> shards, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, Timestamp at,
@@ -165,7 +167,7 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) => FindRows(null, searched, null, ct);
 
-    /// <summary>The rows of some keys that are inserted and not deleted at the segment's timestamp.</summary>
+    /// <summary>The rows of the given keys that are inserted and not deleted at the segment's timestamp.</summary>
     public List<int> RowsOf(Segment segment, ImmutableArray<PrimaryKey> keys, CancellationToken ct)
     {
         var (rows, at) = (new List<int>(), TimestampOf(segment.Id));
@@ -201,7 +203,7 @@ internal sealed class ReadView : ISegmentSource
         var before = acquired.Count;
         while (true)
         {
-            var buffered = shard.Buffered; // Before the snapshot (Q10).
+            var buffered = shard.Buffered; // Read the buffer before the snapshot, so that no delete is missed (Q10).
             var snapshot = shard.GetSnapshot();
             if (TryAcquire(snapshot.Sealed, partitions, acquired) && (ignoreGrowing || TryAcquire(snapshot.Growing, partitions, acquired)))
             {
@@ -221,7 +223,7 @@ internal sealed class ReadView : ISegmentSource
     {
         foreach (var segment in segments)
         {
-            if (!IsRead(segment.Partition, partitions))
+            if (!IsSelected(segment.Partition, partitions))
             {
                 continue;
             }
@@ -242,7 +244,7 @@ internal sealed class ReadView : ISegmentSource
     {
         foreach (var stored in snapshot.Cold)
         {
-            if (IsRead(stored.Partition, partitions))
+            if (IsSelected(stored.Partition, partitions))
             {
                 cold.Add(new ColdPart(stored, buffered, null));
             }
@@ -250,7 +252,7 @@ internal sealed class ReadView : ISegmentSource
 
         foreach (var segment in snapshot.Sealed)
         {
-            if (segment.Residency is { Skipped.IsEmpty: false } residency && IsRead(segment.Partition, partitions))
+            if (segment.Residency is { Skipped.IsEmpty: false } residency && IsSelected(segment.Partition, partitions))
             {
                 cold.Add(new ColdPart(residency.Stored, buffered, segment));
             }
@@ -258,7 +260,7 @@ internal sealed class ReadView : ISegmentSource
     }
 
     // Only a read that names an imported part sees it. Other reads may not know yet whether the import is complete (S12).
-    private static bool IsRead(PartitionId partition, ImmutableArray<PartitionId> named) =>
+    private static bool IsSelected(PartitionId partition, ImmutableArray<PartitionId> named) =>
         (!partition.IsPart && (named.IsDefaultOrEmpty || named.Contains(PartitionId.All)))
         || (!named.IsDefaultOrEmpty && named.Contains(partition));
 

@@ -20,7 +20,7 @@ internal sealed class SearchJobs(
         await _output.ReserveHitsAsync(hitsMax, ct);
         if (request.Metric == MetricType.BM25)
         {
-            // Scores depend on the statistics of all segments, which therefore take a pass of their own.
+            // Scores depend on the statistics of all segments, so a separate first pass collects them.
             var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
             _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
             await segments.VisitAsync(null, (part, token) => TimeSlicedWork.RunAsync(part, true, () => new ByteVectorSearch(

@@ -7,7 +7,7 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>A search of an index over the rows 0 … Rows − 1 of a source, or a scan of the rows First … First + Rows − 1.</summary>
-/// <param name="Cost">The floats that are scanned in about the same time.</param>
+/// <param name="Cost">The estimated cost, as the number of floats that a scan reads in the same time.</param>
 internal readonly record struct SearchTask(
     VectorSource Source, VectorIndex? Index, int First, int Rows, BitSet? Allowed, long KeyBase, long Cost)
 {
@@ -20,7 +20,8 @@ internal readonly record struct SearchTask(
         var indexed = part.Index?.ReadsEveryRow(search) == false ? Math.Min(part.Index.Count, part.Rows) : 0;
         if (indexed > 0)
         {
-            var cost = Math.Min(part.Index!.CostOf(search), CostOf(part.Source, 0, indexed, allowed)); // It scans if that is cheaper.
+            // The index falls back to a scan if that is cheaper.
+            var cost = Math.Min(part.Index!.CostOf(search), CostOf(part.Source, 0, indexed, allowed));
             to.Add(new SearchTask(part.Source, part.Index, 0, indexed, allowed, keyBase, cost));
         }
 

@@ -14,18 +14,18 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
     /// <summary>Fewer rows than this are not worth an intermediate sort.</summary>
-    private const int KeptRowsMin = 65_536;
+    private const int SortBatchRowsMin = 65_536;
 
     /// <summary>Visiting this many rows in key order takes as long as sorting one.</summary>
-    private const int RowsPerSorted = 16;
+    private const int SortCostFactor = 16;
 
     /// <summary>A lookup of up to this many keys is a short job.</summary>
-    private const int FewKeys = 64;
+    private const int ShortJobKeysMax = 64;
 
     private readonly ImmutableArray<PrimaryKey>? _keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
 
     /// <summary>The number of keys to find. The newest row of a key may be in any segment, so the offset applies after merging.</summary>
-    private readonly long _end =
+    private readonly long _keyLimit =
         request.Limit is { } limit ? Math.Min(request.Offset + limit, node.Options.RetrieveRowsMax) : node.Options.RetrieveRowsMax + 1L;
 
     public async Task<RetrieveResult> RunAsync(CancellationToken ct)
@@ -44,10 +44,10 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             lock (rows)
             {
                 rows.AddRange(found);
-                return rows.Count > 2 * _end ? KeepFirst(rows) : 0;
+                return rows.Count > 2 * _keyLimit ? KeepSmallestKeys(rows) : 0;
             }
         }, token), ct);
-        _ = rows.Count <= OutputColumns.FewRows ? KeepFirst(rows) : await node.Pool.RunAsync(() => KeepFirst(rows), ct);
+        _ = rows.Count <= OutputColumns.FewRows ? KeepSmallestKeys(rows) : await node.Pool.RunAsync(() => KeepSmallestKeys(rows), ct);
         if (rows.Count > node.Options.RetrieveRowsMax)
         {
             throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
@@ -60,23 +60,23 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     }
 
     private Task<T> RunAsync<T>(ReadView part, Func<T> work, CancellationToken ct) =>
-        part.RunAsync(node.Pool, _keys is { Length: <= FewKeys } || (part.Filter is not null && part.IsShort), work, ct);
+        part.RunAsync(node.Pool, _keys is { Length: <= ShortJobKeysMax } || (part.Filter is not null && part.IsShort), work, ct);
 
     private List<FoundRow> LookUp(ReadView part, CancellationToken ct) =>
     [
         .. part.Segments.SelectMany(segment => part.RowsOf(segment, _keys!.Value, ct), FoundRow.Of).Where(row => row.Tick > part.Expired),
     ];
 
-    /// <summary>Returns at least the rows of the first keys of each segment.</summary>
+    /// <summary>Returns the visible rows of the smallest <see cref="_keyLimit"/> keys, and possibly others.</summary>
     private List<FoundRow> Scan(ReadView part, CancellationToken ct)
     {
         var found = new List<FoundRow>();
-        var rowsMax = Math.Max(KeptRowsMin, 4 * _end);
+        var rowsMax = Math.Max(SortBatchRowsMin, 4 * _keyLimit);
         PrimaryKey? last = null; // Once enough keys are known, no larger one is needed.
         foreach (var visible in part.FindVisibleRows(ct))
         {
             ct.ThrowIfCancellationRequested();
-            if (visible.Segment is SealedSegment segment && IsOrderShorter(visible.Count, segment.Rows, _end))
+            if (visible.Segment is SealedSegment segment && IsOrderShorter(visible.Count, segment.Rows, _keyLimit))
             {
                 AddOrdered(visible, segment, last, found);
                 Reduce();
@@ -99,7 +99,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         {
             if (found.Count >= rowsMax)
             {
-                last = KeepFirst(found) == _end ? found[^1].Key : null;
+                last = KeepSmallestKeys(found) == _keyLimit ? found[^1].Key : null;
                 rowsMax = Math.Max(rowsMax, 2L * found.Count);
             }
         }
@@ -107,15 +107,15 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
     /// <summary>Whether walking the key index finds the first keys faster than sorting the visible rows.</summary>
     internal static bool IsOrderShorter(long visible, int rows, long end) =>
-        rows * Math.Min(end, visible) < RowsPerSorted * visible * visible;
+        rows * Math.Min(end, visible) < SortCostFactor * visible * visible;
 
-    /// <summary>Sorts the rows and keeps the first keys, each with its newest row or, in a scan, with all rows.</summary>
+    /// <summary>Sorts the rows and keeps the smallest keys, each with its newest row or, in a paged scan, with all its rows.</summary>
     /// <returns>The number of keys kept.</returns>
-    private int KeepFirst(List<FoundRow> found)
+    private int KeepSmallestKeys(List<FoundRow> found)
     {
         found.Sort(static (a, b) => a.Key.CompareTo(b.Key) is not 0 and var byKey ? byKey : a.LogOrder.CompareTo(b.LogOrder));
         var (kept, keys) = (0, 0);
-        for (var i = 0; i < found.Count && keys < _end; i++)
+        for (var i = 0; i < found.Count && keys < _keyLimit; i++)
         {
             var isNewest = i + 1 == found.Count || found[i].Key != found[i + 1].Key;
             keys += isNewest ? 1 : 0;
@@ -143,7 +143,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             var key = segment.KeyOf(row);
             keys += key == last ? 0 : 1;
             last = key;
-            if (keys > _end || (until is { } upperBound && key.CompareTo(upperBound) > 0))
+            if (keys > _keyLimit || (until is { } upperBound && key.CompareTo(upperBound) > 0))
             {
                 return;
             }

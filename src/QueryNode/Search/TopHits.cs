@@ -17,7 +17,9 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
 {
     private const int SpareHits = 64;
 
-    /// <summary>The hits are sorted again when they have grown by this fraction. More often would cost more than it saves.</summary>
+    /// <summary>
+    /// The hits are sorted again when they have grown by this fraction. Sorting more often would cost more than it saves.
+    /// </summary>
     private const int RefreshDivisor = 16;
 
     private readonly SearchOptions _options = request.Options;
@@ -26,7 +28,7 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     private readonly List<Hit> _hits = [];
     private bool _isSorted = true;
 
-    /// <summary>No worse score can enter. It is null until k hits are known.</summary>
+    /// <summary>The k-th best score; worse hits are rejected. Null until k hits are known.</summary>
     public float? Threshold { get; private set; } = threshold;
 
     /// <summary>The number of hits at the last sort, which is a lower bound for the result.</summary>

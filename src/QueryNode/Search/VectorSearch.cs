@@ -15,13 +15,15 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class VectorSearch(
     HitCollector hits, int dimension, ImmutableArray<VisibleRows> visible, ReadServices node, CancellationToken ct)
 {
-    /// <summary>Rows requested beyond k, so that all rows tied with the last are usually seen and their keys decide (Q5).</summary>
+    /// <summary>Rows requested beyond k, so that all rows tied with the last are usually seen and ties are broken by key (Q5).</summary>
     private const int TieRows = 8;
 
-    /// <summary>If more rows than this are tied, the order of the segments decides.</summary>
+    /// <summary>If more rows than this are tied, ties are broken by segment order instead of by key.</summary>
     private const int TiedRowsMax = 1024;
 
-    /// <summary>If more rows than this are nearer than the range, computing every distance costs less than searching again.</summary>
+    /// <summary>
+    /// If more rows than this are closer than the range's inner bound, computing every distance costs less than searching again.
+    /// </summary>
     private const int NearerRowsMax = 1024;
 
     private const int BlockRows = 64;
@@ -39,7 +41,7 @@ internal sealed class VectorSearch(
             visible[i].Segment.AddVectors(_request.VectorField, _request.Metric, visible[i].Rows, parts);
             foreach (var part in parts)
             {
-                // An iterator uses no index, because a row that the index misses would be on no page.
+                // An iterator uses no index, because a row that the index misses would never appear on any page.
                 SearchTask.Add(_request.Options.IsPage ? part with { Index = null } : part, visible[i].Slice(part.FirstRow, part.Rows),
                     ((long)i << 32) + part.FirstRow, SearchFor(_request.TopK), tasks);
             }

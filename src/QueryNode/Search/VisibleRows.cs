@@ -35,22 +35,22 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
             allowed!.Set(row, true);
         }
 
-        if (expired > Timestamp.Zero && segment.RowsAt(expired) is > 0 and var old)
+        if (expired > Timestamp.Zero && segment.RowsAt(expired) is > 0 and var expiredEnd)
         {
-            var gone = segment.InsertedAt(expired);
-            if (gone is null && old >= rows)
+            var expiredRows = segment.InsertedAt(expired);
+            if (expiredRows is null && expiredEnd >= rows)
             {
                 return new VisibleRows(segment, 0, null);
             }
 
             allowed ??= new BitSet(rows, true);
-            if (gone is null)
+            if (expiredRows is null)
             {
-                allowed.SetRange(0, old, false);
+                allowed.SetRange(0, expiredEnd, false);
             }
             else
             {
-                allowed.AndNot(gone);
+                allowed.AndNot(expiredRows);
             }
         }
 

@@ -13,9 +13,9 @@ namespace MiniMilvus.QueryNode.Segments;
 /// </summary>
 internal sealed class DeleteMask
 {
-    private const int MarkedKept = 1024;
+    private const int MarkedCapacityMax = 1024;
 
-    private readonly DeleteTicks _first = new();
+    private readonly DeleteTicks _firstDeleteTicks = new();
     private readonly List<(int Row, ulong Tick)> _marked = [];
     private State _state = new([], [], 0, new object());
     private Cached? _cached;
@@ -27,12 +27,12 @@ internal sealed class DeleteMask
     public Timestamp Last =>
         Volatile.Read(ref _state) is { Count: > 0 } state ? new Timestamp(state.Ticks[state.Count - 1]) : Timestamp.Zero;
 
-    public long Bytes => Volatile.Read(ref _state).Bytes + _first.Bytes;
+    public long Bytes => Volatile.Read(ref _state).Bytes + _firstDeleteTicks.Bytes;
 
     /// <summary>Records a delete, in any order. A row's earliest delete wins.</summary>
     public void Mark(int row, Timestamp tick)
     {
-        if (_first.TryLower(row, tick))
+        if (_firstDeleteTicks.TryLower(row, tick))
         {
             _marked.Add((row, tick.Value));
         }
@@ -47,15 +47,15 @@ internal sealed class DeleteMask
         }
 
         // Keep only the earliest delete of each row.
-        _marked.RemoveAll(m => _first.Of(m.Row).Value != m.Tick);
+        _marked.RemoveAll(m => _firstDeleteTicks.Of(m.Row).Value != m.Tick);
         _marked.Sort(static (a, b) => a.Tick.CompareTo(b.Tick));
         var state = _state;
-        var isLate = state.Count > 0 && state.Ticks[state.Count - 1] > _marked[0].Tick;
-        Volatile.Write(ref _state, isLate ? Merge(state, _marked) : Append(state, _marked));
+        var isOutOfOrder = state.Count > 0 && state.Ticks[state.Count - 1] > _marked[0].Tick;
+        Volatile.Write(ref _state, isOutOfOrder ? Merge(state, _marked) : Append(state, _marked));
         _marked.Clear();
-        if (_marked.Capacity > MarkedKept)
+        if (_marked.Capacity > MarkedCapacityMax)
         {
-            _marked.Capacity = MarkedKept;
+            _marked.Capacity = MarkedCapacityMax;
         }
     }
 
@@ -78,14 +78,14 @@ internal sealed class DeleteMask
     {
         var last = Volatile.Read(ref _cached);
         var isPrefix = last is not null && last.Order == state.Order && last.Count <= count && last.Kept.Length <= limit
-            && (last.IsWhole || last.Kept.Length == limit);
+            && (last.CoversAllDeletes || last.Kept.Length == limit);
         if (isPrefix && last!.Count == count && last.Kept.Length == limit)
         {
             return last.Kept;
         }
 
         var kept = isPrefix ? last!.Kept.Extend(limit, true) : new BitSet(limit, true);
-        var isWhole = !isPrefix || last!.IsWhole;
+        var coversAllDeletes = !isPrefix || last!.CoversAllDeletes;
         for (var i = isPrefix ? last!.Count : 0; i < count; i++)
         {
             if (state.Rows[i] < limit)
@@ -94,15 +94,15 @@ internal sealed class DeleteMask
             }
             else
             {
-                isWhole = false;
+                coversAllDeletes = false;
             }
         }
 
-        Volatile.Write(ref _cached, new Cached(state.Order, count, kept, isWhole));
+        Volatile.Write(ref _cached, new Cached(state.Order, count, kept, coversAllDeletes));
         return kept;
     }
 
-    public bool IsDeleted(int row, Timestamp at) => _first.Of(row) is var tick && tick != Timestamp.Zero && tick <= at;
+    public bool IsDeleted(int row, Timestamp at) => _firstDeleteTicks.Of(row) is var tick && tick != Timestamp.Zero && tick <= at;
 
     private static State Append(State state, List<(int Row, ulong Tick)> added)
     {
@@ -138,7 +138,7 @@ internal sealed class DeleteMask
             }
 
             // Skip an entry that an earlier delete of the same row has superseded.
-            if (i < state.Count && _first.Of(state.Rows[i]).Value == state.Ticks[i])
+            if (i < state.Count && _firstDeleteTicks.Of(state.Rows[i]).Value == state.Ticks[i])
             {
                 (rows[count], ticks[count]) = (state.Rows[i], state.Ticks[i]);
                 count++;
@@ -157,7 +157,7 @@ internal sealed class DeleteMask
         public int Count => count;
         public long Bytes => 12L * rows.Length;
 
-        /// <summary>Entries with a tick at or below the given one.</summary>
+        /// <summary>The number of entries with a tick at or below the given one.</summary>
         public int CountAt(ulong tick)
         {
             if (count == 0 || ticks[count - 1] <= tick)
@@ -176,6 +176,6 @@ internal sealed class DeleteMask
         }
     }
 
-    /// <param name="IsWhole">Whether all the deleted rows were within the bitmap's length.</param>
-    private sealed record Cached(object Order, int Count, BitSet Kept, bool IsWhole);
+    /// <param name="CoversAllDeletes">Whether all the deleted rows were within the bitmap's length.</param>
+    private sealed record Cached(object Order, int Count, BitSet Kept, bool CoversAllDeletes);
 }

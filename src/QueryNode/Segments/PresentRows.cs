@@ -45,7 +45,7 @@ internal sealed class PresentRows(FieldId field)
 
             if (column is null)
             {
-                (present ??= new BitSet(rows, true)).SetRange(run.FirstRow, run.Rows, false); // Older than the field.
+                (present ??= new BitSet(rows, true)).SetRange(run.FirstRow, run.Rows, false); // These rows predate the field.
             }
         }
 
