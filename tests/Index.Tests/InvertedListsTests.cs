@@ -45,7 +45,7 @@ public sealed class InvertedListsTests
         ListsLayout layout = ListsLayout.Parse(bytes);
         int[] starts = ListsLayout.Section<int>(bytes.AsSpan(), layout.StartsAt, 46)
             .ToArray(), rows = ListsLayout.Section<int>(bytes.AsSpan(), layout.RowsAt, 2000).ToArray();
-        float[] centres = ListsLayout.Section<float>(bytes.AsSpan(), ListsLayout.CentresAt, 45 * dimension).ToArray();
+        float[] centres = ListsLayout.Section<float>(bytes.AsSpan(), ListsLayout.CentroidsAt, 45 * dimension).ToArray();
         for (int list = 0; list < 45; list++)
         {
             foreach (int row in rows[starts[list]..starts[list + 1]])

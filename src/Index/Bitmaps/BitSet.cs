@@ -27,7 +27,7 @@ public sealed class BitSet
         _words = words;
     }
 
-    /// <summary>Bits in the map.</summary>
+    /// <summary>The number of bits.</summary>
     public int Length { get; }
 
     /// <summary>The words, lowest row first, lowest bit first.</summary>
@@ -39,7 +39,7 @@ public sealed class BitSet
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfNotEqual(words.Length, (int)((length + 63L) >> 6), nameof(words));
         var set = new BitSet(length, words.ToArray());
-        set.TrimTail();
+        set.ClearUnusedBits();
         return set;
     }
 
@@ -54,7 +54,7 @@ public sealed class BitSet
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Get(int row)
     {
-        if ((uint)row >= (uint)Length) ThrowRow(row);
+        if ((uint)row >= (uint)Length) ThrowRowOutOfRange(row);
         return (_words[row >> 6] >> row & 1) != 0;
     }
 
@@ -62,7 +62,7 @@ public sealed class BitSet
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Set(int row, bool value = true)
     {
-        if ((uint)row >= (uint)Length) ThrowRow(row);
+        if ((uint)row >= (uint)Length) ThrowRowOutOfRange(row);
         if (value) _words[row >> 6] |= 1UL << row;
         else _words[row >> 6] &= ~(1UL << row);
     }
@@ -85,16 +85,16 @@ public sealed class BitSet
         Apply(lastWord, tail, value);
     }
 
-    /// <summary>Keeps the bits set in both.</summary>
-    public BitSet And(BitSet other) { TensorPrimitives.BitwiseAnd(_words, Same(other)._words, _words); return this; }
+    /// <summary>Intersects this bitmap with the other, in place.</summary>
+    public BitSet And(BitSet other) { TensorPrimitives.BitwiseAnd(_words, CheckSameLength(other)._words, _words); return this; }
 
-    /// <summary>Adds the bits of the other.</summary>
-    public BitSet Or(BitSet other) { TensorPrimitives.BitwiseOr(_words, Same(other)._words, _words); return this; }
+    /// <summary>Sets every bit that is set in the other bitmap.</summary>
+    public BitSet Or(BitSet other) { TensorPrimitives.BitwiseOr(_words, CheckSameLength(other)._words, _words); return this; }
 
-    /// <summary>Removes the bits of the other.</summary>
+    /// <summary>Clears every bit that is set in the other bitmap.</summary>
     public BitSet AndNot(BitSet other)
     {
-        ulong[] removed = Same(other)._words;
+        ulong[] removed = CheckSameLength(other)._words;
         for (int i = 0; i < removed.Length; i++) _words[i] &= ~removed[i];
         return this;
     }
@@ -103,7 +103,7 @@ public sealed class BitSet
     public BitSet Not()
     {
         TensorPrimitives.OnesComplement<ulong>(_words, _words);
-        TrimTail();
+        ClearUnusedBits();
         return this;
     }
 
@@ -175,12 +175,12 @@ public sealed class BitSet
 
     private void Apply(int index, ulong mask, bool value) => _words[index] = value ? _words[index] | mask : _words[index] & ~mask;
 
-    private void TrimTail()
+    private void ClearUnusedBits()
     {
         if ((Length & 63) != 0) _words[^1] &= ulong.MaxValue >> (64 - (Length & 63));
     }
 
-    private BitSet Same(BitSet other) => other.Length == Length
+    private BitSet CheckSameLength(BitSet other) => other.Length == Length
         ? other
         : throw new ArgumentException($"expected a bitmap of {Length} rows, found {other.Length}", nameof(other));
 
@@ -190,14 +190,15 @@ public sealed class BitSet
             throw new ArgumentOutOfRangeException(nameof(first), $"expected a range within {Length} rows, found {first} + {count}");
     }
 
-    private void ThrowRow(int row) => throw new ArgumentOutOfRangeException(nameof(row), row, $"expected a row below {Length}");
+    private void ThrowRowOutOfRange(int row) =>
+        throw new ArgumentOutOfRangeException(nameof(row), row, $"expected a row below {Length}");
 
     /// <summary>Walks set rows in ascending order.</summary>
     public ref struct Enumerator
     {
         private readonly ReadOnlySpan<ulong> _words;
         private int _index;
-        private ulong _rest;
+        private ulong _remainingBits;
 
         internal Enumerator(ReadOnlySpan<ulong> words)
         {
@@ -211,14 +212,14 @@ public sealed class BitSet
         /// <summary>Moves to the next set row.</summary>
         public bool MoveNext()
         {
-            while (_rest == 0)
+            while (_remainingBits == 0)
             {
                 if (++_index >= _words.Length) return false;
-                _rest = _words[_index];
+                _remainingBits = _words[_index];
             }
 
-            Current = (_index << 6) + BitOperations.TrailingZeroCount(_rest);
-            _rest &= _rest - 1;
+            Current = (_index << 6) + BitOperations.TrailingZeroCount(_remainingBits);
+            _remainingBits &= _remainingBits - 1;
             return true;
         }
     }

@@ -37,7 +37,9 @@ public sealed class ColdIndex
 
     internal ColdLayout Layout { get; }
 
-    /// <summary>Verifies a head and that it was built from the given column. The memory is not retained.</summary>
+    /// <summary>
+    /// Opens a head and verifies that it was built from the given column. The head is copied, so the caller may release its memory.
+    /// </summary>
     public static ColdIndex Open(ReadOnlyMemory<byte> head, VectorSpace space, int rows, uint columnChecksum)
     {
         ColdIndex index = Open(head, space);
@@ -45,14 +47,16 @@ public sealed class ColdIndex
         return index;
     }
 
-    /// <summary>Verifies a head only; the caller verifies <see cref="Source"/>.</summary>
+    /// <summary>Opens a head without checking which column it was built from. The caller must verify <see cref="Source"/>.</summary>
     public static ColdIndex Open(ReadOnlyMemory<byte> head, VectorSpace space)
     {
         var index = new ColdIndex(head.Span);
         return index.Layout.Space == space ? index : throw Layouts.Malformed("vector space", space, index.Layout.Space);
     }
 
-    /// <summary>The <see cref="ColdPlan"/> of this index alone. A higher effort chooses a superset of the lists.</summary>
+    /// <summary>
+    /// Chooses the lists to scan when only this index is searched (see <see cref="ColdPlan"/>). A higher effort chooses a superset of them.
+    /// </summary>
     public ColdProbe Probe(ReadOnlyMemory<float> queries, int k, double effort) =>
         new ColdPlan([this], queries, k, effort, gapBytesMax: 0, CancellationToken.None).Probes[0];
 
@@ -73,14 +77,18 @@ public sealed class ColdIndex
         return runs;
     }
 
-    /// <summary>The distance from a rotated query to each list. All indexes use the same rotation, so they are comparable.</summary>
+    /// <summary>
+    /// The distance from a rotated query to each list's centroid. All indexes use the same rotation, so distances from different indexes
+    /// are comparable.
+    /// </summary>
     internal float[] Distances(float[] query)
     {
         float[] distances = new float[Layout.Lists], centroid = new float[Layout.Bits];
         for (int list = 0; list < distances.Length; list++)
         {
             ReadCentroid(list, centroid);
-            // The centroid of a diffuse list is short. Rescaling it to the norm of its vectors keeps the list from ranking too low.
+            // If the vectors of a list point in different directions, their centroid has a small norm. Rescale it to the mean norm of the
+            // vectors, so that the list does not rank too low.
             distances[list] = Layout.Space.Metric == MetricType.L2
                 ? L2Squared.Compute(query, centroid)
                 : -InnerProduct.Compute(query, centroid) * InnerProduct.InverseNorm(centroid) * _directory[list].Norm;

@@ -13,12 +13,15 @@ public static class ColdIndexBuilder
 {
     private const int DimensionMin = 64;
     private const int SmallColumnBytes = 128 * 1024;
-    private const double ListsPerRoot = 0.5;
+    private const double ListsPerSqrtRows = 0.5;
     private const int SampleRowsPerList = 64;
     private const int OutlierFactor = 4;
     private const ulong Seed = 1;
 
-    /// <summary>False if the column is small enough to read whole, or its dimension is too low for 1-bit codes.</summary>
+    /// <summary>
+    /// Whether a column should have a cold index. False if it is small enough to read in full, or has too few dimensions for 1-bit
+    /// quantization.
+    /// </summary>
     public static bool Serves(VectorSource s) =>
         s.Space.Dimension >= DimensionMin && s.Count > 0 && (long)s.Count * s.Stored(0).Length > SmallColumnBytes;
 
@@ -37,7 +40,7 @@ public static class ColdIndexBuilder
     {
         int[] rows = await pool.RunAsync(() => Enumerable.Range(0, source.Count).Where(row => !source.IsAbsent(row)).ToArray(), ct);
         if (rows.Length == 0) return [];
-        int lists = Math.Clamp((int)(ListsPerRoot * Math.Sqrt(rows.Length)), 1, ColdLayout.ListsMax);
+        int lists = Math.Clamp((int)(ListsPerSqrtRows * Math.Sqrt(rows.Length)), 1, ColdLayout.ListsMax);
         ContiguousVectors sample = await pool.RunAsync(() => Sample(source, rows, Math.Min(rows.Length, lists * SampleRowsPerList)), ct);
         float[] centroids = await KMeans.TrainAsync(sample, lists, Seed, pool, workers, ct);
         var nearest = new NearestCentre(source, source.Count);
@@ -46,7 +49,7 @@ public static class ColdIndexBuilder
 
         int[][] Group()
         {
-            ILookup<int, int> rowsOf = rows.ToLookup(row => nearest.CentreOf[row]);
+            ILookup<int, int> rowsOf = rows.ToLookup(row => nearest.CentroidOf[row]);
             int[] tour = CentroidTour.Of(new ContiguousVectors(source.Space, centroids));
             return [.. tour.Where(rowsOf.Contains).Select(list => rowsOf[list].ToArray())];
         }
@@ -70,7 +73,7 @@ public static class ColdIndexBuilder
         float[] centroid = new float[layout.Bits], residual = new float[layout.Bits], buffer = new float[source.Space.Dimension];
         if (lists.MaxBy(rows => rows.Length) is { } largest)
             code.Rotate(Mean(source, largest).Vector, 1, MemoryMarshal.Cast<byte, float>(file.AsSpan(layout.OriginAt)));
-        for (int list = 0, at = layout.HeadBytes; list < lists.Length; list++, Thread.Yield()) // Searches go first.
+        for (int list = 0, at = layout.HeadBytes; list < lists.Length; list++, Thread.Yield()) // Yield the CPU to searches.
         {
             ct.ThrowIfCancellationRequested();
             (float[] mean, float norm) = Mean(source, lists[list]);
@@ -93,7 +96,10 @@ public static class ColdIndexBuilder
         return file;
     }
 
-    /// <summary>The mean vector and mean norm. The vector excludes outliers, since one would lengthen every residual of the list.</summary>
+    /// <summary>
+    /// The mean vector and mean norm of the rows. The mean vector excludes outliers, because a single outlier would shift the centroid and
+    /// enlarge every residual in the list.
+    /// </summary>
     private static (float[] Vector, float Norm) Mean(VectorSource source, int[] rows)
     {
         float[] mean = new float[source.Space.Dimension], buffer = new float[mean.Length];

@@ -13,7 +13,7 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
     public const int ListsMax = 256;
     public const int HeaderBytes = 36;
     private const int Version = 1;
-    private const int ChecksumAt = 12;
+    private const int ChecksumOffset = 12;
     private const int EntryBytes = 12;
 
     private static ReadOnlySpan<byte> Magic => "MMCOLDIX"u8;
@@ -25,22 +25,22 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
 
     public int OriginAt => HeaderBytes + (Lists * EntryBytes);
 
-    public int HeadBytes => CentroidAt(Lists);
+    public int HeadBytes => CentroidOffset(Lists);
 
-    public int CentroidAt(int list) => OriginAt + (Bits * sizeof(float)) + (list * Bits * sizeof(ushort));
+    public int CentroidOffset(int list) => OriginAt + (Bits * sizeof(float)) + (list * Bits * sizeof(ushort));
 
     /// <summary>Centroids are bfloat16 offsets from an origin, so they stay precise when all vectors are far from zero.</summary>
     public void WriteCentroid(Span<byte> head, int list, ReadOnlySpan<float> centroid)
     {
         ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
-        Span<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidAt(list)..]);
+        Span<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidOffset(list)..]);
         for (int i = 0; i < centroid.Length; i++) offsets[i] = (ushort)(BitConverter.SingleToUInt32Bits(centroid[i] - origin[i]) >> 16);
     }
 
     public void ReadCentroid(ReadOnlySpan<byte> head, int list, Span<float> centroid)
     {
         ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
-        ReadOnlySpan<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidAt(list)..]);
+        ReadOnlySpan<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidOffset(list)..]);
         Span<uint> bits = MemoryMarshal.Cast<float, uint>(centroid);
         TensorPrimitives.ConvertTruncating(offsets[..bits.Length], bits);
         TensorPrimitives.ShiftLeft<uint>(bits, 16, bits);
@@ -54,7 +54,7 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
         Magic.CopyTo(file);
         MemoryMarshal.AsBytes(header).CopyTo(file[Magic.Length..]);
         MemoryMarshal.AsBytes(directory).CopyTo(file[HeaderBytes..]);
-        BinaryPrimitives.WriteUInt32LittleEndian(file[ChecksumAt..], Crc32C.Of(file[(ChecksumAt + sizeof(uint))..HeadBytes]));
+        BinaryPrimitives.WriteUInt32LittleEndian(file[ChecksumOffset..], Crc32C.Of(file[(ChecksumOffset + sizeof(uint))..HeadBytes]));
         BinaryPrimitives.WriteUInt32LittleEndian(file[^sizeof(uint)..], Crc32C.Of(file[..^sizeof(uint)]));
     }
 
@@ -71,7 +71,7 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
             Layouts.Within("lists", 0, ListsMax, Layouts.Number(bytes, 28)),
             (uint)Layouts.Number(bytes, 32));
         if (bytes.Length < layout.HeadBytes) throw Layouts.Malformed("head bytes", layout.HeadBytes, bytes.Length);
-        Verify("the head", bytes[(ChecksumAt + sizeof(uint))..layout.HeadBytes], (uint)Layouts.Number(bytes, ChecksumAt));
+        Verify("the head", bytes[(ChecksumOffset + sizeof(uint))..layout.HeadBytes], (uint)Layouts.Number(bytes, ChecksumOffset));
         return layout;
     }
 

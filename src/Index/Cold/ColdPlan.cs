@@ -10,17 +10,19 @@ namespace MiniMilvus.Index.Cold;
 public sealed class ColdPlan
 {
     private const int RangesMax = 4;
-    private const double ProbedShareMax = 0.4;
-    private const double ProbedRowsPerRoot = 100;
+    private const double ProbedFractionMax = 0.4;
+    private const double ProbedRowsPerSqrtRows = 100;
     private const double ProbedRowsPerHit = 10;
 
-    private readonly int _queries;
+    private readonly int _queryCount;
 
     /// <param name="indexes">At least one, all of the same vector space.</param>
     /// <param name="queries">One or more raw vectors.</param>
     /// <param name="k">Hits wanted per query.</param>
     /// <param name="effort">Multiplies the budget: 1 is the default, and infinity probes all lists.</param>
-    /// <param name="gapBytesMax">Gaps up to this size between chosen lists are scanned beyond the budget, to save a request.</param>
+    /// <param name="gapBytesMax">
+    /// A gap of up to this size between two chosen lists is scanned too, which saves a range request. It does not count toward the budget.
+    /// </param>
     public ColdPlan(ColdIndex[] indexes, ReadOnlyMemory<float> queries, int k, double effort, int gapBytesMax, CancellationToken ct)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(k, 1);
@@ -30,11 +32,12 @@ public sealed class ColdPlan
         if (queries.IsEmpty || queries.Length % dimension != 0)
             throw new ArgumentException($"expected a positive multiple of {dimension} floats, found {queries.Length}", nameof(queries));
 
-        // Budgets add up: with randomly distributed rows, each segment must be probed as deeply as if it were alone.
+        // The budget is the sum of the segments' budgets: if rows are distributed randomly, each segment must be probed as deeply as if it
+        // were the only one.
         double budget = effort * indexes.Select(index => index.RowsOf(0, index.Layout.Lists))
-            .Sum(rows => Math.Max(ProbedRowsPerHit * k, Math.Min(ProbedShareMax * rows, ProbedRowsPerRoot * Math.Sqrt(rows))));
+            .Sum(rows => Math.Max(ProbedRowsPerHit * k, Math.Min(ProbedFractionMax * rows, ProbedRowsPerSqrtRows * Math.Sqrt(rows))));
         var code = new ResidualCode(layout);
-        var plans = new (float[] Query, int[][] Lists)[_queries = queries.Length / dimension];
+        var plans = new (float[] Query, int[][] Lists)[_queryCount = queries.Length / dimension];
         for (int i = 0; i < plans.Length; i++)
         {
             ct.ThrowIfCancellationRequested();
@@ -47,12 +50,12 @@ public sealed class ColdPlan
         Probes = [.. indexes.Select((index, i) => new ColdProbe(index, Array.ConvertAll(plans, plan => (plan.Query, plan.Lists[i]))))];
     }
 
-    /// <summary>One for each index.</summary>
+    /// <summary>The lists to scan: one probe per index, in the same order.</summary>
     public IReadOnlyList<ColdProbe> Probes { get; }
 
-    /// <summary>After the scans: whether some query spent most of its budget on rows that were not allowed.</summary>
-    public bool IsSparse() => Enumerable.Range(0, _queries)
-        .Any(query => 2 * Probes.Sum(probe => (long)probe.Seen[query]) < Probes.Sum(probe => (long)probe.RowsOf(query)));
+    /// <summary>Whether, for any query, fewer than half of the scanned rows were allowed. Call it after the probes are scanned.</summary>
+    public bool IsSparse() => Enumerable.Range(0, _queryCount)
+        .Any(query => 2 * Probes.Sum(probe => (long)probe.AllowedRowCounts[query]) < Probes.Sum(probe => (long)probe.RowsOf(query)));
 
     /// <returns>The chosen lists of each index, nearest first.</returns>
     private static int[][] ChooseLists(ColdIndex[] indexes, float[] query, double budget, int gapRowsMax)

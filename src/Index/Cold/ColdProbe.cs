@@ -5,7 +5,10 @@ using MiniMilvus.Index.Sealed;
 
 namespace MiniMilvus.Index.Cold;
 
-/// <summary>The lists chosen for a batch of queries. Each query scans only its own, so batching does not change its result.</summary>
+/// <summary>
+/// The lists of one index that were chosen for a batch of queries. Each query scans only the lists chosen for it, so batching does not
+/// change its result.
+/// </summary>
 public sealed class ColdProbe
 {
     private readonly ColdIndex _index;
@@ -19,7 +22,7 @@ public sealed class ColdProbe
         (_index, _plans, _runs) = (index, plans, ColdIndex.Runs(chosen));
         Ranges = _runs.ConvertAll(run => ((long)index.OffsetOf(run.From), index.OffsetOf(run.To) - index.OffsetOf(run.From)));
         IsExhaustive = plans.All(plan => plan.Lists.Length == chosen.Length);
-        Seen = new int[plans.Length];
+        AllowedRowCounts = new int[plans.Length];
     }
 
     /// <summary>The byte ranges of the file to fetch, ascending and coalesced. Empty if no list was chosen.</summary>
@@ -29,9 +32,12 @@ public sealed class ColdProbe
     public bool IsExhaustive { get; }
 
     /// <summary>The number of allowed rows that each query saw in the last scan.</summary>
-    internal int[] Seen { get; private set; }
+    internal int[] AllowedRowCounts { get; private set; }
 
-    /// <summary>Verifies all ranges, then offers their rows. Damage throws <see cref="InvalidDataException"/>.</summary>
+    /// <summary>
+    /// Verifies the checksums of all ranges, then passes the estimated distance of each allowed row to the collectors. Throws
+    /// <see cref="InvalidDataException"/> if the data is corrupt.
+    /// </summary>
     /// <param name="ranges">The bytes of <see cref="Ranges"/>.</param>
     /// <param name="allowed">One bit per row of the segment; null allows all.</param>
     /// <param name="keyBase">Added to a row number to form its key.</param>
@@ -55,7 +61,7 @@ public sealed class ColdProbe
             }
         }
 
-        Seen = seen;
+        AllowedRowCounts = seen;
         return seen.Min();
     }
 

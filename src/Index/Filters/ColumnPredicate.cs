@@ -25,10 +25,12 @@ public sealed class ColumnPredicate
     /// <summary>Compiles a validated filter. Columns are looked up by field id; a missing one reads as null or the default value.</summary>
     public static ColumnPredicate Compile(FilterExpression filter) => new(filter);
 
-    /// <summary>If more than one row in this many is a candidate, a full scan is as cheap.</summary>
-    private const int FewRows = 16;
+    /// <summary>Use scalar indexes only if they select at most 1/16 of the rows. Above that, a full scan is as cheap.</summary>
+    private const int RowsPerCandidateMin = 16;
 
-    /// <summary>Index lookups cannot be cancelled, so a filter that needs more per segment scans the rows.</summary>
+    /// <summary>
+    /// The limit on index lookups per segment, since they cannot be cancelled. Further conditions are evaluated without an index.
+    /// </summary>
     private const int LookupsMax = 1024;
 
     /// <summary>The number of 64-bit words in a bitmap of the rows.</summary>
@@ -47,13 +49,13 @@ public sealed class ColumnPredicate
     private FoundRows? Find(FindValues find, int rows)
     {
         int lookups = 0;
-        return FilterRows.Find(_filter, (of, range) => ++lookups <= LookupsMax ? find(of, range) : null, rows, rows / FewRows);
+        return FilterRows.Find(_filter, (of, range) => ++lookups <= LookupsMax ? find(of, range) : null, rows, rows / RowsPerCandidateMin);
     }
 
     /// <param name="seed">The seed for random_sample.</param>
     /// <param name="firstRow">The batch's offset in the segment.</param>
     /// <param name="words">Cached text index lookups.</param>
-    /// <param name="picked">The rows to evaluate; if empty, the leading rows.</param>
+    /// <param name="picked">The positions of the rows to evaluate. If empty, the first <paramref name="rows"/> rows are evaluated.</param>
     internal void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, ulong seed, int firstRow, KnownWords? words,
         ReadOnlyMemory<int> picked, CancellationToken cancellationToken)
     {
@@ -71,8 +73,8 @@ public sealed class ColumnPredicate
 /// <summary>The input of a predicate: the columns of consecutive rows.</summary>
 internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, CancellationToken stop)
 {
-    // The picked rows of each column, copied once however often the filter names the field.
-    private readonly Column?[]? _taken;
+    // Caches the selected rows of each column, so that they are copied only once even if the filter uses a field several times.
+    private readonly Column?[]? _selected;
 
     public CancellationToken Stop { get; } = stop;
 
@@ -86,11 +88,11 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
     /// <summary>Null if there is no text index.</summary>
     public KnownWords? Words { get; init; }
 
-    /// <summary>The selection vector; if empty, the leading rows are selected.</summary>
+    /// <summary>The positions of the rows to evaluate. If empty, the first <see cref="Rows"/> rows are evaluated.</summary>
     public ReadOnlyMemory<int> Picked
     {
         get;
-        init => (field, _taken) = (value, value.IsEmpty ? null : new Column?[columns.Length]);
+        init => (field, _selected) = (value, value.IsEmpty ? null : new Column?[columns.Length]);
     }
 
     /// <summary>A row's number in the segment.</summary>
@@ -101,7 +103,7 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
     {
         for (int i = 0; i < columns.Length; i++)
         {
-            if (columns[i].Field == field) return _taken is null ? columns[i] : _taken[i] ??= columns[i].Take(Picked.Span);
+            if (columns[i].Field == field) return _selected is null ? columns[i] : _selected[i] ??= columns[i].Take(Picked.Span);
         }
 
         return null;

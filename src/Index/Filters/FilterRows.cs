@@ -14,47 +14,50 @@ public delegate FoundRows? FindValues(IndexedValue of, ValueRange range);
 /// </summary>
 internal static class FilterRows
 {
-    /// <summary>Longer lists are not looked up. This many lookups take a few milliseconds on ten million rows.</summary>
+    /// <summary>
+    /// A list of more constants than this does not use an index. This many lookups take a few milliseconds on ten million rows.
+    /// </summary>
     private const int ConstantsMax = 64;
 
     /// <summary>Returns null if any row may match.</summary>
     /// <param name="rows">The segment's row count.</param>
-    /// <param name="most">With more candidates than this, a scan is cheaper.</param>
-    public static FoundRows? Find(FilterExpression filter, FindValues find, int rows, long most)
+    /// <param name="candidatesMax">With more candidates than this, a scan is cheaper.</param>
+    public static FoundRows? Find(FilterExpression filter, FindValues find, int rows, long candidatesMax)
     {
         FoundRows? found = filter switch
         {
-            AndFilter f => Least(f.Parts.Select(p => Find(p, find, rows, most)), rows),
-            OrFilter f => All(f.Parts.Select(p => Find(p, find, rows, most))),
+            AndFilter f => MostSelective(f.Parts.Select(p => Find(p, find, rows, candidatesMax)), rows),
+            OrFilter f => UnionOf(f.Parts.Select(p => Find(p, find, rows, candidatesMax))),
             CompareFilter { Left: var left, Right: ConstantOperand right } f => Find(left, f.Operator, [right.Value], find),
             CompareFilter { Left: ConstantOperand left, Right: var right } f =>
                 Find(right, PredicateCompiler.Mirror(f.Operator), [left.Value], find),
             InFilter f => Find(f.Operand, CompareOperator.Equal, f.Values, find),
-            LikeFilter { Pattern.Prefix: { Length: > 0 } prefix } f when IndexedValue.Of(f.Operand) is { } of =>
-                find(of, ValueRange.Prefix(prefix)),
+            LikeFilter { Pattern.Prefix: { Length: > 0 } prefix } f when IndexedValue.Of(f.Operand) is { } key =>
+                find(key, ValueRange.Prefix(prefix)),
             SpatialFilter f when SpatialNode.KeyRanges(f) is { } ranges =>
-                All(ranges.Select(range => find(new IndexedValue(f.Operand.Field, []), range))),
+                UnionOf(ranges.Select(range => find(new IndexedValue(f.Operand.Field, []), range))),
             ContainsFilter { Mode: ContainsMode.Any } f => Find(f.Operand, CompareOperator.Equal, f.Values, find),
             ContainsFilter { Values.Length: <= ConstantsMax } f =>
-                Least(f.Values.Select(v => Find(f.Operand, CompareOperator.Equal, [v], find)), rows),
+                MostSelective(f.Values.Select(v => Find(f.Operand, CompareOperator.Equal, [v], find)), rows),
             _ => null,
         };
-        return found?.CountOf(rows) <= most ? found : null;
+        return found?.CountOf(rows) <= candidatesMax ? found : null;
     }
 
     private static FoundRows? Find(
         FilterOperand operand, CompareOperator op, ImmutableArray<FilterValue> constants, FindValues find)
     {
-        if (constants.Length > ConstantsMax || IndexedValue.Of(operand) is not { } of) return null;
-        bool isSingle = of.Field.Type == DataType.Float;
-        return All(constants.Select(
-            c => ValueRange.Of(op, isSingle ? RowOperand.Single(c) : c) is { } range ? find(of, range) : null));
+        if (constants.Length > ConstantsMax || IndexedValue.Of(operand) is not { } key) return null;
+        bool isFloat32 = key.Field.Type == DataType.Float;
+        return UnionOf(constants.Select(
+            c => ValueRange.Of(op, isFloat32 ? RowOperand.RoundToFloat32(c) : c) is { } range ? find(key, range) : null));
     }
 
-    private static FoundRows? Least(IEnumerable<FoundRows?> parts, int rows) => parts.OfType<FoundRows>().MinBy(f => f.CountOf(rows));
+    private static FoundRows? MostSelective(IEnumerable<FoundRows?> parts, int rows) =>
+        parts.OfType<FoundRows>().MinBy(f => f.CountOf(rows));
 
     /// <summary>The union, or null if any part is null.</summary>
-    private static FoundRows? All(IEnumerable<FoundRows?> parts)
+    private static FoundRows? UnionOf(IEnumerable<FoundRows?> parts)
     {
         var found = new List<FoundRows>();
         foreach (FoundRows? part in parts)

@@ -39,7 +39,7 @@ internal sealed class ConstantSet
         // Beyond 2^53, several integers round to the same double, so require exact equality.
         FilterValueKind.Int => _integers.Contains(value.Int)
             || (_floats.Count > 0 && _floats.Contains(value.Number) && FilterValue.AreEqual(value, FilterValue.Of(value.Number))),
-        // The same holds for the exact result of an overflow.
+        // Also require exact equality here: the value may be the exact result of an integer overflow, which a double only approximates.
         FilterValueKind.Float => (_floats.Contains(value.Number) || ContainsInteger(value.Number))
             && FilterValue.AreEqual(value, FilterValue.Of(value.Number)),
         FilterValueKind.Text => _texts.Contains(value.Text),

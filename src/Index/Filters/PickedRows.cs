@@ -10,7 +10,7 @@ namespace MiniMilvus.Index.Filters;
 /// <param name="find">The text index lookup, if any.</param>
 public sealed class PickedRows(ColumnPredicate predicate, BitSet few, ulong seed, FindWords? find)
 {
-    private readonly KnownWords? _known = find is null ? null : new KnownWords(find);
+    private readonly KnownWords? _textLookups = find is null ? null : new KnownWords(find);
     private int[] _rows = new int[64];
     private ulong[] _passing = new ulong[1];
 
@@ -28,7 +28,7 @@ public sealed class PickedRows(ColumnPredicate predicate, BitSet few, ulong seed
         int words = ColumnPredicate.WordsFor(count);
         if (words > _passing.Length) _passing = new ulong[words];
         Span<ulong> passing = _passing.AsSpan(0, words);
-        predicate.Evaluate(columns, count, passing, seed, firstRow, _known, _rows.AsMemory(0, count), cancellationToken);
+        predicate.Evaluate(columns, count, passing, seed, firstRow, _textLookups, _rows.AsMemory(0, count), cancellationToken);
         for (int i = 0; i < count; i++)
         {
             if ((passing[i >> 6] >> i & 1) == 0) few.Set(firstRow + _rows[i], false);

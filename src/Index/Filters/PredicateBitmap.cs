@@ -10,7 +10,7 @@ namespace MiniMilvus.Index.Filters;
 /// <param name="find">The text index lookup, if any.</param>
 public sealed class PredicateBitmap(ColumnPredicate predicate, int rowsMax, ulong seed = 0, FindWords? find = null)
 {
-    private readonly KnownWords? _known = find is null ? null : new KnownWords(find);
+    private readonly KnownWords? _textLookups = find is null ? null : new KnownWords(find);
     private readonly ulong[] _words = new ulong[ColumnPredicate.WordsFor(rowsMax)];
 
     /// <summary>Rows appended so far.</summary>
@@ -23,13 +23,13 @@ public sealed class PredicateBitmap(ColumnPredicate predicate, int rowsMax, ulon
         int length = ColumnPredicate.WordsFor(rows), shift = Rows & 63, at = Rows >> 6;
         if (shift == 0)
         {
-            predicate.Evaluate(columns, rows, _words.AsSpan(at, length), seed, Rows, _known, default, cancellationToken);
+            predicate.Evaluate(columns, rows, _words.AsSpan(at, length), seed, Rows, _textLookups, default, cancellationToken);
         }
         else
         {
             ulong[] rented = ArrayPool<ulong>.Shared.Rent(length);
             Span<ulong> bits = rented.AsSpan(0, length);
-            predicate.Evaluate(columns, rows, bits, seed, Rows, _known, default, cancellationToken);
+            predicate.Evaluate(columns, rows, bits, seed, Rows, _textLookups, default, cancellationToken);
             for (int i = 0; i < bits.Length; i++)
             {
                 _words[at + i] |= bits[i] << shift;

@@ -38,21 +38,21 @@ internal static class PredicateCompiler
         if (left is FieldOperand field && right is ConstantOperand constant)
         {
             FilterValue value = AsStored(field.Field, constant.Value);
-            if (TryFast(field.Field, op, value, isNegated) is { } fast) return DefaultValueNode.Over(field.Field, fast);
+            if (TryColumnar(field.Field, op, value, isNegated) is { } columnar) return DefaultValueNode.Over(field.Field, columnar);
             right = new ConstantOperand(value);
         }
 
         return new CompareRowNode(left, op, right, isNegated);
     }
 
-    private static PredicateNode? TryFast(FieldSchema field, CompareOperator op, FilterValue value, bool isNegated) => field.Type switch
+    private static PredicateNode? TryColumnar(FieldSchema field, CompareOperator op, FilterValue value, bool isNegated) => field.Type switch
     {
         DataType.Int8 or DataType.Int16 or DataType.Int32
             when value.Kind == FilterValueKind.Int && value.Int is >= int.MinValue and <= int.MaxValue =>
             new ScalarCompareNode<int>(field.Id, op, (int)value.Int, isNegated),
         DataType.Int64 when value.Kind == FilterValueKind.Int => new ScalarCompareNode<long>(field.Id, op, value.Int, isNegated),
         DataType.Float when value.IsNumber => new ScalarCompareNode<float>(field.Id, op, (float)value.Number, isNegated),
-        // An integer with no exact double takes the slow path.
+        // An integer constant that a double cannot represent exactly is compared row by row instead.
         DataType.Double when value.IsNumber && FilterValue.AreEqual(value, FilterValue.Of(value.Number)) =>
             new ScalarCompareNode<double>(field.Id, op, value.Number, isNegated),
         DataType.VarChar or DataType.String when value.Kind == FilterValueKind.Text =>
@@ -80,7 +80,7 @@ internal static class PredicateCompiler
         {
             // Each constant is compared with the precision that == would use for it.
             ILookup<bool, FilterValue> fits = filter.Values.ToLookup(v => new ConstantOperand(v).FitsSingle);
-            var singles = new ConstantSet([.. fits[true].Select(RowOperand.Single)]);
+            var singles = new ConstantSet([.. fits[true].Select(RowOperand.RoundToFloat32)]);
             return new JoinNode(
             [
                 new InRowNode(filter.Operand, singles, isNegated, isSingle: true),
@@ -101,7 +101,7 @@ internal static class PredicateCompiler
     }
 
     private static FilterValue AsStored(FieldSchema field, FilterValue value) =>
-        field.Type == DataType.Float ? RowOperand.Single(value) : value;
+        field.Type == DataType.Float ? RowOperand.RoundToFloat32(value) : value;
 
     public static CompareOperator Mirror(CompareOperator op) => op switch
     {

@@ -13,7 +13,7 @@ internal abstract class PredicateNode
     protected static void SetAll(Span<ulong> into, int rows)
     {
         into.Fill(ulong.MaxValue);
-        Trim(into, rows);
+        ClearUnusedBits(into, rows);
     }
 
     /// <summary>Applies the negation, then clears unused bits and those of null rows.</summary>
@@ -22,7 +22,7 @@ internal abstract class PredicateNode
         if (isNegated)
         {
             TensorPrimitives.OnesComplement<ulong>(into, into);
-            Trim(into, rows);
+            ClearUnusedBits(into, rows);
         }
 
         for (int row = 0; valid is not null && row < rows; row++)
@@ -31,7 +31,7 @@ internal abstract class PredicateNode
         }
     }
 
-    private static void Trim(Span<ulong> into, int rows)
+    private static void ClearUnusedBits(Span<ulong> into, int rows)
     {
         if ((rows & 63) != 0) into[^1] &= ulong.MaxValue >> (64 - (rows & 63));
     }

@@ -94,7 +94,7 @@ internal sealed class ContainsNode(JsonOperand operand, ContainsMode mode, Immut
     : RowNode(isNegated)
 {
     /// <summary>Up to this many comparisons are cheaper than building a set.</summary>
-    private const int ComparedMax = 100;
+    private const int ComparisonsMax = 100;
     private readonly ConstantSet _set = new(values);
     private readonly bool _hasArrays = values.Any(v => v.Kind == FilterValueKind.Array);
 
@@ -108,7 +108,7 @@ internal sealed class ContainsNode(JsonOperand operand, ContainsMode mode, Immut
             if (column.IsNull(row)) return null;
             if (!path.TryReadArray(column.Values.Span[row].Span, elements, _hasArrays)) return false;
             if (mode == ContainsMode.Any) return elements.Exists(e => _set.Contains(e));
-            if ((long)values.Length * elements.Count <= ComparedMax)
+            if ((long)values.Length * elements.Count <= ComparisonsMax)
                 return values.All(v => elements.Exists(e => FilterValue.AreEqual(e, v)));
             var found = new ConstantSet([.. elements]);
             return values.All(v => found.Contains(v));

@@ -14,7 +14,7 @@ internal abstract class RowOperand
     public static RowOperand Bind(
         FilterOperand operand, in ColumnBatch batch, bool isSingle = false, bool withArrays = false) => operand switch
     {
-        ConstantOperand o => new ConstantValue(isSingle ? Single(o.Value) : o.Value),
+        ConstantOperand o => new ConstantValue(isSingle ? RoundToFloat32(o.Value) : o.Value),
         FieldOperand o => ValueOf(o.Field, batch.Find(o.Field.Id)),
         JsonOperand o => batch.Find(o.Field.Id) is JsonColumn c
             ? new JsonValue(c, new JsonPath(o.Path), o.Field.IsArray ? FilterValue.Undefined : FilterValue.Missing, withArrays)
@@ -33,11 +33,11 @@ internal abstract class RowOperand
     {
         if (column is not null && (column.Valid is null || field.DefaultValueJson is null)) return new ColumnValue(column);
         FilterValue missing = field.DefaultValueJson is null ? FilterValue.Null : ColumnTypes.Of(field).NewDefault(field, 1).ValueAt(0);
-        return column is null ? new ConstantValue(missing) : new ColumnValueOr(column, missing);
+        return column is null ? new ConstantValue(missing) : new ColumnValueOrDefault(column, missing);
     }
 
     /// <summary>Rounds to the precision of a Float field: 0.1f is not 0.1.</summary>
-    public static FilterValue Single(FilterValue value) => value.IsNumber ? FilterValue.Of((double)(float)value.Number) : value;
+    public static FilterValue RoundToFloat32(FilterValue value) => value.IsNumber ? FilterValue.Of((double)(float)value.Number) : value;
 
     private sealed class ConstantValue(FilterValue value) : RowOperand
     {
@@ -50,7 +50,7 @@ internal abstract class RowOperand
     }
 
     /// <param name="missing">The default value, for rows that predate the field.</param>
-    private sealed class ColumnValueOr(Column column, FilterValue missing) : RowOperand
+    private sealed class ColumnValueOrDefault(Column column, FilterValue missing) : RowOperand
     {
         public override FilterValue At(int row) => column.IsNull(row) ? missing : column.ValueAt(row);
     }
@@ -93,7 +93,7 @@ internal abstract class RowOperand
         {
             stop.ThrowIfCancellationRequested();
             FilterValue value = ArithmeticOperand.Compute(left.At(row), op, right.At(row));
-            return isSingle ? Single(value) : value;
+            return isSingle ? RoundToFloat32(value) : value;
         }
     }
 }

@@ -24,7 +24,7 @@ internal sealed class SpatialNode(SpatialFilter filter, bool isNegated) : RowNod
         if (filter.Predicate != SpatialPredicate.DWithin)
             return [new ValueRange(bounds.MinY, bounds.MaxY), new ValueRange(WktBounds.NotAPoint, WktBounds.NotAPoint)];
 
-        // Two points are at least as far apart as their latitudes, provided that both latitudes are between the poles.
+        // The angle between two points is at least the difference of their latitudes, provided that both latitudes are within ±90°.
         double degrees = double.RadiansToDegrees(filter.Meters / SphericalCap.EarthRadiusMeters) + 1e-6;
         return Math.Abs(bounds.MinY) > 90 ? null :
         [

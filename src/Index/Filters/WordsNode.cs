@@ -14,17 +14,17 @@ public delegate BitSet? FindWords(FieldId field, TextQuery query);
 /// <summary>Caches text index lookups across batches. Not thread-safe.</summary>
 internal sealed class KnownWords(FindWords find)
 {
-    /// <summary>32 MiB of bitmaps. Further conditions read the texts instead.</summary>
+    /// <summary>Limits the cache to 32 MiB of bitmaps. Once it is full, further conditions scan the text column instead.</summary>
     private const long BitsMax = 1 << 28;
 
-    private readonly Dictionary<TextQuery, BitSet?> _found = [];
-    private long _bits;
+    private readonly Dictionary<TextQuery, BitSet?> _cache = [];
+    private long _cachedBits;
 
     public BitSet? RowsOf(FieldId field, TextQuery query)
     {
-        if (_found.TryGetValue(query, out BitSet? rows) || _bits >= BitsMax) return rows;
-        _found[query] = rows = find(field, query);
-        _bits += rows?.Length ?? 0;
+        if (_cache.TryGetValue(query, out BitSet? rows) || _cachedBits >= BitsMax) return rows;
+        _cache[query] = rows = find(field, query);
+        _cachedBits += rows?.Length ?? 0;
         return rows;
     }
 }
@@ -37,19 +37,19 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
         into.Clear();
         if (batch.Find(field) is not StringColumn column) return;
         ReadOnlySpan<string> texts = column.Values.Span[..batch.Rows];
-        int known = 0;
+        int indexedRows = 0;
         BitSet? found = batch.Words?.RowsOf(field, query);
         if (found is not null && batch.Picked.IsEmpty)
         {
-            known = Math.Clamp(found.Length - batch.FirstRow, 0, batch.Rows);
-            for (int row = Next(found, batch.FirstRow); row < known; row = Next(found, batch.FirstRow, row + 1))
+            indexedRows = Math.Clamp(found.Length - batch.FirstRow, 0, batch.Rows);
+            for (int row = NextMatch(found, batch.FirstRow); row < indexedRows; row = NextMatch(found, batch.FirstRow, row + 1))
             {
                 if (query.HasOrder) batch.Stop.ThrowIfCancellationRequested();
                 if (!query.HasOrder || (!column.IsNull(row) && query.IsMatch(texts[row]))) into[row >> 6] |= 1UL << row;
             }
         }
 
-        for (int row = known; row < texts.Length; row++)
+        for (int row = indexedRows; row < texts.Length; row++)
         {
             batch.Stop.ThrowIfCancellationRequested();
             if (column.IsNull(row)) continue;
@@ -65,6 +65,6 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
     private static bool? IsFound(BitSet? found, int row) => found is not null && row < found.Length ? found.Get(row) : null;
 
     /// <summary>The next match, relative to the batch.</summary>
-    private static int Next(BitSet found, int firstRow, int from = 0) =>
+    private static int NextMatch(BitSet found, int firstRow, int from = 0) =>
         found.NextSet(firstRow + from) is >= 0 and var row ? row - firstRow : int.MaxValue;
 }

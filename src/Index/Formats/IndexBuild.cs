@@ -13,7 +13,7 @@ namespace MiniMilvus.Index.Formats;
 /// <summary>The content of an index file, and the number of rows whose links came from an existing graph.</summary>
 public readonly record struct BuiltIndex(ReadOnlyMemory<byte> Content, int ReusedRows = 0);
 
-/// <summary>Links that a graph build can continue from. At most one member is set.</summary>
+/// <summary>Existing graph links that a build can reuse. At most one member is set.</summary>
 public readonly record struct ReusableLinks(HnswGraph? FullPrecision = null, LinkedRows? Quantized = null, MergedLinks? Merged = null);
 
 /// <summary>The input of an index build, and the builders that <see cref="IndexFormat"/> lists.</summary>
@@ -25,7 +25,9 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     /// <summary>Required for a column of text.</summary>
     public TextAnalyzer? Analyzer { get; init; }
 
-    /// <summary>Called by graph builds only. The argument says whether the build can use <see cref="ReusableLinks.Merged"/>.</summary>
+    /// <summary>
+    /// Finds existing links for a graph build to reuse. The argument says whether the build can use <see cref="ReusableLinks.Merged"/>.
+    /// </summary>
     public Func<bool, ValueTask<ReusableLinks>> FindLinksAsync { get; init; } = _ => default;
 
     internal static async Task<BuiltIndex> GraphAsync(IndexBuild build, CancellationToken ct)

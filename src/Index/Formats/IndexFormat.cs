@@ -44,7 +44,7 @@ public sealed class IndexFormat
 
     private IndexFormat(Builder build, Opener open, TuningOptions options) => (BuildAsync, Open, Options) = (build, open, options);
 
-    /// <summary>When the task completes, nothing reads the column any more.</summary>
+    /// <summary>Builds the content of an index file. The column is no longer read once the task completes.</summary>
     public delegate Task<BuiltIndex> Builder(IndexBuild build, CancellationToken ct);
 
     /// <param name="content">What the builder returned, in this release or an earlier one.</param>
@@ -62,7 +62,9 @@ public sealed class IndexFormat
     /// <summary>The options of the graph that serves a segment until its file is built. Null if the field has no dense vectors.</summary>
     public Func<IndexKind, HnswOptions>? GrowingGraph { get; private init; }
 
-    /// <summary>Whether the build can only continue a growing graph of full-precision vectors.</summary>
+    /// <summary>
+    /// Whether a growing segment's graph must use full-precision vectors, because the build cannot reuse a quantized graph.
+    /// </summary>
     public bool GrowsInFullPrecision { get; private init; }
 
     /// <summary>Null if the index has no file: its column is scanned, or indexed in a query node's memory.</summary>

@@ -12,12 +12,18 @@ namespace MiniMilvus.Index.Formats;
 public sealed record OpenedIndex(VectorIndex? Dense = null, ImmutableArray<PackedPostings>? Sparse = null, TextPostings? Text = null)
     : IDisposable
 {
-    /// <summary>False for the oldest graph format, which is copied to the heap. Its content can be released at once.</summary>
+    /// <summary>
+    /// Whether searches read the file's content directly. False for the oldest graph format, which is copied to the heap, so that the
+    /// content can be released immediately.
+    /// </summary>
     public bool IsInPlace => Dense is not HnswGraph;
 
     public void Dispose() => (Dense as IDisposable)?.Dispose();
 
-    /// <summary>The magic number decides, because the layout also depends on the vectors and on the release that wrote it.</summary>
+    /// <summary>
+    /// Detects the layout by its magic number. The index type is not enough: the layout also depends on the vectors and on the release that
+    /// wrote the file.
+    /// </summary>
     internal static OpenedIndex OfDense(ReadOnlyMemory<byte> content, int _, VectorSource? vectors)
     {
         ArgumentNullException.ThrowIfNull(vectors);

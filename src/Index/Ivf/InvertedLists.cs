@@ -26,7 +26,7 @@ public sealed class InvertedLists : VectorIndex
     /// <summary>The default nprobe of Milvus.</summary>
     private const int ProbesDefault = 8;
 
-    /// <summary>By default, at least one list in this many is probed.</summary>
+    /// <summary>By default, at least 1/16 of the lists are probed.</summary>
     private const int ListsPerProbe = 16;
 
     private readonly ReadOnlyMemory<byte> _bytes;
@@ -62,8 +62,8 @@ public sealed class InvertedLists : VectorIndex
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        int probes = ProbesOf(search.Probes), usual = RowsOf(search.Probes);
-        if (search.Path == SearchPath.Scan || (search.Path == SearchPath.Auto && allowed <= usual))
+        int probes = ProbesOf(search.Probes), probedRows = RowsOf(search.Probes);
+        if (search.Path == SearchPath.Scan || (search.Path == SearchPath.Auto && allowed <= probedRows))
             return Scan(query, search, k, limit, allowed, results, ref stats);
         float[] prepared = ArrayPool<float>.Shared.Rent(query.Length);
         try
@@ -100,25 +100,25 @@ public sealed class InvertedLists : VectorIndex
 
     public override bool ReadsEveryRow(in IndexSearch search) => RowsOf(search.Probes) >= Math.Min(Count, search.RowLimit);
 
-    private int ProbesOf(int asked) => Math.Min(Lists, asked > 0 ? asked : Math.Max(ProbesDefault, Lists / ListsPerProbe));
+    private int ProbesOf(int requested) => Math.Min(Lists, requested > 0 ? requested : Math.Max(ProbesDefault, Lists / ListsPerProbe));
 
-    private void Probe<TMetric, TCentres>(
+    private void Probe<TMetric, TCentroidMetric>(
         float[] query, in IndexSearch search, int limit, ProbeEffort effort, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
-        where TCentres : struct, IMetric
+        where TCentroidMetric : struct, IMetric
     {
         if (search.Allowed is not null)
-            Probe<TMetric, TCentres, RowsInBelow>(
+            Probe<TMetric, TCentroidMetric, RowsInBelow>(
                 query, new RowsInBelow(search.Allowed, limit), effort, search.Farthest, ref heap, ref stats);
         else if (limit < Count)
-            Probe<TMetric, TCentres, RowsBelow>(query, new RowsBelow(limit), effort, search.Farthest, ref heap, ref stats);
-        else Probe<TMetric, TCentres, AllRows>(query, default, effort, search.Farthest, ref heap, ref stats);
+            Probe<TMetric, TCentroidMetric, RowsBelow>(query, new RowsBelow(limit), effort, search.Farthest, ref heap, ref stats);
+        else Probe<TMetric, TCentroidMetric, AllRows>(query, default, effort, search.Farthest, ref heap, ref stats);
     }
 
-    private void Probe<TMetric, TCentres, TFilter>(
+    private void Probe<TMetric, TCentroidMetric, TFilter>(
         float[] query, TFilter filter, ProbeEffort effort, float farthest, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
-        where TCentres : struct, IMetric
+        where TCentroidMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
         using MemoryHandle pin = _bytes.Pin(); // Keeps the file mapped during the search.
@@ -129,14 +129,14 @@ public sealed class InvertedLists : VectorIndex
         ReadOnlySpan<float> norms = ListsLayout.Section<float>(bytes, _layout.NormsAt, _layout.HasNorms ? Count : 0);
         var vectors = new ContiguousRows(ListsLayout.Section<float>(bytes, _layout.VectorsAt, Count * dimension), dimension);
         var measure = new Measure<ContiguousRows, TMetric>(vectors, norms, in query[0], dimension);
-        using ListOrder order = ListOrder.Of<TCentres>(
-            ListsLayout.Section<float>(bytes, ListsLayout.CentresAt, Lists * dimension), Lists, in query[0], dimension);
+        using ListOrder order = ListOrder.Of<TCentroidMetric>(
+            ListsLayout.Section<float>(bytes, ListsLayout.CentroidsAt, Lists * dimension), Lists, in query[0], dimension);
         while (!effort.IsEnough(heap.Count) && order.TryNext(out int list))
         {
             (int from, int to) = (starts[list], starts[list + 1]);
             if (from == to) continue; // An empty list does not count as a probe.
-            int computed = Offer(measure, rows, from, to, filter, farthest, ref heap, out bool hasFound);
-            effort.Add(to - from, computed, hasFound);
+            int computed = ScanList(measure, rows, from, to, filter, farthest, ref heap, out bool hasHit);
+            effort.Add(to - from, computed, hasHit);
             stats.Hops++;
             stats.DistanceComputations += computed;
         }
@@ -146,20 +146,20 @@ public sealed class InvertedLists : VectorIndex
 
     /// <summary>Offers the allowed rows of a list to the heap and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static int Offer<TMetric, TFilter>(
+    private static int ScanList<TMetric, TFilter>(
         in Measure<ContiguousRows, TMetric> measure, ReadOnlySpan<int> rows, int from, int to, TFilter filter, float farthest,
-        ref TopKHeap heap, out bool hasFound)
+        ref TopKHeap heap, out bool hasHit)
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
         int at = from;
         float threshold = Math.Min(heap.Threshold, farthest);
-        hasFound = false;
+        hasHit = false;
         for (; typeof(TFilter) == typeof(AllRows) && at + 4 <= to; at += 4)
         {
             Vector128<float> distances = measure.ToRows(at, at + 1, at + 2, at + 3);
             if (Vector128.GreaterThanAll(distances, Vector128.Create(threshold))) continue;
-            for (int lane = 0; lane < 4; lane++) hasFound |= !(distances[lane] > threshold) && heap.Push(rows[at + lane], distances[lane]);
+            for (int lane = 0; lane < 4; lane++) hasHit |= !(distances[lane] > threshold) && heap.Push(rows[at + lane], distances[lane]);
             threshold = Math.Min(heap.Threshold, farthest);
         }
 
@@ -170,7 +170,7 @@ public sealed class InvertedLists : VectorIndex
             computed++;
             float distance = measure.ToRow(at);
             if (distance > threshold) continue;
-            hasFound |= heap.Push(rows[at], distance);
+            hasHit |= heap.Push(rows[at], distance);
             threshold = Math.Min(heap.Threshold, farthest);
         }
 

@@ -8,7 +8,7 @@ public sealed record IvfOptions
     /// <summary>The largest nlist that Milvus accepts.</summary>
     public const int ListsMax = 65536;
 
-    /// <summary>Fewer rows are not enough to train a centroid.</summary>
+    /// <summary>The minimum number of rows needed to train one centroid.</summary>
     private const int RowsPerListMin = 40;
 
     /// <summary>The number of lists (Milvus: nlist), 1..65536. It is reduced for small segments.</summary>

@@ -12,7 +12,7 @@ namespace MiniMilvus.Index.Ivf;
 /// </summary>
 internal sealed class KMeans
 {
-    private const int Rounds = 10;
+    private const int Iterations = 10;
     private const int RowsPerCentroid = 64;
 
     /// <summary>How far a split moves each centroid, as a fraction of the distance to the farthest row.</summary>
@@ -21,36 +21,36 @@ internal sealed class KMeans
     private readonly VectorSource _source;
     private readonly NearestCentre _sample;
     private readonly float[] _centroids;
-    private readonly int[] _rowsOf;
+    private readonly int[] _clusterSizes;
     private readonly int _dimension;
 
-    private KMeans(VectorSource source, int centres, ulong seed)
+    private KMeans(VectorSource source, int clusters, ulong seed)
     {
         _source = source;
         _dimension = source.Space.Dimension;
-        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)centres * RowsPerCentroid));
-        _centroids = new float[(long)centres * _dimension];
-        _rowsOf = new int[centres];
+        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)clusters * RowsPerCentroid));
+        _centroids = new float[(long)clusters * _dimension];
+        _clusterSizes = new int[clusters];
         var random = new Random((int)(seed ^ seed >> 32));
-        for (int centroid = 0; centroid < centres && _sample.Count > 0; centroid++)
+        for (int centroid = 0; centroid < clusters && _sample.Count > 0; centroid++)
         {
             // Stratified sampling, because the rows may be sorted.
-            int low = (int)((long)centroid * _sample.Count / centres), high = (int)((centroid + 1L) * _sample.Count / centres);
+            int low = (int)((long)centroid * _sample.Count / clusters), high = (int)((centroid + 1L) * _sample.Count / clusters);
             source.Row(_sample.Row(random.Next(low, Math.Max(low + 1, high)))).CopyTo(Centroid(centroid));
-            Direct(Centroid(centroid));
+            NormalizeIfSpherical(Centroid(centroid));
         }
     }
 
     /// <returns>The centroids, concatenated.</returns>
     public static async Task<float[]> TrainAsync(
-        VectorSource source, int centres, ulong seed, IComputePool pool, int workers, CancellationToken cancellationToken)
+        VectorSource source, int clusters, ulong seed, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
-        KMeans means = await pool.RunAsync(() => new KMeans(source, centres, seed), cancellationToken);
-        for (int round = 0; round < Rounds && centres > 1; round++)
+        KMeans means = await pool.RunAsync(() => new KMeans(source, clusters, seed), cancellationToken);
+        for (int round = 0; round < Iterations && clusters > 1; round++)
         {
             await means._sample.FindAsync(means._centroids, pool, workers, cancellationToken);
             await SharedWork.RunAsync(
-                pool, workers, w => means.UpdateCentroids((int)((long)w * centres / workers), (int)((w + 1L) * centres / workers)),
+                pool, workers, w => means.UpdateCentroids((int)((long)w * clusters / workers), (int)((w + 1L) * clusters / workers)),
                 cancellationToken);
             await SharedWork.RunAsync(pool, 1, _ => means.FillEmptyClusters(), cancellationToken);
         }
@@ -60,12 +60,14 @@ internal sealed class KMeans
 
     private Span<float> Centroid(int centroid) => _centroids.AsSpan(centroid * _dimension, _dimension);
 
-    /// <summary>Moves each centroid to its cluster's mean. One worker sums it in row order, for determinism.</summary>
+    /// <summary>
+    /// Moves each centroid to its cluster's mean. Each cluster is summed by one worker in row order, so the result is deterministic.
+    /// </summary>
     private void UpdateCentroids(int from, int to)
     {
         var sums = new float[(to - from) * _dimension];
-        _rowsOf.AsSpan(from, to - from).Clear();
-        ReadOnlySpan<int> centroidOf = _sample.CentreOf;
+        _clusterSizes.AsSpan(from, to - from).Clear();
+        ReadOnlySpan<int> centroidOf = _sample.CentroidOf;
         for (int i = 0; i < centroidOf.Length; i++)
         {
             int centroid = centroidOf[i];
@@ -75,44 +77,44 @@ internal sealed class KMeans
             if (_source.Space.Metric == MetricType.Cosine)
                 TensorPrimitives.MultiplyAdd(_source.Row(row), _source.InverseNorms[row], sum, sum);
             else TensorPrimitives.Add(_source.Row(row), sum, sum);
-            _rowsOf[centroid]++;
+            _clusterSizes[centroid]++;
         }
 
         for (int centroid = from; centroid < to; centroid++)
         {
             Span<float> sum = sums.AsSpan((centroid - from) * _dimension, _dimension);
-            if (_rowsOf[centroid] == 0 || !float.IsFinite(TensorPrimitives.Sum<float>(sum))) continue; // Keep the old centroid.
-            TensorPrimitives.Divide(sum, _rowsOf[centroid], Centroid(centroid));
-            Direct(Centroid(centroid));
+            if (_clusterSizes[centroid] == 0 || !float.IsFinite(TensorPrimitives.Sum<float>(sum))) continue; // Keep the old centroid.
+            TensorPrimitives.Divide(sum, _clusterSizes[centroid], Centroid(centroid));
+            NormalizeIfSpherical(Centroid(centroid));
         }
     }
 
     /// <summary>Refills each empty cluster by splitting one of the largest along the direction of its farthest row.</summary>
     private void FillEmptyClusters()
     {
-        int[] largest = [.. Enumerable.Range(0, _rowsOf.Length).OrderByDescending(centroid => _rowsOf[centroid])];
-        if (_rowsOf[largest[^1]] > 0) return;
+        int[] largest = [.. Enumerable.Range(0, _clusterSizes.Length).OrderByDescending(centroid => _clusterSizes[centroid])];
+        if (_clusterSizes[largest[^1]] > 0) return;
         int[] farthest = FindFarthest();
         float[] direction = new float[_dimension];
-        for (int next = 0, empty = largest.Length - 1; next < empty && _rowsOf[largest[empty]] == 0; next++)
+        for (int next = 0, empty = largest.Length - 1; next < empty && _clusterSizes[largest[empty]] == 0; next++)
         {
             if (farthest[largest[next]] is not (>= 0 and var row)) continue; // All rows are duplicates.
             Span<float> left = Centroid(largest[next]), right = Centroid(largest[empty--]);
             _ = DistanceTo(row, left, direction);
             TensorPrimitives.MultiplyAdd(direction, -SplitOffset, left, right);
             TensorPrimitives.MultiplyAdd(direction, SplitOffset, left, left);
-            Direct(left);
-            Direct(right);
+            NormalizeIfSpherical(left);
+            NormalizeIfSpherical(right);
         }
     }
 
     /// <summary>The row farthest from each centroid; −1 if all rows nearly coincide with it.</summary>
     private int[] FindFarthest()
     {
-        int[] farthest = new int[_rowsOf.Length];
-        float[] distances = new float[_rowsOf.Length], direction = new float[_dimension];
+        int[] farthest = new int[_clusterSizes.Length];
+        float[] distances = new float[_clusterSizes.Length], direction = new float[_dimension];
         farthest.AsSpan().Fill(-1);
-        ReadOnlySpan<int> centroidOf = _sample.CentreOf;
+        ReadOnlySpan<int> centroidOf = _sample.CentroidOf;
         for (int i = 0; i < centroidOf.Length; i++)
         {
             Span<float> centroid = Centroid(centroidOf[i]);
@@ -128,12 +130,12 @@ internal sealed class KMeans
     private float DistanceTo(int row, ReadOnlySpan<float> centroid, Span<float> direction)
     {
         _source.Row(row).CopyTo(direction);
-        Direct(direction);
+        NormalizeIfSpherical(direction);
         TensorPrimitives.Subtract(direction, centroid, direction);
         return TensorPrimitives.SumOfSquares<float>(direction);
     }
 
-    private void Direct(Span<float> centroid)
+    private void NormalizeIfSpherical(Span<float> centroid)
     {
         if (_source.Space.Metric != MetricType.L2) TensorPrimitives.Multiply(centroid, InnerProduct.InverseNorm(centroid), centroid);
     }

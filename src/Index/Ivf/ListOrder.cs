@@ -14,11 +14,11 @@ internal struct ListOrder : IDisposable
 
     private ListOrder(int lists) => (_heap, _count) = (ArrayPool<ulong>.Shared.Rent(lists), lists);
 
-    public static ListOrder Of<TMetric>(ReadOnlySpan<float> centres, int lists, ref readonly float query, int dimension)
+    public static ListOrder Of<TMetric>(ReadOnlySpan<float> centroids, int lists, ref readonly float query, int dimension)
         where TMetric : struct, IMetric
     {
         var order = new ListOrder(lists);
-        var measure = new Measure<ContiguousRows, TMetric>(new ContiguousRows(centres, dimension), default, in query, dimension);
+        var measure = new Measure<ContiguousRows, TMetric>(new ContiguousRows(centroids, dimension), default, in query, dimension);
         int list = 0;
         for (; list + 4 <= lists; list += 4)
         {

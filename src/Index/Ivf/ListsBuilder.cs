@@ -24,14 +24,14 @@ public static class ListsBuilder
         float[] centroids = await KMeans.TrainAsync(source, lists, options.Seed, pool, workers, cancellationToken);
         var nearest = new NearestCentre(source, source.Count);
         await nearest.FindAsync(centroids, pool, workers, cancellationToken);
-        return await pool.RunAsync(() => Write(source, layout, centroids, nearest.CentreOf), cancellationToken);
+        return await pool.RunAsync(() => Write(source, layout, centroids, nearest.CentroidOf), cancellationToken);
     }
 
     private static byte[] Write(VectorSource source, ListsLayout layout, float[] centroids, ReadOnlySpan<int> listOf)
     {
         var bytes = new byte[layout.TotalBytes];
         layout.Encode(bytes);
-        MemoryMarshal.AsBytes<float>(centroids).CopyTo(bytes.AsSpan((int)ListsLayout.CentresAt));
+        MemoryMarshal.AsBytes<float>(centroids).CopyTo(bytes.AsSpan((int)ListsLayout.CentroidsAt));
         Span<int> starts = ListsLayout.Section<int>(bytes.AsSpan(), layout.StartsAt, layout.Lists + 1);
         Span<int> rows = ListsLayout.Section<int>(bytes.AsSpan(), layout.RowsAt, layout.Rows);
         foreach (int list in listOf) starts[list + 1]++;

@@ -13,8 +13,8 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
     public const int HeaderBytes = 64;
     public const int Version = 1;
 
-    public const long CentresAt = HeaderBytes;
-    public long StartsAt => Layouts.Up(CentresAt + (4L * Lists * Dimension));
+    public const long CentroidsAt = HeaderBytes;
+    public long StartsAt => Layouts.Up(CentroidsAt + (4L * Lists * Dimension));
     public long RowsAt => Layouts.Up(StartsAt + (4L * (Lists + 1)));
     public long NormsAt => Layouts.Up(RowsAt + (4L * Rows));
     public bool HasNorms => Metric == MetricType.Cosine;
@@ -45,9 +45,9 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
             Layouts.Within("rows", 0, int.MaxValue - 1, Layouts.Number(bytes, 20)),
             Layouts.Within("lists", 1, IvfOptions.ListsMax, Layouts.Number(bytes, 24)));
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
-        Span<byte> again = stackalloc byte[HeaderBytes];
-        layout.Encode(again);
-        Layouts.CheckHeader(again, bytes);
+        Span<byte> expectedHeader = stackalloc byte[HeaderBytes];
+        layout.Encode(expectedHeader);
+        Layouts.CheckHeader(expectedHeader, bytes);
         layout.Check(bytes);
         return layout;
     }

@@ -15,7 +15,7 @@ internal sealed class NearestCentre(VectorSource source, int count)
     private int _next;
 
     /// <summary>The centroid of each sampled row.</summary>
-    public ReadOnlySpan<int> CentreOf => _centroidOf;
+    public ReadOnlySpan<int> CentroidOf => _centroidOf;
 
     public int Count => _centroidOf.Length;
 
@@ -26,26 +26,27 @@ internal sealed class NearestCentre(VectorSource source, int count)
         return (int)(from + (((to - from) * (uint)(i * 0x9E37_79B1)) >> 32));
     }
 
-    public async Task FindAsync(float[] centres, IComputePool pool, int workers, CancellationToken cancellationToken)
+    public async Task FindAsync(float[] centroids, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
-        PackedCentres packed = await pool.RunAsync(() => new PackedCentres(source.Space, centres), cancellationToken);
+        PackedCentres packed = await pool.RunAsync(() => new PackedCentres(source.Space, centroids), cancellationToken);
         _next = 0;
-        await SharedWork.RunAsync(pool, workers, _ => Share(packed, cancellationToken), cancellationToken);
+        await SharedWork.RunAsync(pool, workers, _ => AssignTiles(packed, cancellationToken), cancellationToken);
     }
 
-    private void Share(PackedCentres centres, CancellationToken cancellationToken)
+    private void AssignTiles(PackedCentres centroids, CancellationToken cancellationToken)
     {
         int dimension = source.Space.Dimension;
         float[] rows = ArrayPool<float>.Shared.Rent(TileRows * dimension);
         Span<int> nearest = stackalloc int[TileRows];
-        for (int first; (first = Interlocked.Add(ref _next, TileRows) - TileRows) < _centroidOf.Length; Thread.Yield()) // searches go first
+        // Yield the CPU to searches after each tile.
+        for (int first; (first = Interlocked.Add(ref _next, TileRows) - TileRows) < _centroidOf.Length; Thread.Yield())
         {
             cancellationToken.ThrowIfCancellationRequested();
-            int found = Math.Min(TileRows, _centroidOf.Length - first);
-            for (int i = 0; i < found; i++)
-                TensorPrimitives.Subtract(source.Row(Row(first + i)), centres.Origin, rows.AsSpan(i * dimension));
-            centres.Find(rows, nearest);
-            nearest[..found].CopyTo(_centroidOf.AsSpan(first));
+            int rowCount = Math.Min(TileRows, _centroidOf.Length - first);
+            for (int i = 0; i < rowCount; i++)
+                TensorPrimitives.Subtract(source.Row(Row(first + i)), centroids.Origin, rows.AsSpan(i * dimension));
+            centroids.Find(rows, nearest);
+            nearest[..rowCount].CopyTo(_centroidOf.AsSpan(first));
         }
 
         ArrayPool<float>.Shared.Return(rows);

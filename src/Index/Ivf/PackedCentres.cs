@@ -19,26 +19,26 @@ internal sealed class PackedCentres
     private const int OriginCentroids = 31;
 
     private readonly float[] _values; // Negated, so the kernel can use multiply-add.
-    private readonly float[] _halves;
+    private readonly float[] _halfSquaredNorms;
     private readonly int _dimension;
 
-    public PackedCentres(VectorSpace space, ReadOnlySpan<float> centres)
+    public PackedCentres(VectorSpace space, ReadOnlySpan<float> centroids)
     {
         _dimension = space.Dimension;
-        int count = centres.Length / _dimension, groups = (count + GroupSize - 1) / GroupSize;
+        int count = centroids.Length / _dimension, groups = (count + GroupSize - 1) / GroupSize;
         _values = new float[(long)groups * GroupSize * _dimension];
-        _halves = new float[groups * GroupSize];
-        _halves.AsSpan(count).Fill(float.PositiveInfinity);
+        _halfSquaredNorms = new float[groups * GroupSize];
+        _halfSquaredNorms.AsSpan(count).Fill(float.PositiveInfinity);
         Origin = new float[_dimension];
-        if (space.Metric == MetricType.L2) FindOrigin(centres, count);
+        if (space.Metric == MetricType.L2) FindOrigin(centroids, count);
         float[] from = new float[_dimension];
         for (int centroid = 0; centroid < count; centroid++)
         {
-            TensorPrimitives.Subtract(centres.Slice(centroid * _dimension, _dimension), Origin, from);
+            TensorPrimitives.Subtract(centroids.Slice(centroid * _dimension, _dimension), Origin, from);
             Span<float> to = _values.AsSpan((centroid / GroupSize * GroupSize * _dimension) + (centroid % GroupSize));
             for (int i = 0; i < from.Length; i++) to[i * GroupSize] = -from[i];
             // For IP and COSINE all centroids have the same norm, so this term is omitted.
-            if (space.Metric == MetricType.L2) _halves[centroid] = TensorPrimitives.SumOfSquares<float>(from) / 2;
+            if (space.Metric == MetricType.L2) _halfSquaredNorms[centroid] = TensorPrimitives.SumOfSquares<float>(from) / 2;
         }
     }
 
@@ -49,13 +49,13 @@ internal sealed class PackedCentres
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Find(ReadOnlySpan<float> rows, Span<int> nearest)
     {
-        Span<Vector256<float>> least = stackalloc Vector256<float>[nearest.Length];
+        Span<Vector256<float>> best = stackalloc Vector256<float>[nearest.Length];
         Span<Vector256<int>> centroid = stackalloc Vector256<int>[nearest.Length];
-        least.Fill(Vector256.Create(float.PositiveInfinity));
+        best.Fill(Vector256.Create(float.PositiveInfinity));
         centroid.Clear();
-        for (int first = 0; first < _halves.Length; first += GroupSize)
+        for (int first = 0; first < _halfSquaredNorms.Length; first += GroupSize)
         {
-            for (int row = 0; row < nearest.Length; row += 4) Compare(first, rows[(row * _dimension)..], least[row..], centroid[row..]);
+            for (int row = 0; row < nearest.Length; row += 4) Compare(first, rows[(row * _dimension)..], best[row..], centroid[row..]);
         }
 
         for (int row = 0; row < nearest.Length; row++)
@@ -63,30 +63,30 @@ internal sealed class PackedCentres
             (float distance, nearest[row]) = (float.PositiveInfinity, 0);
             for (int lane = 0; lane < Vector256<float>.Count; lane++)
             {
-                if (least[row][lane] > distance || (least[row][lane] == distance && centroid[row][lane] >= nearest[row])) continue;
-                (distance, nearest[row]) = (least[row][lane], centroid[row][lane]);
+                if (best[row][lane] > distance || (best[row][lane] == distance && centroid[row][lane] >= nearest[row])) continue;
+                (distance, nearest[row]) = (best[row][lane], centroid[row][lane]);
             }
         }
     }
 
-    /// <summary>Uses the per-dimension median, which is robust to outliers.</summary>
-    private void FindOrigin(ReadOnlySpan<float> centres, int count)
+    /// <summary>Sets the origin to the per-dimension median of a sample of the centroids, which is robust to outliers.</summary>
+    private void FindOrigin(ReadOnlySpan<float> centroids, int count)
     {
         Span<float> values = stackalloc float[Math.Min(count, OriginCentroids)];
         for (int i = 0; i < _dimension; i++)
         {
-            for (int at = 0; at < values.Length; at++) values[at] = centres[((int)((long)at * count / values.Length) * _dimension) + i];
+            for (int at = 0; at < values.Length; at++) values[at] = centroids[((int)((long)at * count / values.Length) * _dimension) + i];
             values.Sort();
             Origin[i] = float.IsFinite(values[values.Length / 2]) ? values[values.Length / 2] : 0;
         }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Compare(int first, ReadOnlySpan<float> rows, Span<Vector256<float>> least, Span<Vector256<int>> centroid)
+    private void Compare(int first, ReadOnlySpan<float> rows, Span<Vector256<float>> best, Span<Vector256<int>> centroid)
     {
         ref float values = ref _values[first * _dimension];
         ref readonly float row = ref rows[0];
-        Vector256<float> a0 = Half(first), a1 = Half(first + 8), b0 = a0, b1 = a1, c0 = a0, c1 = a1, d0 = a0, d1 = a1;
+        Vector256<float> a0 = LoadNormTerms(first), a1 = LoadNormTerms(first + 8), b0 = a0, b1 = a1, c0 = a0, c1 = a1, d0 = a0, d1 = a1;
         for (int i = 0; i < _dimension; i++)
         {
             Vector256<float> left = Vector256.LoadUnsafe(ref values, (nuint)(i * GroupSize));
@@ -101,23 +101,23 @@ internal sealed class PackedCentres
             (d0, d1) = (Vector256.MultiplyAddEstimate(x, left, d0), Vector256.MultiplyAddEstimate(x, right, d1));
         }
 
-        Take(first, a0, a1, ref least[0], ref centroid[0]);
-        Take(first, b0, b1, ref least[1], ref centroid[1]);
-        Take(first, c0, c1, ref least[2], ref centroid[2]);
-        Take(first, d0, d1, ref least[3], ref centroid[3]);
+        KeepNearest(first, a0, a1, ref best[0], ref centroid[0]);
+        KeepNearest(first, b0, b1, ref best[1], ref centroid[1]);
+        KeepNearest(first, c0, c1, ref best[2], ref centroid[2]);
+        KeepNearest(first, d0, d1, ref best[3], ref centroid[3]);
     }
 
-    private Vector256<float> Half(int centroid) => Vector256.LoadUnsafe(ref _halves[centroid]);
+    private Vector256<float> LoadNormTerms(int centroid) => Vector256.LoadUnsafe(ref _halfSquaredNorms[centroid]);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Take(
-        int first, Vector256<float> left, Vector256<float> right, ref Vector256<float> least, ref Vector256<int> centroid)
+    private static void KeepNearest(
+        int first, Vector256<float> left, Vector256<float> right, ref Vector256<float> best, ref Vector256<int> centroid)
     {
-        Vector256<float> nearer = Vector256.LessThan(left, least);
+        Vector256<float> nearer = Vector256.LessThan(left, best);
         centroid = Vector256.ConditionalSelect(nearer.AsInt32(), Vector256.Create(first) + Vector256<int>.Indices, centroid);
-        least = Vector256.ConditionalSelect(nearer, left, least);
-        nearer = Vector256.LessThan(right, least);
+        best = Vector256.ConditionalSelect(nearer, left, best);
+        nearer = Vector256.LessThan(right, best);
         centroid = Vector256.ConditionalSelect(nearer.AsInt32(), Vector256.Create(first + 8) + Vector256<int>.Indices, centroid);
-        least = Vector256.ConditionalSelect(nearer, right, least);
+        best = Vector256.ConditionalSelect(nearer, right, best);
     }
 }

@@ -6,18 +6,19 @@ namespace MiniMilvus.Index.Ivf;
 /// </summary>
 internal struct ProbeEffort(int probes, int k, bool isRange)
 {
-    private int _first, _usualRows, _lists;
-    private long _rows;
+    private int _totalLists, _targetRows, _lists;
+    private long _scoredRows;
 
+    /// <summary>Requires only 7/8 of the target rows, so that a few deleted rows do not cause an extra probe.</summary>
     public readonly bool IsEnough(int found) =>
-        _lists >= probes && 8 * _rows >= 7L * _usualRows && (isRange || found == k); // The slack tolerates a few deleted rows.
+        _lists >= probes && 8 * _scoredRows >= 7L * _targetRows && (isRange || found == k);
 
     /// <param name="rows">The length of the list.</param>
-    /// <param name="measured">How many rows passed the filter.</param>
-    /// <param name="hasFound">Whether the list had a hit.</param>
-    public void Add(int rows, int measured, bool hasFound)
+    /// <param name="scored">How many rows passed the filter.</param>
+    /// <param name="hasHit">Whether the list had a hit.</param>
+    public void Add(int rows, int scored, bool hasHit)
     {
-        if (_first++ < probes) _usualRows += rows;
-        (_lists, _rows) = isRange && hasFound ? (0, 0) : (_lists + 1, _rows + measured);
+        if (_totalLists++ < probes) _targetRows += rows;
+        (_lists, _scoredRows) = isRange && hasHit ? (0, 0) : (_lists + 1, _scoredRows + scored);
     }
 }

@@ -23,13 +23,13 @@ namespace MiniMilvus.Index.Postings;
 /// </remarks>
 public readonly ref struct BlockMaxSearch
 {
-    /// <summary>Each pass visits the ranges within this share of the highest bound, which is cheaper than sorting them.</summary>
-    private const float PassShare = 0.95f;
+    /// <summary>Each pass visits the ranges whose bound is at least 95% of the highest, which is cheaper than sorting them.</summary>
+    private const float PassCutoffRatio = 0.95f;
 
     /// <summary>Within a pass, the threshold is read again after this many candidates.</summary>
     private const int OffersPerThreshold = 32;
 
-    /// <summary>After this many visits, the bounds are evidently too loose to prune much.</summary>
+    /// <summary>After this many range visits, assume that the bounds prune too little, and run a sequential sweep.</summary>
     private const int VisitsBeforeSweep = 96;
 
     /// <summary>The estimates of this many ranges fit in the L1 cache.</summary>
@@ -39,7 +39,7 @@ public readonly ref struct BlockMaxSearch
     private const int RowsPerPosting = 32;
 
     /// <summary>Above this sum of factors, an estimate could overflow.</summary>
-    private const float FactorsMax = 1e35f;
+    private const float FactorSumMax = 1e35f;
 
     private readonly PackedPostings _block;
     private readonly ReadOnlySpan<byte> _bytes;
@@ -72,7 +72,7 @@ public readonly ref struct BlockMaxSearch
     {
         // Dense terms fill the array from the front, the others from the back.
         var terms = new Term[query.Length];
-        (int dense, int chunked, long cost, float factors) = (0, terms.Length, block.Rows / RowsPerPosting, 0);
+        (int dense, int chunked, long cost, float factorSum) = (0, terms.Length, block.Rows / RowsPerPosting, 0);
         foreach (QueryTerm term in query)
         {
             if (term.Factor <= 0 || block.Find(term.Term) is not (>= 0 and var offset)) continue;
@@ -80,11 +80,11 @@ public readonly ref struct BlockMaxSearch
             var scorer = new TermScorer(term.Factor, list.Scale, saturation);
             terms[list.IsDense ? dense++ : --chunked] = new Term(offset, scorer, list.IsDense ? 0 : BoundOf(list, scorer));
             cost += list.IsDense ? block.Rows / RowsPerPosting : list.Count;
-            factors += scorer.Factor;
+            factorSum += scorer.Factor;
         }
 
-        if (factors == 0) return 0;
-        if (cost > costMax || factors > FactorsMax) return null;
+        if (factorSum == 0) return 0;
+        if (cost > costMax || factorSum > FactorSumMax) return null;
 
         int floats = block.Lengths.Length + block.Ranges + PostingList.PaddedRanges(block.Ranges);
         float[] scratch = ArrayPool<float>.Shared.Rent(floats);
@@ -120,10 +120,10 @@ public readonly ref struct BlockMaxSearch
     private void AddChunkedTerms(Span<Term> terms)
     {
         terms.Sort(static (a, b) => a.Bound.CompareTo(b.Bound));
-        float[] weaker = new float[terms.Length];
-        for (int i = 1; i < terms.Length; i++) weaker[i] = weaker[i - 1] + terms[i - 1].Bound;
+        float[] remaining = new float[terms.Length];
+        for (int i = 1; i < terms.Length; i++) remaining[i] = remaining[i - 1] + terms[i - 1].Bound;
         float threshold = ReadThreshold();
-        for (int i = terms.Length - 1; i >= 0; i--) AddChunks(_block.ListAt(terms[i].Offset), terms[i].Scorer, threshold - weaker[i]);
+        for (int i = terms.Length - 1; i >= 0; i--) AddChunks(_block.ListAt(terms[i].Offset), terms[i].Scorer, threshold - remaining[i]);
     }
 
     /// <param name="needed">The estimate that a row needs after this term to still reach the threshold.</param>
@@ -148,7 +148,7 @@ public readonly ref struct BlockMaxSearch
         }
     }
 
-    [MethodImpl(MethodImplOptions.NoInlining)] // Inlined, its variables no longer fit in registers.
+    [MethodImpl(MethodImplOptions.NoInlining)] // Inlining would cause register spills.
     private void AddPostings(ReadOnlySpan<uint> postings, TermScorer scorer)
     {
         Span<float> estimates = _estimates, bounds = _bounds, denseBounds = _denseBounds;
@@ -166,12 +166,12 @@ public readonly ref struct BlockMaxSearch
         int visits = 0;
         for (float highest = Max(_bounds), threshold = ReadThreshold(); highest >= threshold; highest = Max(_bounds))
         {
-            float cutoff = Math.Max(threshold, highest * PassShare);
+            float cutoff = Math.Max(threshold, highest * PassCutoffRatio);
             int offers = 0;
             for (int range = IndexOfAtLeast(_bounds, 0, cutoff); range >= 0; range = IndexOfAtLeast(_bounds, range + 1, cutoff))
             {
                 if (++visits == VisitsBeforeSweep) Sweep(denseTerms, threshold);
-                if (_denseBounds[range] > 0) Complete(range, range + 1, denseTerms);
+                if (_denseBounds[range] > 0) AddDenseTerms(range, range + 1, denseTerms);
                 if (_bounds[range] >= cutoff) offers += OfferRows(range, cutoff);
                 if (offers >= OffersPerThreshold) (cutoff, offers) = (Math.Max(cutoff, ReadThreshold()), 0);
             }
@@ -180,20 +180,23 @@ public readonly ref struct BlockMaxSearch
         }
     }
 
-    /// <summary>Completes all ranges that may still have a hit. Runs of ranges in row order cost much less than separate visits.</summary>
+    /// <summary>
+    /// Adds the dense terms to all ranges that may still contain a hit. Processing adjacent ranges together is much cheaper than visiting
+    /// them one by one.
+    /// </summary>
     private void Sweep(ReadOnlySpan<Term> denseTerms, float threshold)
     {
         for (int first = 0; first < _bounds.Length;)
         {
             int end = first, endMax = Math.Min(first + SweepRanges, _bounds.Length);
             while (end < endMax && _denseBounds[end] > 0 && _bounds[end] >= threshold) end++;
-            if (end > first) Complete(first, end, denseTerms);
+            if (end > first) AddDenseTerms(first, end, denseTerms);
             first = Math.Max(end, first + 1);
         }
     }
 
-    /// <summary>Adds the dense terms to the estimates of some ranges, and lowers each bound to the best of them.</summary>
-    private void Complete(int firstRange, int endRange, ReadOnlySpan<Term> denseTerms)
+    /// <summary>Adds the dense terms to the estimates of the given ranges, and lowers each range's bound to its highest estimate.</summary>
+    private void AddDenseTerms(int firstRange, int endRange, ReadOnlySpan<Term> denseTerms)
     {
         int first = firstRange * RangeRows;
         Span<float> estimates = _estimates[first..(endRange * RangeRows)];
@@ -223,10 +226,10 @@ public readonly ref struct BlockMaxSearch
     private static float Max(ReadOnlySpan<float> values) =>
         BitConverter.Int32BitsToSingle(TensorPrimitives.Max(MemoryMarshal.Cast<float, int>(values)));
 
-    private static int IndexOfAtLeast(ReadOnlySpan<float> values, int start, float least)
+    private static int IndexOfAtLeast(ReadOnlySpan<float> values, int start, float minimum)
     {
         ReadOnlySpan<uint> bits = MemoryMarshal.Cast<float, uint>(values[start..]);
-        int found = bits.IndexOfAnyInRange(BitConverter.SingleToUInt32Bits(least), (uint)int.MaxValue);
+        int found = bits.IndexOfAnyInRange(BitConverter.SingleToUInt32Bits(minimum), (uint)int.MaxValue);
         return found < 0 ? -1 : start + found;
     }
 

@@ -54,7 +54,7 @@ public sealed class PackedPostings
     /// <summary>The number of rows that contain a term: its document frequency.</summary>
     public int CountRows(uint term) => Find(term) is >= 0 and var offset ? ListAt(offset).Count : 0;
 
-    /// <summary>The document frequency within a bitmap that has one word per range.</summary>
+    /// <summary>The number of rows that contain a term and are set in a bitmap, which has one 64-bit word per range.</summary>
     public int CountRows(uint term, ReadOnlySpan<ulong> among) => Find(term) is >= 0 and var offset ? ListAt(offset).CountAmong(among) : 0;
 
     internal static int RangesOf(int rows) => (rows + RangeRows - 1) / RangeRows;
@@ -85,7 +85,7 @@ public sealed class PackedPostings
         return block;
     }
 
-    /// <summary>Sets the rows whose matching terms have a total count of at least the minimum.</summary>
+    /// <summary>Sets the bit of each row for which the counts of the query terms that it contains add up to at least the minimum.</summary>
     /// <param name="into">A bitmap of the segment's rows.</param>
     internal void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, Span<ulong> into)
     {
@@ -112,8 +112,8 @@ public sealed class PackedPostings
     internal int Find(uint term)
     {
         ReadOnlySpan<byte> directory = Bytes.Span[TermsAt..];
-        int place = MemoryMarshal.Cast<byte, uint>(directory)[.._termCount].BinarySearch(term);
-        return place < 0 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(directory[(4 * (_termCount + place))..]);
+        int termIndex = MemoryMarshal.Cast<byte, uint>(directory)[.._termCount].BinarySearch(term);
+        return termIndex < 0 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(directory[(4 * (_termCount + termIndex))..]);
     }
 
     internal PostingList ListAt(int offset) => new(Bytes.Span[offset..], Rows);

@@ -54,8 +54,8 @@ internal static class PackedPostingsWriter
         return (code, ratio * code);
     }
 
-    /// <summary>Rounds the weights up to codes. Integers up to 255, such as term frequencies, stay exact.</summary>
-    /// <returns>The scale, as the upper half of a float.</returns>
+    /// <summary>Quantizes the weights to 8-bit codes, rounding up. Integers up to 255, such as term frequencies, stay exact.</summary>
+    /// <returns>The scale, as a bfloat16.</returns>
     private static ushort Quantize(ReadOnlySpan<uint> postings, Span<byte> codes)
     {
         (float highest, bool areIntegers) = (0, true);

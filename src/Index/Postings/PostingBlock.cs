@@ -47,15 +47,15 @@ public sealed class PostingBlock
     /// <summary>A term's postings and their highest weight. Decode them with <see cref="RowOf"/> and <see cref="WeightOf"/>.</summary>
     public ReadOnlyMemory<uint> Find(uint term, out float highest)
     {
-        int place = Array.BinarySearch(_terms, term);
-        if (place < 0)
+        int termIndex = Array.BinarySearch(_terms, term);
+        if (termIndex < 0)
         {
             highest = 0;
             return default;
         }
 
-        highest = Widen(_highest[place]);
-        return _postings.AsMemory(_starts[place].._starts[place + 1]);
+        highest = Widen(_highest[termIndex]);
+        return _postings.AsMemory(_starts[termIndex].._starts[termIndex + 1]);
     }
 
     /// <summary>The row, relative to the block.</summary>
@@ -78,7 +78,7 @@ public sealed class PostingBlock
         return (ushort)((bits >> 16) + ((bits & 0xFFFF) == 0 ? 0u : 1u));
     }
 
-    /// <summary>Sets the rows whose matching terms have a total count of at least the minimum.</summary>
+    /// <summary>Sets the bit of each row for which the counts of the query terms that it contains add up to at least the minimum.</summary>
     public void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, BitSet into)
     {
         int[]? counts = null;

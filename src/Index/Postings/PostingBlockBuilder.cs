@@ -6,7 +6,7 @@ namespace MiniMilvus.Index.Postings;
 /// <summary>Builds a posting block from rows or smaller blocks. Single-use and not thread-safe.</summary>
 public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposable
 {
-    /// <summary>Limits a block, because sorting needs 16 bytes per posting.</summary>
+    /// <summary>Limits the postings in a block, because sorting needs 16 bytes per posting.</summary>
     public const int PostingsMax = 1 << 21;
 
     private const int DigitBits = 11;
@@ -61,13 +61,13 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         ReadOnlySpan<ulong> entries = _entries.AsSpan(0, _count);
         int terms = 0;
         for (int i = 0; i < entries.Length; i++) terms += i == 0 || TermOf(entries[i]) != TermOf(entries[i - 1]) ? 1 : 0;
-        var (names, starts, highest, postings) = (new uint[terms], new int[terms + 1], new ushort[terms], new uint[_count]);
+        var (termIds, starts, highest, postings) = (new uint[terms], new int[terms + 1], new ushort[terms], new uint[_count]);
         int term = -1;
         for (int i = 0; i < entries.Length; i++)
         {
-            if (i == 0 || TermOf(entries[i]) != names[term])
+            if (i == 0 || TermOf(entries[i]) != termIds[term])
             {
-                names[++term] = TermOf(entries[i]);
+                termIds[++term] = TermOf(entries[i]);
                 starts[term] = i;
             }
 
@@ -76,7 +76,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         }
 
         starts[terms] = _count;
-        return new PostingBlock(firstRow, Rows, names, starts, postings, highest, hasSums ? _sums.AsSpan(0, Rows).ToArray() : null);
+        return new PostingBlock(firstRow, Rows, termIds, starts, postings, highest, hasSums ? _sums.AsSpan(0, Rows).ToArray() : null);
     }
 
     public void Dispose()
@@ -87,7 +87,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
 
     internal void Add(uint term, int row, ushort weight)
     {
-        if (_count == _entries.Length) Replace(ArrayPool<ulong>.Shared.Rent(2 * _count), _count);
+        if (_count == _entries.Length) ReplaceBuffer(ArrayPool<ulong>.Shared.Rent(2 * _count), _count);
         _entries[_count++] = ((ulong)term << 32) | ((ulong)(uint)row << 16) | weight;
     }
 
@@ -105,11 +105,11 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
             for (int digit = 0, before = 0; digit < Digits; digit++) (counts[digit], before) = (before, before + counts[digit]);
             ulong[] sorted = ArrayPool<ulong>.Shared.Rent(_count);
             foreach (ulong entry in _entries.AsSpan(0, _count)) sorted[counts[(int)(entry >> shift) & (Digits - 1)]++] = entry;
-            Replace(sorted, 0);
+            ReplaceBuffer(sorted, 0);
         }
     }
 
-    private void Replace(ulong[] entries, int kept)
+    private void ReplaceBuffer(ulong[] entries, int kept)
     {
         _entries.AsSpan(0, kept).CopyTo(entries);
         ArrayPool<ulong>.Shared.Return(_entries);

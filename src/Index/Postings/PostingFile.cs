@@ -13,7 +13,7 @@ public static class PostingFile
 
     private static ReadOnlySpan<byte> Magic => "MMPOSTS1"u8;
 
-    /// <summary>Indexes the sparse vectors of a segment, with one job of the pool per block.</summary>
+    /// <summary>Indexes the sparse vectors of a segment, with one compute pool job per block.</summary>
     public static async Task<ReadOnlyMemory<byte>> BuildAsync(
         ReadOnlyMemory<ReadOnlyMemory<byte>> vectors, IComputePool pool, CancellationToken ct)
     {

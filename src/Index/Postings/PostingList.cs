@@ -20,8 +20,11 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
     public const int HeaderBytes = 4;
     public const int ChunkPostings = 64;
 
-    /// <summary>A term is dense if it is in one row out of this many. Adding whole ranges with SIMD is then faster than decoding.</summary>
-    private const int DenseShare = 8;
+    /// <summary>
+    /// A term is dense if it occurs in at least 1/8 of the rows and needs more than one chunk. Scoring whole ranges with SIMD is then
+    /// faster than decoding postings.
+    /// </summary>
+    private const int DenseRowsPerPosting = 8;
 
     private readonly ReadOnlySpan<byte> _body = bytes[HeaderBytes..];
     private readonly int _ranges = RangesOf(rows);
@@ -35,10 +38,10 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
     /// <summary>Dense terms only: the code of each row.</summary>
     public ReadOnlySpan<byte> Codes => _body[..(RangeRows * _ranges)];
 
-    /// <summary>Dense terms only: the code of each range's maximum.</summary>
+    /// <summary>Dense terms only: the code of each range's block maximum.</summary>
     public ReadOnlySpan<byte> RangeCodes => _body.Slice(RangeRows * _ranges, PaddedRanges(_ranges));
 
-    /// <summary>Dense terms only: the length of each range's maximum.</summary>
+    /// <summary>Dense terms only: the document length of each range's block maximum.</summary>
     public ReadOnlySpan<float> RangeLengths =>
         MemoryMarshal.Cast<byte, float>(_body[((RangeRows * _ranges) + PaddedRanges(_ranges))..])[..PaddedRanges(_ranges)];
 
@@ -49,7 +52,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
     private int ChunkHeaderBytes => PostingChunk.Bytes * ((Count + ChunkPostings - 1) / ChunkPostings);
 
-    public static bool IsDenseAt(int count, int ranges) => count > ChunkPostings && count * DenseShare >= ranges * RangeRows;
+    public static bool IsDenseAt(int count, int ranges) => count > ChunkPostings && count * DenseRowsPerPosting >= ranges * RangeRows;
 
     /// <summary>Range maxima are padded like rows, so that the same SIMD loop scores both.</summary>
     public static int PaddedRanges(int ranges) => RangeRows * RangesOf(ranges);
@@ -64,15 +67,15 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
         if (size > available || !float.IsFinite(list.Scale) || list.Scale <= 0) return -1;
         if (list.IsDense) return list.Codes[rows..].ContainsAnyExcept((byte)0) ? -1 : HeaderBytes + size;
 
-        int left = list.Count, last = -1;
+        int remaining = list.Count, last = -1;
         Span<uint> postings = stackalloc uint[ChunkPostings];
         foreach (PostingChunk chunk in list.Chunks)
         {
-            int count = Math.Min(left, ChunkPostings), start = size;
+            int count = Math.Min(remaining, ChunkPostings), start = size;
             size += chunk.PackedBytes(count);
             if (chunk.FirstRow <= last || chunk.GapBits > 16 || chunk.Code == 0 || size > available) return -1;
             last = chunk.Decode(list._body[start..], postings[..count]);
-            left -= count;
+            remaining -= count;
         }
 
         return last < rows ? HeaderBytes + size : -1;
@@ -125,10 +128,10 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
         ReadOnlySpan<byte> packed = Packed;
         Span<uint> postings = stackalloc uint[ChunkPostings];
-        int left = Count;
+        int remaining = Count;
         foreach (PostingChunk chunk in Chunks)
         {
-            int count = Math.Min(left, ChunkPostings);
+            int count = Math.Min(remaining, ChunkPostings);
             chunk.Decode(packed, postings[..count]);
             foreach (uint posting in postings[..count])
             {
@@ -137,7 +140,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
             }
 
             packed = packed[chunk.PackedBytes(count)..];
-            left -= count;
+            remaining -= count;
         }
 
         return found;
@@ -146,15 +149,15 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
 /// <summary>The header of up to <see cref="PostingList.ChunkPostings"/> postings.</summary>
 /// <param name="FirstRow">The row of the first posting.</param>
-/// <param name="Length">The length of the block maximum, as the upper half of a float.</param>
+/// <param name="Length">The document length of the block maximum, as a bfloat16.</param>
 /// <param name="Code">The code of the block maximum: the highest in the chunk.</param>
-/// <param name="GapBits">The width of the distance from a posting's row to the previous one.</param>
+/// <param name="GapBits">The number of bits that store the gap between a posting's row and the previous posting's row.</param>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal readonly record struct PostingChunk(ushort FirstRow, ushort Length, byte Code, byte GapBits)
 {
     public const int Bytes = 6;
 
-    /// <summary>The width of code − 1, which is 0 if the term occurs once in each text.</summary>
+    /// <summary>The number of bits that store code − 1. Zero if every code is 1, as when the term occurs once per document.</summary>
     public int CodeBits => 32 - BitOperations.LeadingZeroCount(Code - 1u);
 
     public int PackedBytes(int count) => ((count * (GapBits + CodeBits)) + 7) >> 3;
@@ -164,7 +167,7 @@ internal readonly record struct PostingChunk(ushort FirstRow, ushort Length, byt
     /// <see cref="PostingList.Validate"/> has done that.
     /// </summary>
     /// <returns>The last row.</returns>
-    [MethodImpl(MethodImplOptions.NoInlining)] // Inlined, its variables no longer fit in registers.
+    [MethodImpl(MethodImplOptions.NoInlining)] // Inlining would cause register spills.
     public int Decode(ReadOnlySpan<byte> packed, Span<uint> postings)
     {
         ref byte bytes = ref MemoryMarshal.GetReference(packed);

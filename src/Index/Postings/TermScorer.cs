@@ -7,10 +7,10 @@ namespace MiniMilvus.Index.Postings;
 /// <summary>Computes an upper bound of a query term's score contribution from a quantized weight.</summary>
 internal readonly struct TermScorer
 {
-    /// <summary>Raising smaller factors to this keeps estimates from underflowing to zero, which means "no match".</summary>
+    /// <summary>Factors are clamped to this minimum, so that an estimate cannot underflow to zero, which means "no match".</summary>
     private const float FactorMin = 1e-30f;
 
-    /// <summary>Avoids 0 / 0 for an absent term when k1 is 0. It is too small to change the sum with a code.</summary>
+    /// <summary>Avoids 0 / 0 for an absent term when BM25's k1 is 0. Added to a nonzero code, it is lost in rounding.</summary>
     private const float ConstantMin = 1e-9f;
 
     private readonly float _constant;
@@ -26,7 +26,7 @@ internal readonly struct TermScorer
 
     public float Factor { get; }
 
-    /// <summary>True for BM25. An inner product does not depend on the length.</summary>
+    /// <summary>True for BM25. An inner product does not depend on the document length.</summary>
     public bool IsSaturated { get; }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

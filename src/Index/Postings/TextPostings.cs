@@ -83,7 +83,7 @@ public sealed class TextPostings
     }
 
     /// <param name="End">Where the token ends among the characters. It starts where the previous one ends.</param>
-    /// <param name="Term">The token's number in the postings.</param>
+    /// <param name="Term">The token's id in the postings.</param>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct Entry(int End, uint Term)
     {

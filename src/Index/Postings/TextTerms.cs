@@ -4,7 +4,7 @@ using MiniMilvus.Core.Texts;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>Converts texts to the numbers of their distinct tokens, for both stored and in-memory postings. Not thread-safe.</summary>
+/// <summary>Converts texts to the ids of their distinct tokens, for both stored and in-memory postings. Not thread-safe.</summary>
 public sealed class TextTerms(TextAnalyzer analyzer, TokenNumbers tokens)
 {
     private readonly HashSet<uint> _seen = [];

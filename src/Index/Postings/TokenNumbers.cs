@@ -23,7 +23,7 @@ public sealed class TokenNumbers
     /// <summary>Returns the token's id, assigning one if it is new.</summary>
     public uint Add(ReadOnlySpan<char> token)
     {
-        if (2 * _count >= _slots.Length) Volatile.Write(ref _slots, Doubled());
+        if (2 * _count >= _slots.Length) Volatile.Write(ref _slots, Rehash());
         int slot = SlotOf(token, _slots, out int found);
         if (found > 0) return (uint)found - 1;
         int end = _ends[_count] + token.Length;
@@ -42,9 +42,9 @@ public sealed class TokenNumbers
         return found > 0 ? (uint)found - 1 : null;
     }
 
-    private static void Grow<T>(ref T[] array, int least)
+    private static void Grow<T>(ref T[] array, int lengthMin)
     {
-        var larger = new T[Math.Max(least, 2 * array.Length)];
+        var larger = new T[Math.Max(lengthMin, 2 * array.Length)];
         array.CopyTo(larger, 0);
         Volatile.Write(ref array, larger);
     }
@@ -61,16 +61,16 @@ public sealed class TokenNumbers
         }
     }
 
-    internal ReadOnlySpan<char> TokenAt(int number)
+    internal ReadOnlySpan<char> TokenAt(int id)
     {
         int[] ends = Volatile.Read(ref _ends);
-        return Volatile.Read(ref _characters).AsSpan(ends[number]..ends[number + 1]);
+        return Volatile.Read(ref _characters).AsSpan(ends[id]..ends[id + 1]);
     }
 
-    private int[] Doubled()
+    private int[] Rehash()
     {
         var larger = new int[2 * _slots.Length];
-        for (int number = 0; number < _count; number++) larger[SlotOf(TokenAt(number), larger, out _)] = number + 1;
+        for (int id = 0; id < _count; id++) larger[SlotOf(TokenAt(id), larger, out _)] = id + 1;
         return larger;
     }
 }

@@ -29,7 +29,7 @@ public struct TopKHeap
     /// <summary>The capacity.</summary>
     public readonly int K => _items.Length;
 
-    /// <summary>Items held, at most <see cref="K"/>.</summary>
+    /// <summary>The number of items, at most <see cref="K"/>.</summary>
     public readonly int Count => _count;
 
     /// <summary>Items beyond this distance are rejected; at a tie, the key decides. Infinity until the heap is full.</summary>

@@ -25,60 +25,63 @@ internal readonly ref struct CodedQuery
     public CodedQuery(RowCodes codes, ReadOnlySpan<float> prepared)
     {
         _codes = codes;
-        _query = ArrayPool<short>.Shared.Rent(codes.Padded);
+        _query = ArrayPool<short>.Shared.Rent(codes.Stride);
         bool isL2 = codes.Space.Metric == MetricType.L2;
-        float[] wanted = ArrayPool<float>.Shared.Rent(codes.Padded);
-        prepared.CopyTo(wanted);
-        wanted.AsSpan(prepared.Length).Clear();
-        Vector256<float> magnitudes = default, middles = default, squares = default, rests = default, lengths = default;
-        for (int at = 0; at < codes.Padded; at += Vector256<float>.Count)
+        float[] vector = ArrayPool<float>.Shared.Rent(codes.Stride);
+        prepared.CopyTo(vector);
+        vector.AsSpan(prepared.Length).Clear();
+        Vector256<float> magnitudes = default, midpointProducts = default, squares = default, errors = default, squaredNorm = default;
+        for (int at = 0; at < codes.Stride; at += Vector256<float>.Count)
         {
-            Vector256<float> values = Vector256.LoadUnsafe(ref wanted[at]), middle = Vector256.LoadUnsafe(ref codes.Middles[at]);
-            middles += isL2 ? default : values * middle;
-            if (isL2) (values -= middle).StoreUnsafe(ref wanted[at]);
+            Vector256<float> values = Vector256.LoadUnsafe(ref vector[at]), midpoint = Vector256.LoadUnsafe(ref codes.Midpoints[at]);
+            midpointProducts += isL2 ? default : values * midpoint;
+            if (isL2) (values -= midpoint).StoreUnsafe(ref vector[at]);
             magnitudes = Vector256.Max(magnitudes, Vector256.Abs(values));
-            lengths += values * values;
+            squaredNorm += values * values;
         }
 
-        // Use the finest step at which the integer sum cannot overflow.
+        // Use the smallest quantization step at which the integer dot product cannot overflow.
         float largest = 0;
         for (int lane = 0; lane < Vector256<float>.Count; lane++) largest = MathF.Max(largest, magnitudes[lane]);
-        float step = largest > 0 ? largest / Math.Min(short.MaxValue, int.MaxValue / (128 * codes.Padded)) : 1;
-        for (int at = 0; at < codes.Padded; at += Vector256<short>.Count)
+        float step = largest > 0 ? largest / Math.Min(short.MaxValue, int.MaxValue / (128 * codes.Stride)) : 1;
+        for (int at = 0; at < codes.Stride; at += Vector256<short>.Count)
         {
-            Vector256.Narrow(Steps(wanted, at, step, ref squares, ref rests), Steps(wanted, at + 8, step, ref squares, ref rests))
+            Vector256.Narrow(Quantize(vector, at, step, ref squares, ref errors), Quantize(vector, at + 8, step, ref squares, ref errors))
                 .StoreUnsafe(ref _query[at]);
         }
 
-        ArrayPool<float>.Shared.Return(wanted);
-        float length = MathF.Sqrt(Vector256.Sum(lengths)), rest = MathF.Sqrt(Vector256.Sum(rests));
+        ArrayPool<float>.Shared.Return(vector);
+        float norm = MathF.Sqrt(Vector256.Sum(squaredNorm)), queryError = MathF.Sqrt(Vector256.Sum(errors));
         if (isL2)
         {
             _base = Vector256.Sum(squares);
             _factor = -2 * step * codes.Scale;
-            _error = codes.ErrorMax + rest;
-            _rounding = _base + (codes.LengthMax * codes.LengthMax);
+            _error = codes.ErrorMax + queryError;
+            _rounding = _base + (codes.NormMax * codes.NormMax);
         }
         else
         {
-            _base = -Vector256.Sum(middles);
+            _base = -Vector256.Sum(midpointProducts);
             _factor = -step * codes.Scale;
-            _error = (length * codes.ErrorMax) + (rest * codes.LengthMax);
-            _rounding = length * (codes.MiddlesLength + codes.LengthMax);
+            _error = (norm * codes.ErrorMax) + (queryError * codes.NormMax);
+            _rounding = norm * (codes.MidpointsNorm + codes.NormMax);
         }
 
-        // Bounds the rounding error of a distance and its estimate: 2⁻²³ of the largest term per addition in a lane.
-        _rounding *= (32 + (codes.Padded / 4)) / 8_388_608f;
+        // Allow for floating-point rounding in both the distance and its estimate: each addition in a SIMD lane can be off by 2⁻²³ of the
+        // largest term.
+        _rounding *= (32 + (codes.Stride / 4)) / 8_388_608f;
     }
 
-    /// <summary>Tests 64 rows, starting at an index in the block. Returns a mask of those that may be within the distance.</summary>
+    /// <summary>
+    /// Tests 64 rows, starting at an index in the block. Returns a bit mask of the rows whose exact distance may be at most the given one.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public unsafe ulong Near(int index, float distance)
     {
         float reach = _codes.Space.Metric == MetricType.L2 ? Square(MathF.Sqrt(MathF.Max(0, distance)) + _error) : distance + _error;
         float limit = reach + _rounding;
         if (!(limit < float.MaxValue)) return ulong.MaxValue;
-        int padded = _codes.Padded;
+        int padded = _codes.Stride;
         ulong near = 0;
         fixed (short* query = _query)
         fixed (sbyte* codes = &_codes.Codes[(long)index * padded])
@@ -101,11 +104,11 @@ internal readonly ref struct CodedQuery
     public void Dispose() => ArrayPool<short>.Shared.Return(_query);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector256<int> Steps(float[] wanted, int at, float step, ref Vector256<float> squares, ref Vector256<float> rests)
+    private static Vector256<int> Quantize(float[] vector, int at, float step, ref Vector256<float> squares, ref Vector256<float> errors)
     {
-        Vector256<float> value = Vector256.LoadUnsafe(ref wanted[at]), steps = Vector256.Round(value / step), coded = steps * step;
-        squares += coded * coded;
-        rests += (value - coded) * (value - coded);
+        Vector256<float> value = Vector256.LoadUnsafe(ref vector[at]), steps = Vector256.Round(value / step), rounded = steps * step;
+        squares += rounded * rounded;
+        errors += (value - rounded) * (value - rounded);
         return Vector256.ConvertToInt32(steps);
     }
 

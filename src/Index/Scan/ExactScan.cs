@@ -19,8 +19,8 @@ public static class ExactScan
 {
     private const int BlockBytes = 64 * 1024;
 
-    /// <summary>With at most this many of 64 rows allowed, skip pruning, which always processes all 64.</summary>
-    private const int FewRows = 12;
+    /// <summary>Pruning always processes 64 rows at once, so it is skipped if the bitmap allows at most this many of them.</summary>
+    private const int UnprunedRowsMax = 12;
 
     /// <summary>
     /// Offers the allowed rows first..first+count−1 to the heap. A null bitmap allows all; rows past its end are not allowed.
@@ -29,7 +29,7 @@ public static class ExactScan
         VectorSource source, int first, int count, ReadOnlySpan<float> query, BitSet? allowed, ref TopKHeap heap, long keyBase = 0) =>
         ScanBatch(source, first, count, query, allowed, MemoryMarshal.CreateSpan(ref heap, 1), keyBase);
 
-    /// <summary>As the bitmap overload, with the rows allowed by a struct predicate.</summary>
+    /// <summary>Like the bitmap overload, but a struct predicate selects the allowed rows.</summary>
     public static void Scan<TFilter>(
         VectorSource source, int first, int count, ReadOnlySpan<float> query, TFilter filter, ref TopKHeap heap, long keyBase = 0)
         where TFilter : struct, IRowFilter =>
@@ -109,7 +109,7 @@ public static class ExactScan
                 {
                     int until = Math.Min(end, codes.First + codes.Rows);
                     for (int q = 0; q < _heaps.Length; q++)
-                        Coded<TMetric>(batches, codes, first, until, _queries.Slice(q * dimension, dimension), ref _heaps[q]);
+                        ScanQuantized<TMetric>(batches, codes, first, until, _queries.Slice(q * dimension, dimension), ref _heaps[q]);
                     first = until;
                     continue;
                 }
@@ -126,8 +126,8 @@ public static class ExactScan
                     for (int q = 0; q < _heaps.Length; q++)
                     {
                         var measure = new Measure<ContiguousRows, TMetric>(rows, norms, in _queries[q * dimension], dimension);
-                        if (bits is null) Dense(measure, runFirst, first, blockEnd, ref _heaps[q]);
-                        else Sparse(measure, runFirst, first, blockEnd, ref _heaps[q]);
+                        if (bits is null) ScanWithFilter(measure, runFirst, first, blockEnd, ref _heaps[q]);
+                        else ScanWithBitmap(measure, runFirst, first, blockEnd, ref _heaps[q]);
                     }
 
                     first = blockEnd;
@@ -135,17 +135,19 @@ public static class ExactScan
             }
         }
 
-        /// <summary>Widens a narrow row and the allowed rows that directly follow it, as far as the buffer holds them.</summary>
+        /// <summary>
+        /// Converts a narrow (float16, bfloat16 or int8) row to floats, along with as many consecutive allowed rows as fit in the buffer.
+        /// </summary>
         private ReadOnlySpan<float> Widen(int first, int end)
         {
-            int dimension = source.Space.Dimension, most = Math.Min(end - first, buffer.Length / dimension), rows = 1;
-            while (rows < most && filter.Allows(first + rows)) rows++;
+            int dimension = source.Space.Dimension, rowsMax = Math.Min(end - first, buffer.Length / dimension), rows = 1;
+            while (rows < rowsMax && filter.Allows(first + rows)) rows++;
             return source.Run(first, buffer.AsSpan(0, rows * dimension));
         }
 
         /// <summary>Prunes 64 rows at a time by their quantized vectors, then computes exact distances for the rest.</summary>
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        private void Coded<TMetric>(
+        private void ScanQuantized<TMetric>(
             BatchedVectors batches, RowCodes codes, int first, int end, ReadOnlySpan<float> query, ref TopKHeap heap)
             where TMetric : struct, IMetric
         {
@@ -155,7 +157,7 @@ public static class ExactScan
             for (int word = first >> 6; word << 6 < end; word++)
             {
                 ulong near = bits?.WordWithin(word, first, end) ?? BitSet.Within(word, first, end);
-                if (BitOperations.PopCount(near) > FewRows) near &= coded.Near((word << 6) - codes.First, heap.Threshold);
+                if (BitOperations.PopCount(near) > UnprunedRowsMax) near &= coded.Near((word << 6) - codes.First, heap.Threshold);
                 for (ulong ahead = near; ahead != 0; ahead &= ahead - 1)
                     measure.Prefetch((word << 6) + BitOperations.TrailingZeroCount(ahead));
                 for (; near != 0; near &= near - 1)
@@ -169,7 +171,7 @@ public static class ExactScan
         }
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        private void Dense<TMetric>(Measure<ContiguousRows, TMetric> measure, int runFirst, int first, int end, ref TopKHeap heap)
+        private void ScanWithFilter<TMetric>(Measure<ContiguousRows, TMetric> measure, int runFirst, int first, int end, ref TopKHeap heap)
             where TMetric : struct, IMetric
         {
             float threshold = heap.Threshold;
@@ -184,7 +186,7 @@ public static class ExactScan
         }
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        private void Sparse<TMetric>(Measure<ContiguousRows, TMetric> measure, int runFirst, int first, int end, ref TopKHeap heap)
+        private void ScanWithBitmap<TMetric>(Measure<ContiguousRows, TMetric> measure, int runFirst, int first, int end, ref TopKHeap heap)
             where TMetric : struct, IMetric
         {
             for (int index = first >> 6; index << 6 < end; index++)

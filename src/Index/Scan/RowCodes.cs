@@ -9,7 +9,7 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Scan;
 
 /// <summary>
-/// A block of vectors quantized to int8, a quarter of their size: row ≈ middles + scale · code. The maximum error is known, so a scan can
+/// A block of vectors quantized to int8, a quarter of their size: row ≈ midpoints + scale · code. The maximum error is known, so a scan can
 /// prune rows without losing hits (<see cref="CodedQuery"/>). For cosine, vectors are normalized first.
 /// </summary>
 internal sealed class RowCodes
@@ -20,10 +20,10 @@ internal sealed class RowCodes
     private RowCodes(VectorSpace space, int first, int rows)
     {
         (Space, First, Rows) = (space, first, rows);
-        Padded = Pad(space.Dimension);
-        Codes = new sbyte[rows * Padded];
+        Stride = Pad(space.Dimension);
+        Codes = new sbyte[rows * Stride];
         Squares = new float[rows];
-        Middles = new float[Padded];
+        Midpoints = new float[Stride];
     }
 
     public VectorSpace Space { get; }
@@ -34,7 +34,7 @@ internal sealed class RowCodes
     public int Rows { get; }
 
     /// <summary>The row stride in bytes.</summary>
-    public int Padded { get; }
+    public int Stride { get; }
 
     public sbyte[] Codes { get; }
 
@@ -42,9 +42,9 @@ internal sealed class RowCodes
     public float[] Squares { get; }
 
     /// <summary>The midpoint of each dimension, zero-padded.</summary>
-    public float[] Middles { get; }
+    public float[] Midpoints { get; }
 
-    public float MiddlesLength { get; private set; }
+    public float MidpointsNorm { get; private set; }
 
     public float Scale { get; private set; }
 
@@ -52,18 +52,18 @@ internal sealed class RowCodes
     public float ErrorMax { get; private set; }
 
     /// <summary>The largest ‖scale · code‖.</summary>
-    public float LengthMax { get; private set; }
+    public float NormMax { get; private set; }
 
     public long Bytes => Codes.Length + (Squares.Length * sizeof(float));
 
     /// <summary>Rows per block: a power of two, at least 64.</summary>
     public static int RowsFor(int dimension) => 1 << Math.Clamp(BitOperations.Log2((uint)(BytesMax / Pad(dimension))), 6, 12);
 
-    /// <summary>Returns null if a row is not finite.</summary>
+    /// <summary>Quantizes a range of rows. Returns null if a row is not finite.</summary>
     public static RowCodes? TryEncode(VectorSource source, int first, int rows)
     {
         var codes = new RowCodes(source.Space, first, rows);
-        var row = new float[codes.Padded];
+        var row = new float[codes.Stride];
         codes.FindRange(source, row);
         for (int i = 0; i < rows; i++)
         {
@@ -71,7 +71,7 @@ internal sealed class RowCodes
             codes.Encode(i, row);
         }
 
-        return float.IsFinite(codes.ErrorMax) && float.IsFinite(codes.LengthMax) ? codes : null;
+        return float.IsFinite(codes.ErrorMax) && float.IsFinite(codes.NormMax) ? codes : null;
     }
 
     private static int Pad(int dimension) => (dimension + CodeSums.Padding - 1) / CodeSums.Padding * CodeSums.Padding;
@@ -93,43 +93,43 @@ internal sealed class RowCodes
             }
         }
 
-        float widest = 0;
+        float halfRangeMax = 0;
         for (int i = 0; i < row.Length; i++)
         {
-            Middles[i] = (low[i] / 2) + (high[i] / 2);
-            widest = MathF.Max(widest, high[i] - Middles[i]);
+            Midpoints[i] = (low[i] / 2) + (high[i] / 2);
+            halfRangeMax = MathF.Max(halfRangeMax, high[i] - Midpoints[i]);
         }
 
-        Scale = widest / CodeMax;
-        MiddlesLength = TensorPrimitives.Norm<float>(Middles);
+        Scale = halfRangeMax / CodeMax;
+        MidpointsNorm = TensorPrimitives.Norm<float>(Midpoints);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Encode(int index, float[] row)
     {
         Vector256<float> error = default, length = default;
-        float perScale = Scale > 0 ? 1 / Scale : 0;
+        float factor = Scale > 0 ? 1 / Scale : 0;
         for (int at = 0; at < row.Length; at += CodeSums.Padding)
         {
             Vector256.Narrow(
-                Vector256.Narrow(Steps(row, at, perScale, ref error, ref length), Steps(row, at + 8, perScale, ref error, ref length)),
+                Vector256.Narrow(Quantize(row, at, factor, ref error, ref length), Quantize(row, at + 8, factor, ref error, ref length)),
                 Vector256.Narrow(
-                    Steps(row, at + 16, perScale, ref error, ref length), Steps(row, at + 24, perScale, ref error, ref length)))
-                .StoreUnsafe(ref Codes[(index * Padded) + at]);
+                    Quantize(row, at + 16, factor, ref error, ref length), Quantize(row, at + 24, factor, ref error, ref length)))
+                .StoreUnsafe(ref Codes[(index * Stride) + at]);
         }
 
         float squares = Vector256.Sum(length) * Scale * Scale;
         Squares[index] = Space.Metric == MetricType.L2 ? squares : 0;
         ErrorMax = MathF.Max(ErrorMax, MathF.Sqrt(Vector256.Sum(error)));
-        LengthMax = MathF.Max(LengthMax, MathF.Sqrt(squares));
+        NormMax = MathF.Max(NormMax, MathF.Sqrt(squares));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private Vector256<int> Steps(float[] row, int at, float perScale, ref Vector256<float> error, ref Vector256<float> length)
+    private Vector256<int> Quantize(float[] row, int at, float factor, ref Vector256<float> error, ref Vector256<float> length)
     {
-        Vector256<float> value = Vector256.LoadUnsafe(ref row[at]) - Vector256.LoadUnsafe(ref Middles[at]);
-        Vector256<float> steps = Vector256.Round(value * perScale), rest = value - (steps * Scale);
-        error += rest * rest;
+        Vector256<float> value = Vector256.LoadUnsafe(ref row[at]) - Vector256.LoadUnsafe(ref Midpoints[at]);
+        Vector256<float> steps = Vector256.Round(value * factor), residual = value - (steps * Scale);
+        error += residual * residual;
         length += steps * steps;
         return Vector256.ConvertToInt32(steps);
     }

@@ -5,7 +5,10 @@ using NetTopologySuite.Operation.RelateNG;
 
 namespace MiniMilvus.Index.Spatial;
 
-/// <summary>Relates one shape to many others, with cancellation and within <see cref="ShapeComplexity"/>. Not thread-safe.</summary>
+/// <summary>
+/// Evaluates spatial relations between one shape and many others. Supports cancellation and enforces the limits of
+/// <see cref="ShapeComplexity"/>. Not thread-safe.
+/// </summary>
 internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
 {
     private readonly RelateNG _relate = RelateNG.Prepare(shape);
@@ -14,9 +17,9 @@ internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
 
     public bool Evaluate(Geometry other, TopologyPredicate predicate)
     {
-        bool isChecked = _vertices + other.NumPoints <= ShapeComplexity.FewVertices;
+        bool isChecked = _vertices + other.NumPoints <= ShapeComplexity.UncheckedVerticesMax;
 
-        // In a collection of polygons, even locating a point sorts the edges around it.
+        // Check a collection of polygons up front: there, RelateNG sorts the edges around a point even just to locate that point.
         if (IsAreaCollection(shape) || IsAreaCollection(other)) CheckOnce();
         return _relate.Evaluate(other, new GuardedPredicate(predicate, CheckOnce, ct));
 
@@ -44,8 +47,9 @@ internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
     }
 
     /// <summary>
-    /// RelateNG takes no token, but it reads <see cref="IsKnown"/> after every step. It calls <see cref="RequireSelfNoding"/> only when it
-    /// is about to intersect edges, so relations that bounding boxes or vertices decide are never rejected.
+    /// Adds cancellation and the complexity check to RelateNG. Cancellation is checked in <see cref="IsKnown"/>, which RelateNG reads after
+    /// every step. Complexity is checked in <see cref="RequireSelfNoding"/>, which it calls only just before intersecting edges, so this
+    /// check never rejects a relation that can be decided from bounding boxes or vertices alone.
     /// </summary>
     private sealed class GuardedPredicate(TopologyPredicate inner, Action checkEdges, CancellationToken ct) : TopologyPredicate(inner.Name)
     {

@@ -15,22 +15,22 @@ namespace MiniMilvus.Index.Spatial;
 internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverlapAction
 {
     /// <summary>Shapes with at most this many vertices in total cannot reach a limit.</summary>
-    public const int FewVertices = 256;
+    public const int UncheckedVerticesMax = 256;
 
-    /// <summary>Validation compares every pair of nearby edges without interruption.</summary>
+    /// <summary>Limits CPU time: validation compares every pair of nearby edges and cannot be cancelled.</summary>
     private const long ComparisonsMax = 20_000_000;
 
-    /// <summary>A relation keeps every intersection in memory.</summary>
+    /// <summary>Limits memory: evaluating a relation stores every intersection.</summary>
     private const int IntersectionsMax = 500_000;
 
-    /// <summary>The edges around a point are sorted in quadratic time, without interruption.</summary>
+    /// <summary>Limits CPU time: sorting the edges around a point takes quadratic time and cannot be cancelled.</summary>
     private const int IntersectionsAtPointMax = 50_000;
 
     /// <summary>Locating a point in a ring of this many vertices costs about one comparison of edges.</summary>
     private const int VerticesPerComparison = 32;
 
     private readonly RobustLineIntersector _intersector = new();
-    private readonly Dictionary<(double X, double Y), int> _atPoint = [];
+    private readonly Dictionary<(double X, double Y), int> _intersectionsAtPoint = [];
     private long _comparisons;
     private int _intersections;
     private bool _hasCrossing;
@@ -45,12 +45,12 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
         foreach (var (a, b) in NearbyPairs(chains, chain => chain.Envelope)) a.ComputeOverlaps(b, this);
     }
 
-    /// <summary><see cref="Geometry.IsValid"/> within the limits.</summary>
+    /// <summary>Evaluates <see cref="Geometry.IsValid"/>, but throws if that would exceed a complexity limit.</summary>
     public bool IsValid(Geometry shape)
     {
         ct.ThrowIfCancellationRequested();
         if (shape.OgcGeometryType == OgcGeometryType.GeometryCollection) return ((GeometryCollection)shape).Geometries.All(IsValid);
-        if (shape is not IPolygonal || shape.NumPoints <= FewVertices) return shape.IsValid;
+        if (shape is not IPolygonal || shape.NumPoints <= UncheckedVerticesMax) return shape.IsValid;
         foreach (var (a, b) in NearbyPairs([.. ChainsOf(shape)], chain => chain.Envelope))
         {
             a.ComputeOverlaps(b, this);
@@ -58,21 +58,21 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
         }
 
         foreach (var (a, b) in NearbyPairs([.. LinearComponentExtracter.GetLines(shape)], ring => ring.EnvelopeInternal))
-            Compare((a.NumPoints + b.NumPoints) / VerticesPerComparison);
+            CountComparisons((a.NumPoints + b.NumPoints) / VerticesPerComparison);
         return shape.IsValid;
     }
 
     public override void Overlap(MonotoneChain mc1, int start1, MonotoneChain mc2, int start2)
     {
-        Compare(1);
+        CountComparisons(1);
         var (a, b) = ((Coordinate[])mc1.Context, (Coordinate[])mc2.Context);
         if (a == b && Math.Abs(start1 - start2) == 1) return;
         _intersector.ComputeIntersection(a[start1], a[start1 + 1], b[start2], b[start2 + 1]);
         if (!_intersector.HasIntersection) return;
         _hasCrossing |= _intersector.IsProper;
         Coordinate at = _intersector.GetIntersection(0);
-        Require(++_intersections, IntersectionsMax, "pairs of edges that intersect");
-        Require(++CollectionsMarshal.GetValueRefOrAddDefault(_atPoint, (at.X, at.Y), out _), IntersectionsAtPointMax,
+        CheckLimit(++_intersections, IntersectionsMax, "pairs of edges that intersect");
+        CheckLimit(++CollectionsMarshal.GetValueRefOrAddDefault(_intersectionsAtPoint, (at.X, at.Y), out _), IntersectionsAtPointMax,
             "pairs of edges that meet at one point");
     }
 
@@ -85,19 +85,19 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
             foreach (int other in tree.Query(boundsOf(items[i])))
             {
                 if (other <= i) continue;
-                Compare(1);
+                CountComparisons(1);
                 yield return (items[i], items[other]);
             }
         }
     }
 
-    private void Compare(int count)
+    private void CountComparisons(int count)
     {
         ct.ThrowIfCancellationRequested();
-        Require(_comparisons += count, ComparisonsMax, "comparisons of nearby edges");
+        CheckLimit(_comparisons += count, ComparisonsMax, "comparisons of nearby edges");
     }
 
-    private static void Require(long count, long max, string what)
+    private static void CheckLimit(long count, long max, string what)
     {
         if (count > max)
         {

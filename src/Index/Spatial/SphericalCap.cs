@@ -15,20 +15,23 @@ internal sealed class SphericalCap(Coordinate center, double meters)
     /// <summary>The haversine of about a micrometer.</summary>
     private const double Tolerance = 1e-26;
 
-    /// <summary>Beyond this, only vertices are measured: an edge could circle the globe any number of times.</summary>
+    /// <summary>
+    /// If a coordinate of an edge exceeds this magnitude, only its endpoints are tested, because the edge could circle the globe any number
+    /// of times.
+    /// </summary>
     private const int DegreesMax = 720;
 
     private readonly double _cosine = double.CosPi(center.Y / 180);
     private readonly double _limit = Haversine(Math.Min(180, double.RadiansToDegrees(meters / EarthRadiusMeters))) + Tolerance;
 
-    public bool Contains(double x, double y) => Measure(x, y).Haversine <= _limit;
+    public bool Contains(double x, double y) => PositionOf(x, y).Haversine <= _limit;
 
     public bool Intersects(Geometry shape, CancellationToken ct)
     {
         if (Array.Exists(shape.Coordinates, c => Contains(c.X, c.Y))) return true;
         foreach (Geometry line in LinearComponentExtracter.GetLines(shape))
         {
-            Position[] vertices = Array.ConvertAll(line.Coordinates, c => Measure(c.X, c.Y));
+            Position[] vertices = Array.ConvertAll(line.Coordinates, c => PositionOf(c.X, c.Y));
             for (int i = 1; i < vertices.Length; i++)
             {
                 if (vertices[i - 1].IsGeographic && vertices[i].IsGeographic && Intersects(vertices[i - 1], vertices[i], ct)) return true;
@@ -51,18 +54,18 @@ internal sealed class SphericalCap(Coordinate center, double meters)
         double nearer = Math.Min(a.Haversine, b.Haversine);
         if (nearer - sag > _limit) return false;
         if (nearer <= _limit || sag < Tolerance) return true;
-        Position middle = Measure((a.X + b.X) / 2, (a.Y + b.Y) / 2);
+        Position middle = PositionOf((a.X + b.X) / 2, (a.Y + b.Y) / 2);
         return Intersects(a, middle, ct) || Intersects(middle, b, ct);
     }
 
-    /// <summary>A polygon may name the center by coordinates beyond the antimeridian or a pole.</summary>
+    /// <summary>The equivalent coordinates of the center, for polygons that extend beyond the antimeridian or a pole.</summary>
     private IEnumerable<Coordinate> EquivalentCenters()
     {
         for (int shift = -DegreesMax; shift <= DegreesMax; shift += 180)
             yield return new Coordinate(center.X + shift, shift % 360 == 0 ? center.Y : Math.CopySign(180, center.Y) - center.Y);
     }
 
-    private Position Measure(double x, double y) =>
+    private Position PositionOf(double x, double y) =>
         new(x, y, Math.Min(1, Haversine(y - center.Y) + (_cosine * double.CosPi(y / 180) * Haversine(x - center.X))));
 
     private static double Haversine(double degrees) => Math.Pow(double.SinPi(degrees / 360), 2);

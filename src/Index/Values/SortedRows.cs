@@ -8,20 +8,20 @@ internal sealed class SortedRows<T>
     private readonly int[] _starts;
     private readonly ushort[] _rows;
 
-    /// <param name="found">Maps each distinct value to an id.</param>
+    /// <param name="ids">Maps each distinct value to an id.</param>
     /// <param name="entries">Pairs of value id and row, in row order.</param>
-    public SortedRows(Dictionary<T, int> found, List<(int Number, ushort Row)> entries, Comparison<T> order)
+    public SortedRows(Dictionary<T, int> ids, List<(int Id, ushort Row)> entries, Comparison<T> order)
     {
-        _values = [.. found.Keys];
+        _values = [.. ids.Keys];
         Array.Sort(_values, order);
-        var placeOf = new int[_values.Length];
-        for (int place = 0; place < _values.Length; place++) placeOf[found[_values[place]]] = place;
+        var rankOf = new int[_values.Length];
+        for (int rank = 0; rank < _values.Length; rank++) rankOf[ids[_values[rank]]] = rank;
         _starts = new int[_values.Length + 1];
-        foreach (var (number, _) in entries) _starts[placeOf[number] + 1]++;
-        for (int place = 0; place < _values.Length; place++) _starts[place + 1] += _starts[place];
+        foreach (var (id, _) in entries) _starts[rankOf[id] + 1]++;
+        for (int rank = 0; rank < _values.Length; rank++) _starts[rank + 1] += _starts[rank];
         _rows = new ushort[entries.Count];
         int[] next = _starts.AsSpan(0, _values.Length).ToArray();
-        foreach (var (number, row) in entries) _rows[next[placeOf[number]]++] = row;
+        foreach (var (id, row) in entries) _rows[next[rankOf[id]]++] = row;
     }
 
     public ReadOnlySpan<T> Values => _values;
@@ -29,24 +29,25 @@ internal sealed class SortedRows<T>
     /// <summary>The number of (value, row) pairs.</summary>
     public int Count => _rows.Length;
 
-    /// <summary>Excludes the strings themselves.</summary>
+    /// <summary>The approximate memory usage, excluding the contents of strings.</summary>
     public long Bytes => (12L * _values.Length) + (2L * _rows.Length);
 
-    public ReadOnlySpan<ushort> RowsOf(int place) => _rows.AsSpan(_starts[place].._starts[place + 1]);
+    public ReadOnlySpan<ushort> RowsOf(int rank) => _rows.AsSpan(_starts[rank].._starts[rank + 1]);
 
     /// <summary>The rows whose values are neither below nor above a range.</summary>
     public ReadOnlyMemory<ushort> Between(Func<T, bool> isBelow, Func<T, bool> isAbove)
     {
-        int first = FirstNot(isBelow, 0), end = FirstNot(v => !isAbove(v), first);
+        int first = PartitionPoint(isBelow, 0), end = PartitionPoint(v => !isAbove(v), first);
         return _rows.AsMemory(_starts[first].._starts[end]);
     }
 
-    private int FirstNot(Func<T, bool> holds, int low)
+    /// <summary>Binary search for the first value, at or after an index, for which the predicate is false.</summary>
+    private int PartitionPoint(Func<T, bool> predicate, int low)
     {
         for (int high = _values.Length; low < high;)
         {
             int middle = (low + high) >>> 1;
-            (low, high) = holds(_values[middle]) ? (middle + 1, high) : (low, middle);
+            (low, high) = predicate(_values[middle]) ? (middle + 1, high) : (low, middle);
         }
 
         return low;

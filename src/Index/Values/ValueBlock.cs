@@ -48,9 +48,9 @@ public sealed class ValueBlock
 
     internal void AddTo(ValueBlockBuilder builder, int firstRow)
     {
-        for (int place = 0; place < _numbers.Values.Length; place++)
-            foreach (ushort row in _numbers.RowsOf(place)) builder.Add(_numbers.Values[place], firstRow + row);
-        for (int place = 0; place < _texts.Values.Length; place++)
-            foreach (ushort row in _texts.RowsOf(place)) builder.Add(_texts.Values[place], firstRow + row);
+        for (int rank = 0; rank < _numbers.Values.Length; rank++)
+            foreach (ushort row in _numbers.RowsOf(rank)) builder.Add(_numbers.Values[rank], firstRow + row);
+        for (int rank = 0; rank < _texts.Values.Length; rank++)
+            foreach (ushort row in _texts.RowsOf(rank)) builder.Add(_texts.Values[rank], firstRow + row);
     }
 }

@@ -11,12 +11,12 @@ public sealed class ValueBlockBuilder(int firstRow)
 
     private readonly Dictionary<double, int> _numbers = [];
     private readonly Dictionary<string, int> _texts = new(StringComparer.Ordinal);
-    private readonly List<(int Number, ushort Row)> _ofNumbers = [], _ofTexts = [];
+    private readonly List<(int Id, ushort Row)> _numberEntries = [], _textEntries = [];
     private readonly List<FilterValue> _elements = [];
 
     public int Rows { get; private set; }
 
-    public bool IsFull => Rows == ValueBlock.RowsMax || _ofNumbers.Count + _ofTexts.Count >= ValuesMax;
+    public bool IsFull => Rows == ValueBlock.RowsMax || _numberEntries.Count + _textEntries.Count >= ValuesMax;
 
     /// <summary>Appends a row of the column.</summary>
     /// <param name="column">Null if the rows predate the field.</param>
@@ -36,8 +36,8 @@ public sealed class ValueBlockBuilder(int firstRow)
     }
 
     public ValueBlock Build() => new(firstRow, Rows,
-        new SortedRows<double>(_numbers, _ofNumbers, static (a, b) => a.CompareTo(b)),
-        new SortedRows<string>(_texts, _ofTexts, Utf8Order.Compare));
+        new SortedRows<double>(_numbers, _numberEntries, static (a, b) => a.CompareTo(b)),
+        new SortedRows<string>(_texts, _textEntries, Utf8Order.Compare));
 
     /// <summary>Adds a value of the current row. Objects, nulls and nested arrays are not indexed.</summary>
     internal void Add(FilterValue value)
@@ -46,14 +46,14 @@ public sealed class ValueBlockBuilder(int firstRow)
         else if (ValueRange.NumberOf(value) is { } number) Add(number, Rows);
     }
 
-    internal void Add(double number, int row) => Add(_numbers, _ofNumbers, number + 0.0, row); // -0 is 0.
+    internal void Add(double number, int row) => Add(_numbers, _numberEntries, number + 0.0, row); // Adding 0.0 turns -0 into +0.
 
-    internal void Add(string text, int row) => Add(_texts, _ofTexts, text, row);
+    internal void Add(string text, int row) => Add(_texts, _textEntries, text, row);
 
-    private static void Add<T>(Dictionary<T, int> values, List<(int Number, ushort Row)> entries, T value, int row)
+    private static void Add<T>(Dictionary<T, int> values, List<(int Id, ushort Row)> entries, T value, int row)
         where T : notnull
     {
-        if (!values.TryGetValue(value, out int number)) values.Add(value, number = values.Count);
-        entries.Add((number, (ushort)row));
+        if (!values.TryGetValue(value, out int id)) values.Add(value, id = values.Count);
+        entries.Add((id, (ushort)row));
     }
 }

@@ -33,13 +33,13 @@ public readonly record struct ValueRange
     /// <summary>The range for a comparison with a constant; null if any value may match.</summary>
     public static ValueRange? Of(CompareOperator op, in FilterValue constant)
     {
-        bool isLow = op is CompareOperator.Equal or CompareOperator.Greater or CompareOperator.GreaterOrEqual;
-        bool isHigh = op is CompareOperator.Equal or CompareOperator.Less or CompareOperator.LessOrEqual;
-        if (!isLow && !isHigh) return null;
+        bool hasLowerBound = op is CompareOperator.Equal or CompareOperator.Greater or CompareOperator.GreaterOrEqual;
+        bool hasUpperBound = op is CompareOperator.Equal or CompareOperator.Less or CompareOperator.LessOrEqual;
+        if (!hasLowerBound && !hasUpperBound) return null;
         if (constant.Kind == FilterValueKind.Text)
-            return new ValueRange(isLow ? constant.Text : null, isHigh ? constant.Text : null, isPrefix: false);
+            return new ValueRange(hasLowerBound ? constant.Text : null, hasUpperBound ? constant.Text : null, isPrefix: false);
         return NumberOf(constant) is { } number
-            ? new ValueRange(isLow ? number : double.NegativeInfinity, isHigh ? number : double.PositiveInfinity)
+            ? new ValueRange(hasLowerBound ? number : double.NegativeInfinity, hasUpperBound ? number : double.PositiveInfinity)
             : null;
     }
 

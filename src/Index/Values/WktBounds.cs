@@ -11,10 +11,10 @@ internal static class WktBounds
 
     public static bool IsPoint(string wkt) => wkt.StartsWith("POINT", StringComparison.Ordinal) && wkt.EndsWith(')');
 
-    /// <summary>An RTREE index is a sorted index of points by their Y coordinate.</summary>
+    /// <summary>A geometry's key in an RTREE index, which is implemented as a sorted index on the Y coordinate of points.</summary>
     public static double IndexKey(string wkt) => IsPoint(wkt) ? Of(wkt).MinY : NotAPoint;
 
-    /// <summary>The null envelope for an empty geometry.</summary>
+    /// <summary>The bounding box of a geometry, or the null envelope if the geometry is empty.</summary>
     public static Envelope Of(ReadOnlySpan<char> wkt)
     {
         var bounds = new Envelope();
@@ -24,13 +24,13 @@ internal static class WktBounds
             ReadOnlySpan<char> position = wkt[range].Trim();
             if (position.IsEmpty || char.IsAsciiLetter(position[0])) continue;
             MemoryExtensions.SpanSplitEnumerator<char> numbers = position.Split(' ');
-            bounds.ExpandToInclude(Next(ref numbers, position), Next(ref numbers, position));
+            bounds.ExpandToInclude(ParseNext(ref numbers, position), ParseNext(ref numbers, position));
         }
 
         return bounds;
     }
 
-    private static double Next(ref MemoryExtensions.SpanSplitEnumerator<char> numbers, ReadOnlySpan<char> position)
+    private static double ParseNext(ref MemoryExtensions.SpanSplitEnumerator<char> numbers, ReadOnlySpan<char> position)
     {
         numbers.MoveNext();
         return double.Parse(position[numbers.Current], NumberStyles.Float, CultureInfo.InvariantCulture);

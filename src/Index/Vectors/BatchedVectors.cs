@@ -13,15 +13,15 @@ namespace MiniMilvus.Index.Vectors;
 public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
 {
     private const int CapacityMin = 64;
-    private readonly int _codeRows = RowCodes.RowsFor(space.Dimension);
+    private readonly int _rowsPerBlock = RowCodes.RowsFor(space.Dimension);
     private int[] _batchOfRow = [];
     private float[] _inverseNorms = [];
     private RowCodes?[] _codes = [];
     private Batch[] _batches = new Batch[4];
     private int _batchCount;
     private int _count;
-    private int _coded;
-    private int _linked;
+    private int _nextBlock; // The next block to quantize.
+    private int _indexedBlocks;
 
     /// <inheritdoc/>
     public override int Count => Volatile.Read(ref _count);
@@ -41,7 +41,9 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         Append(new Batch(rows, null, valid, _count), rows.Length / dimension);
     }
 
-    /// <summary>Appends narrow rows without widening them. A source may mix both kinds of batch.</summary>
+    /// <summary>
+    /// Appends narrow (float16, bfloat16 or int8) rows without converting them to floats. A source may mix narrow and float batches.
+    /// </summary>
     public void Append(NarrowVectorColumn rows)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(rows.Dim, Space.Dimension);
@@ -65,7 +67,9 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         Volatile.Write(ref _count, first + count);
     }
 
-    /// <summary>Replaces the batches with an identical copy of all rows, after the last append. Readers are not disturbed.</summary>
+    /// <summary>
+    /// Points the batches at an identical copy of all rows. Call it only after the last append; concurrent reads are safe.
+    /// </summary>
     public void MoveTo(ReadOnlyMemory<float> copy)
     {
         if (copy.Length != (long)_count * Space.Dimension)
@@ -75,7 +79,10 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
             [.. _batches.Take(_batchCount).Select(b => b with { Values = copy.Slice(b.FirstRow * Space.Dimension, b.Values.Length) })]);
     }
 
-    /// <summary>The same for narrow rows. Batches of floats stay where they are, because readers rely on a row keeping its width.</summary>
+    /// <summary>
+    /// Points the narrow batches at an identical copy of all rows. Float batches are left unchanged, because readers assume that a row's
+    /// element type never changes.
+    /// </summary>
     public void MoveTo(NarrowVectorColumn copy)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(copy.Count, _count);
@@ -118,17 +125,17 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
     /// <param name="cancellationToken">Checked between blocks.</param>
     public void EncodeFrom(int linked, CancellationToken cancellationToken)
     {
-        if (linked < _linked * _codeRows) (_linked, _coded) = (0, 0); // The graph is being rebuilt.
-        for (; (_linked + 1) * _codeRows <= linked; _linked++)
+        if (linked < _indexedBlocks * _rowsPerBlock) (_indexedBlocks, _nextBlock) = (0, 0); // The graph is being rebuilt.
+        for (; (_indexedBlocks + 1) * _rowsPerBlock <= linked; _indexedBlocks++)
         {
-            if (_linked < _codes.Length) Volatile.Write(ref _codes[_linked], null);
+            if (_indexedBlocks < _codes.Length) Volatile.Write(ref _codes[_indexedBlocks], null);
         }
 
-        for (_coded = Math.Max(_coded, _linked); (_coded + 1) * _codeRows <= Count; _coded++)
+        for (_nextBlock = Math.Max(_nextBlock, _indexedBlocks); (_nextBlock + 1) * _rowsPerBlock <= Count; _nextBlock++)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (_coded >= _codes.Length) Grow(ref _codes, _coded + 1);
-            Volatile.Write(ref _codes[_coded], RowCodes.TryEncode(this, _coded * _codeRows, _codeRows));
+            if (_nextBlock >= _codes.Length) Grow(ref _codes, _nextBlock + 1);
+            Volatile.Write(ref _codes[_nextBlock], RowCodes.TryEncode(this, _nextBlock * _rowsPerBlock, _rowsPerBlock));
         }
     }
 
@@ -136,7 +143,7 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
     internal RowCodes? CodesOf(int row)
     {
         RowCodes?[] codes = Volatile.Read(ref _codes);
-        return row / _codeRows is var index && index < codes.Length ? Volatile.Read(ref codes[index]) : null;
+        return row / _rowsPerBlock is var index && index < codes.Length ? Volatile.Read(ref codes[index]) : null;
     }
 
     // Both arrays cover all rows below any previously read Count.

@@ -12,7 +12,7 @@ public sealed class ContiguousVectors : VectorSource
 {
     private readonly ReadOnlyMemory<float> _values;
     private readonly NarrowVectorColumn? _narrow;
-    private readonly BatchedVectors.Batch[] _whole;
+    private readonly BatchedVectors.Batch[] _singleBatch;
     private readonly float[] _inverseNorms = [];
 
     /// <summary>Wraps a block whose length must be a multiple of the dimension.</summary>
@@ -24,14 +24,14 @@ public sealed class ContiguousVectors : VectorSource
     {
         if (values.Length % space.Dimension != 0)
             throw new ArgumentException($"expected a multiple of {space.Dimension} floats, found {values.Length}", nameof(values));
-        (_values, _narrow, _whole) = (values, narrow, [new(values, narrow, null, 0)]);
+        (_values, _narrow, _singleBatch) = (values, narrow, [new(values, narrow, null, 0)]);
         Count = narrow?.Count ?? values.Length / space.Dimension;
         if (space.Metric != MetricType.Cosine) return;
         _inverseNorms = new float[Count];
         WriteInverseNorms(0, Count, values.Span, narrow, _inverseNorms);
     }
 
-    /// <summary>Wraps a column of dense vectors of any width.</summary>
+    /// <summary>Wraps a column of dense vectors of any element type.</summary>
     public static ContiguousVectors Of(MetricType metric, Column column) => column switch
     {
         FloatVectorColumn floats => new(new VectorSpace(metric, floats.Dim), floats.Values) { Valid = column.Valid },
@@ -63,5 +63,5 @@ public sealed class ContiguousVectors : VectorSource
 
     internal override (NarrowVectorColumn? Column, int Index) NarrowAt(int row) => (_narrow, row);
 
-    internal override BatchedRows View() => new(_whole, default, Space.Dimension);
+    internal override BatchedRows View() => new(_singleBatch, default, Space.Dimension);
 }

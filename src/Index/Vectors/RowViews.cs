@@ -7,7 +7,10 @@ namespace MiniMilvus.Index.Vectors;
 /// <summary>Inlined row access without virtual calls or bounds checks. Callers guarantee row &lt; count.</summary>
 internal interface IRowView
 {
-    /// <summary>A narrow row is widened into the slot, 0 to 3, and stays valid until that slot is used again.</summary>
+    /// <summary>
+    /// Returns the first element of a row. A narrow row is converted to floats in one of four scratch slots (0 to 3), and stays valid until
+    /// that slot is reused.
+    /// </summary>
     ref readonly float At(int row, int slot);
 
     /// <summary>The memory that holds a row, for prefetching.</summary>
@@ -27,7 +30,10 @@ internal readonly ref struct ContiguousRows(ReadOnlySpan<float> values, int dime
         MemoryMarshal.CreateReadOnlySpan(in Unsafe.As<float, byte>(ref Unsafe.AsRef(in At(row, 0))), _dimension * sizeof(float));
 }
 
-/// <summary>Rows of any width in batches, found by a table from row to batch. The table is empty for a single block.</summary>
+/// <summary>
+/// A view of rows of any element type that are stored in batches. A table maps each row to its batch; an empty table means that there is a
+/// single batch.
+/// </summary>
 internal readonly ref struct BatchedRows(ReadOnlySpan<BatchedVectors.Batch> batches, ReadOnlySpan<int> batchOfRow, int dimension) : IRowView
 {
     private readonly ReadOnlySpan<BatchedVectors.Batch> _batches = batches;

@@ -41,7 +41,9 @@ public abstract class VectorSource
     /// <summary>The size of a buffer for <see cref="Run(int, Span{float})"/>.</summary>
     internal int BufferFloats => Math.Max(WidenedFloats, Space.Dimension);
 
-    /// <summary>As <see cref="Run(int)"/>, but widens as many narrow rows as fit into the buffer, which must hold one.</summary>
+    /// <summary>
+    /// Like <see cref="Run(int)"/>, but converts as many narrow rows to floats as fit in the buffer. The buffer must hold at least one row.
+    /// </summary>
     internal ReadOnlySpan<float> Run(int firstRow, Span<float> buffer)
     {
         if (NarrowAt(firstRow) is not ({ } column, int index)) return Run(firstRow);
@@ -63,7 +65,7 @@ public abstract class VectorSource
     /// <summary>The longest contiguous run that starts at the given row; at least one row.</summary>
     public abstract ReadOnlySpan<float> Run(int firstRow);
 
-    /// <summary>The CRC-32C of the first rows as floats, so that it does not depend on their stored width.</summary>
+    /// <summary>The CRC-32C of the first rows as floats, so that it does not depend on the stored element type.</summary>
     /// <param name="floatsPerYield">If given, the thread yields after at most this many floats.</param>
     public uint ChecksumOf(int count, int? floatsPerYield = null)
     {
