@@ -39,7 +39,7 @@ public abstract class GrowingIndex : VectorIndex
         };
 
     /// <summary>
-    /// Restores an index of the first rows of the source from the output of <see cref="WriteTo"/>. They are searchable after the first call
+    /// Restores an index of the first rows of the source from the output of <see cref="WriteTo"/>. These rows are searchable after a call
     /// that adds rows up to or beyond their end. Throws <see cref="InvalidDataException"/> for invalid bytes.
     /// </summary>
     public static GrowingIndex Continue(ReadOnlySpan<byte> written, VectorSource source, HnswOptions options) =>

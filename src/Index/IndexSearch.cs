@@ -45,7 +45,10 @@ public readonly record struct IndexSearch
     /// </summary>
     public float Farthest { get; init; } = float.PositiveInfinity;
 
-    /// <summary>The caller already has k rows within this distance. Unlike a range, it only saves work and never adds any.</summary>
+    /// <summary>
+    /// The caller already has k rows within this distance. The index may skip more distant rows but, unlike in a range search, never widens
+    /// the search to reach this distance.
+    /// </summary>
     public float PruneBeyond { get; init; } = float.PositiveInfinity;
 
     /// <summary>Rows beyond this distance may be left out.</summary>

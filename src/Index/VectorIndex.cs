@@ -10,7 +10,9 @@ namespace MiniMilvus.Index;
 /// </summary>
 public abstract class VectorIndex
 {
-    /// <summary>A distance costs this much more in an HNSW walk than in a scan, because of random access and the beam.</summary>
+    /// <summary>
+    /// The cost of one distance computation in an HNSW traversal relative to a scan. Random access and beam updates make it higher.
+    /// </summary>
     private protected const double WalkCostPerScanCost = 1.5;
 
     private protected VectorIndex(VectorSource source) => Source = source;
@@ -24,7 +26,9 @@ public abstract class VectorIndex
     /// <summary>Bytes of the index, without the source.</summary>
     public abstract long MemoryBytes { get; }
 
-    /// <summary>The search cost per unit of <see cref="IndexSearch.Ef"/>, in floats scanned in the same time.</summary>
+    /// <summary>
+    /// The search cost per unit of <see cref="IndexSearch.Ef"/>, expressed as the number of floats that a scan reads in the same time.
+    /// </summary>
     public virtual int FloatsPerEf => 32 * Source.Space.Dimension;
 
     /// <summary>The number of floats that a scan reads in about the time of this search, ignoring its filter and row limit.</summary>

@@ -71,7 +71,7 @@ public sealed class AbsentRowTests
         AssertFound(growing);
         if (growing is HnswGraph whole)
         {
-            Assert.Equal(10, whole.Links.TwinCount);
+            Assert.Equal(10, whole.Links.DuplicateCount);
             using SealedGraph graph = SealedGraph.Open(whole.Seal(), source);
             AssertFound(graph);
         }

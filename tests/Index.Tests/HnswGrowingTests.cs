@@ -89,7 +89,7 @@ public sealed class HnswGrowingTests
         var next = new Queue<int>(reached);
         while (next.TryDequeue(out int row))
         {
-            for (int twin = graph.Links.TwinOf(row); twin >= 0; twin = graph.Links.TwinOf(twin)) reached.Add(twin);
+            for (int twin = graph.Links.NextDuplicate(row); twin >= 0; twin = graph.Links.NextDuplicate(twin)) reached.Add(twin);
             foreach (int neighbor in graph.Links.List(row, 0))
             {
                 if (neighbor >= 0 && reached.Add(neighbor)) next.Enqueue(neighbor);

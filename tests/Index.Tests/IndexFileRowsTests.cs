@@ -39,7 +39,7 @@ public sealed class IndexFileRowsTests
         Seed = 1,
         Entry = 0,
         Scale = 0,
-        HasTwins = true,
+        HasDuplicates = true,
         UpperBytes = 4L * (3 + m) * rows / (m - 1),
     }.TotalBytes;
 }

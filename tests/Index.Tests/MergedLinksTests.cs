@@ -60,7 +60,7 @@ public sealed class MergedLinksTests
         ContiguousVectors source = Rows(values, left);
         MergedLinks links = Links(source, s_options, first, second);
         Assert.Equal(left.Distinct().Count(), links.Rows);
-        Assert.Equal(takenOver, links.ChooseTakenOver().Count(taken => taken));
+        Assert.Equal(takenOver, links.ChooseReusedLists().Count(taken => taken));
 
         ReadOnlyMemory<byte> bytes = await MergeAsync(links);
         Assert.Equal(bytes.ToArray(), (await MergeAsync(links, workers: 3)).ToArray());
@@ -106,7 +106,7 @@ public sealed class MergedLinksTests
         using QuantizedGraph before = await BuildAsync(Rows(values, Enumerable.Range(0, 2000)), s_options);
         ContiguousVectors source = Rows(values, Enumerable.Range(0, 1800).Concat([1900, 1950, 1999]));
         MergedLinks links = Links(source, s_options, before);
-        bool[] isTaken = links.ChooseTakenOver();
+        bool[] isTaken = links.ChooseReusedLists();
         Assert.InRange(isTaken.Count(taken => taken), 1790, 1800);
         Assert.DoesNotContain(true, isTaken[1800..]);
         using QuantizedGraph merged = QuantizedGraph.Open(await MergeAsync(links), source);

@@ -137,7 +137,8 @@ public sealed class QuantizedBuildTests
                 damaged[random.Next(4) switch
                 {
                     0 => random.Next(128), 1 =>
-                        list + random.Next(layout.BlocksAt), 2 => (int)layout.TwinsAt + random.Next(1200), _ => random.Next(bytes.Length)
+                        list + random.Next(layout.BlocksAt), 2 => (int)layout.DuplicatesOffset + random.Next(1200),
+                        _ => random.Next(bytes.Length)
                 }] =
                     (byte)random.Next(256);
             try

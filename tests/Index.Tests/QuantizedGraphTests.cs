@@ -171,10 +171,10 @@ public sealed class QuantizedGraphTests
         {
             float[] query = Data.Clustered(q, 1, 100);
             var search = new IndexSearch(K, 64) { Path = SearchPath.Walk };
-            graph.Shown.Search<ScalarKernels>(query, search, K, 1500, 1500, _pool, plain, ref stats);
+            graph.Snapshot.Search<ScalarKernels>(query, search, K, 1500, 1500, _pool, plain, ref stats);
             foreach (InstructionSet kernels in InstructionSets.Available)
             {
-                graph.Shown.Search(kernels, query, search, K, 1500, 1500, _pool, wide, ref stats);
+                graph.Snapshot.Search(kernels, query, search, K, 1500, 1500, _pool, wide, ref stats);
                 same += plain.SequenceEqual(wide) ? 1 : 0;
                 searches++;
             }

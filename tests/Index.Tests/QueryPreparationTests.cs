@@ -46,11 +46,11 @@ public sealed unsafe class QueryPreparationTests
         fixed (sbyte* c = codes, d = otherCodes)
         fixed (byte* e = entries, f = otherEntries)
         {
-            rotation.Apply(v, isWide: true);
-            rotation.Apply(w, isWide: false);
-            Assert.Equal(Int8Encoder.Round(v, padded, c, isWide: true), Int8Encoder.Round(w, padded, d, isWide: false));
-            ScanTable.Fill(v, padded, e, isWide: true);
-            ScanTable.Fill(w, padded, f, isWide: false);
+            rotation.Apply(v, useAvx512: true);
+            rotation.Apply(w, useAvx512: false);
+            Assert.Equal(Int8Encoder.Round(v, padded, c, useAvx512: true), Int8Encoder.Round(w, padded, d, useAvx512: false));
+            ScanTable.Fill(v, padded, e, useAvx512: true);
+            ScanTable.Fill(w, padded, f, useAvx512: false);
         }
 
         Assert.Equal(other, values);

@@ -163,7 +163,8 @@ public sealed class SealedGraphTests
         Assert.All(
             new[]
             {
-                GraphLayout.RecordsAt, layout.RowsAt, layout.NormsAt, layout.TwinsAt, layout.MiddlesAt, layout.UpperAt, layout.TotalBytes
+                GraphLayout.RecordsAt, layout.RowsAt, layout.NormsAt, layout.DuplicatesOffset, layout.MidpointsOffset, layout.UpperAt,
+                layout.TotalBytes
             }, at => Assert.Equal(0, at % 64));
         Assert.Equal(0, layout.RecordBytes % 64);
     }

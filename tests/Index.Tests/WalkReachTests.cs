@@ -17,7 +17,7 @@ public sealed class WalkReachTests
     public async Task Distances_grow_as_the_dimension_in_which_rows_lie_tells(int intrinsic)
     {
         using QuantizedGraph graph = await BuildAsync(Flat(intrinsic));
-        Assert.InRange(graph.Shown.Growth, 1.5 / intrinsic, 3.0 / intrinsic);
+        Assert.InRange(graph.Snapshot.Growth, 1.5 / intrinsic, 3.0 / intrinsic);
     }
 
     [Theory, InlineData(MetricType.L2), InlineData(MetricType.Cosine)]
@@ -33,7 +33,7 @@ public sealed class WalkReachTests
         }
 
         using QuantizedGraph some = await BuildAsync(values, metric);
-        Assert.InRange(some.Shown.Growth, 0.7 * all.Shown.Growth, 1.4 * all.Shown.Growth);
+        Assert.InRange(some.Snapshot.Growth, 0.7 * all.Snapshot.Growth, 1.4 * all.Snapshot.Growth);
     }
 
     [Fact]

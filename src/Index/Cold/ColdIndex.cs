@@ -29,7 +29,7 @@ public sealed class ColdIndex
         int rowsMax = Math.Min(Layout.Rows, (Array.MaxLength - Layout.HeadBytes) / Layout.RecordBytes);
         for (int list = 0; list < Layout.Lists; list++)
         {
-            _starts[list + 1] = _starts[list] + Layouts.Within("rows of list", list, 1, rowsMax - _starts[list], _directory[list].Rows);
+            _starts[list + 1] = _starts[list] + Layouts.CheckRange("rows of list", list, 1, rowsMax - _starts[list], _directory[list].Rows);
         }
     }
 

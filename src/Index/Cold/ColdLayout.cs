@@ -63,15 +63,15 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMCOLDIX", $"{bytes.Length} other bytes");
-        Layouts.Within("version", Version, Version, Layouts.Number(bytes, 8));
-        int dimension = Layouts.Within("dimension", 1, VectorSpace.DimensionMax, Layouts.Number(bytes, 20));
+        Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
+        int dimension = Layouts.CheckRange("dimension", 1, VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 20));
         var layout = new ColdLayout(
-            new VectorSpace(Layouts.MetricOf(Layouts.Number(bytes, 16)), dimension),
-            Layouts.Number(bytes, 24),
-            Layouts.Within("lists", 0, ListsMax, Layouts.Number(bytes, 28)),
-            (uint)Layouts.Number(bytes, 32));
+            new VectorSpace(Layouts.MetricOf(Layouts.ReadInt32(bytes, 16)), dimension),
+            Layouts.ReadInt32(bytes, 24),
+            Layouts.CheckRange("lists", 0, ListsMax, Layouts.ReadInt32(bytes, 28)),
+            (uint)Layouts.ReadInt32(bytes, 32));
         if (bytes.Length < layout.HeadBytes) throw Layouts.Malformed("head bytes", layout.HeadBytes, bytes.Length);
-        Verify("the head", bytes[(ChecksumOffset + sizeof(uint))..layout.HeadBytes], (uint)Layouts.Number(bytes, ChecksumOffset));
+        Verify("the head", bytes[(ChecksumOffset + sizeof(uint))..layout.HeadBytes], (uint)Layouts.ReadInt32(bytes, ChecksumOffset));
         return layout;
     }
 

@@ -69,11 +69,11 @@ public sealed class ColdProbe
 
     private ReadOnlyMemory<byte>[] VerifiedLists(IReadOnlyList<ReadOnlyMemory<byte>> ranges)
     {
-        Layouts.Within("ranges", Ranges.Count, Ranges.Count, ranges.Count);
+        Layouts.CheckRange("ranges", Ranges.Count, Ranges.Count, ranges.Count);
         var lists = new ReadOnlyMemory<byte>[_index.Layout.Lists];
         for (int i = 0; i < ranges.Count; i++)
         {
-            Layouts.Within("bytes of range", i, Ranges[i].Bytes, Ranges[i].Bytes, ranges[i].Length);
+            Layouts.CheckRange("bytes of range", i, Ranges[i].Bytes, Ranges[i].Bytes, ranges[i].Length);
             for (int list = _runs[i].From, start = _index.OffsetOf(list); list < _runs[i].To; list++)
             {
                 lists[list] = ranges[i][(_index.OffsetOf(list) - start)..(_index.OffsetOf(list + 1) - start)];

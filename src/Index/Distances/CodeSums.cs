@@ -38,7 +38,7 @@ internal static unsafe class CodeSums
         return Scalar<TMetric>(query, code, padded);
     }
 
-    /// <summary>As <see cref="One"/>, for four codes.</summary>
+    /// <summary>As <see cref="One"/>, for four int8 vectors.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<int> Four<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
         where TMetric : struct, IMetric => Avx512BW.IsSupported

@@ -8,7 +8,10 @@ namespace MiniMilvus.Index.Distances;
 /// the order of additions, and so in the last bits. The machine and the dimension alone choose the width, so a score does not depend on
 /// the path (scan or graph) that computed it.
 /// </summary>
-/// <remarks>Each step branches in place: the JIT does not fold loads that are passed to a helper, which slows scans by 7%.</remarks>
+/// <remarks>
+/// Each step tests the metric inline. A shared helper would slow scans by 7%, because the JIT would no longer fold the loads into the
+/// arithmetic instructions.
+/// </remarks>
 internal static class FloatSums<TMetric> where TMetric : struct, IMetric
 {
     /// <summary>The distance before norms are applied. Products are negated, so that smaller is always nearer.</summary>

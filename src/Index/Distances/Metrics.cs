@@ -3,7 +3,7 @@ namespace MiniMilvus.Index.Distances;
 /// <summary>A metric as a type parameter, so that the JIT specializes each loop without virtual calls.</summary>
 internal interface IMetric
 {
-    /// <summary>True where a row's raw value must be multiplied by its inverse norm.</summary>
+    /// <summary>True if the inner product with a row must be multiplied by its inverse norm.</summary>
     static abstract bool UsesNorms { get; }
 
     /// <summary>True if the kernels sum squared differences, false if they sum products.</summary>

@@ -30,7 +30,7 @@ public readonly record struct VectorSpace
     /// <summary>Floats in a vector.</summary>
     public int Dimension { get; }
 
-    /// <summary>True where a larger reported score is better (IP, COSINE); false for L2.</summary>
+    /// <summary>True if a larger reported score is better (IP, COSINE); false for L2.</summary>
     public bool LargerScoreIsBetter => Metric != MetricType.L2;
 
     /// <summary>The internal distance between two raw vectors. Slow for cosine, because it computes both norms.</summary>
@@ -41,7 +41,7 @@ public readonly record struct VectorSpace
         _ => -(InnerProduct.Compute(a, b) * InnerProduct.InverseNorm(a) * InnerProduct.InverseNorm(b)),
     };
 
-    /// <summary>What Milvus reports for an internal distance: L2 squared, inner product or cosine.</summary>
+    /// <summary>The score that Milvus reports for an internal distance: L2 squared, inner product or cosine.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float Score(float distance) => Metric == MetricType.L2 ? distance : 0f - distance;
 
@@ -49,7 +49,7 @@ public readonly record struct VectorSpace
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float DistanceOfScore(float score) => Metric == MetricType.L2 ? score : 0f - score;
 
-    /// <summary>Copies a query into <paramref name="prepared"/>, normalised where the metric is cosine.</summary>
+    /// <summary>Copies a query into <paramref name="prepared"/>, normalized if the metric is cosine.</summary>
     public void Prepare(ReadOnlySpan<float> query, Span<float> prepared)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(query.Length, Dimension);

@@ -9,7 +9,7 @@ namespace MiniMilvus.Index.Hnsw;
 /// <summary>One level of a growing or sealed graph, with the distances from a query to its nodes.</summary>
 internal interface IGraphLevel
 {
-    bool HasTwins { get; }
+    bool HasDuplicates { get; }
 
     float One(int node);
 
@@ -21,7 +21,7 @@ internal interface IGraphLevel
     void PrefetchLinks(int node);
 
     /// <summary>The next node with the same vector, or −1.</summary>
-    int NextTwin(int node);
+    int NextDuplicate(int node);
 
     int RowOf(int node);
 }
@@ -38,7 +38,7 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
         if (allowed == count)
         {
             Explore(entry, ref stats);
-            AddTwins(default(AllRows));
+            AddDuplicates(default(AllRows));
             return true;
         }
 
@@ -48,7 +48,7 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
             : Filtered(entry, new RowsInBelow(search.Allowed, limit), budget, ref stats);
     }
 
-    /// <summary>Best-first search from the entry. Leaves the ef nearest nodes in the beam, without their twins.</summary>
+    /// <summary>Best-first search from the entry. Leaves the ef nearest nodes in the beam, without their duplicates.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Explore(ulong entry, ref SearchStats stats)
     {
@@ -119,7 +119,7 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
             }
         }
 
-        AddTwins(filter);
+        AddDuplicates(filter);
         return true;
     }
 
@@ -129,7 +129,7 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
         int node = OrderedKey.Row(key);
         scratch.Candidates.Enqueue(node, key);
         int allowed = node;
-        while (allowed >= 0 && !filter.Allows(_graph.RowOf(allowed))) allowed = _graph.HasTwins ? _graph.NextTwin(allowed) : -1;
+        while (allowed >= 0 && !filter.Allows(_graph.RowOf(allowed))) allowed = _graph.HasDuplicates ? _graph.NextDuplicate(allowed) : -1;
         if (allowed >= 0) scratch.Insert(allowed == node ? key : OrderedKey.Pack(OrderedKey.Distance(key), allowed), ef);
     }
 
@@ -143,19 +143,19 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
     }
 
     /// <summary>Adds the duplicates of the vectors found. They have no links, so adding them earlier would only narrow the beam.</summary>
-    private void AddTwins<TFilter>(TFilter filter) where TFilter : struct, IRowFilter
+    private void AddDuplicates<TFilter>(TFilter filter) where TFilter : struct, IRowFilter
     {
-        if (!_graph.HasTwins) return;
+        if (!_graph.HasDuplicates) return;
         int count = scratch.BeamCount;
         ulong[] found = ArrayPool<ulong>.Shared.Rent(count);
         scratch.Beam.AsSpan(0, count).CopyTo(found);
         foreach (ulong key in found.AsSpan(0, count))
         {
-            for (int node = _graph.NextTwin(OrderedKey.Row(key)); node >= 0; node = _graph.NextTwin(node))
+            for (int node = _graph.NextDuplicate(OrderedKey.Row(key)); node >= 0; node = _graph.NextDuplicate(node))
             {
                 // Keys ascend along the chain, so if the beam rejects one, it rejects the rest.
-                ulong twin = OrderedKey.Pack(OrderedKey.Distance(key), node) | OrderedKey.Mark;
-                if (filter.Allows(_graph.RowOf(node)) && scratch.Insert(twin, ef) < 0) break;
+                ulong duplicate = OrderedKey.Pack(OrderedKey.Distance(key), node) | OrderedKey.Mark;
+                if (filter.Allows(_graph.RowOf(node)) && scratch.Insert(duplicate, ef) < 0) break;
             }
         }
 

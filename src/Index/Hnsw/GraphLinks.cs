@@ -16,8 +16,8 @@ internal sealed class GraphLinks
     private readonly int[] _baseLayer;
     private readonly int[] _upper;
     private readonly int[] _upperStart;
-    private readonly int[] _twins;
-    private int _twinCount;
+    private readonly int[] _duplicates;
+    private int _duplicateCount;
 
     /// <param name="levels">The top level of each row; its length sets the capacity.</param>
     /// <param name="m">Slots per upper-level list.</param>
@@ -36,10 +36,10 @@ internal sealed class GraphLinks
                 throw new ArgumentOutOfRangeException(nameof(m), m, $"expected lists of {levels.Length} rows to fit one array");
         }
 
-        _baseLayer = Continued(levels.Length * 2 * m, before?._baseLayer);
-        _upper = Continued((int)upper, before?._upper);
-        _twins = Continued(levels.Length, before?._twins);
-        _twinCount = before?._twinCount ?? 0;
+        _baseLayer = CopyAndExtend(levels.Length * 2 * m, before?._baseLayer);
+        _upper = CopyAndExtend((int)upper, before?._upper);
+        _duplicates = CopyAndExtend(levels.Length, before?._duplicates);
+        _duplicateCount = before?._duplicateCount ?? 0;
     }
 
     public byte[] Levels { get; }
@@ -48,7 +48,8 @@ internal sealed class GraphLinks
 
     public int Capacity => Levels.Length;
 
-    public long MemoryBytes => (long)(_baseLayer.Length + _upper.Length + _upperStart.Length + _twins.Length) * sizeof(int) + Levels.Length;
+    public long MemoryBytes =>
+        (long)(_baseLayer.Length + _upper.Length + _upperStart.Length + _duplicates.Length) * sizeof(int) + Levels.Length;
 
     public int Slots(int level) => level == 0 ? 2 * M : M;
 
@@ -68,22 +69,22 @@ internal sealed class GraphLinks
     }
 
     /// <summary>The number of rows chained as duplicates.</summary>
-    public int TwinCount => Volatile.Read(ref _twinCount);
+    public int DuplicateCount => Volatile.Read(ref _duplicateCount);
 
     /// <summary>
-    /// The next row with an identical vector (a twin), or <see cref="End"/>. Only the first such row is a graph node; the rest form an
+    /// The next row with an identical vector, or <see cref="End"/>. Only the first such row is a graph node; the rest form an
     /// ascending chain. As nodes, they would fill each other's lists and become disconnected.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int TwinOf(int row) => Volatile.Read(ref _twins[row]);
+    public int NextDuplicate(int row) => Volatile.Read(ref _duplicates[row]);
 
-    public void AddTwin(int row, int next)
+    public void AddDuplicate(int row, int next)
     {
-        Volatile.Write(ref _twins[row], next);
-        Volatile.Write(ref _twinCount, _twinCount + 1);
+        Volatile.Write(ref _duplicates[row], next);
+        Volatile.Write(ref _duplicateCount, _duplicateCount + 1);
     }
 
-    private static int[] Continued(int length, int[]? before)
+    private static int[] CopyAndExtend(int length, int[]? before)
     {
         int[] slots = GC.AllocateUninitializedArray<int>(length);
         before?.CopyTo(slots, 0);
@@ -91,7 +92,7 @@ internal sealed class GraphLinks
         return slots;
     }
 
-    /// <summary>Entries in use; for the writer and for finished graphs.</summary>
+    /// <summary>Counts the neighbors in a list, which must not be modified concurrently.</summary>
     public static int CountOf(ReadOnlySpan<int> list)
     {
         int end = list.IndexOf(End);

@@ -46,9 +46,9 @@ internal readonly ref struct GrowingLevel<TRows, TMetric>(
 {
     private readonly Measure<TRows, TMetric> _measure = measure;
 
-    public bool HasTwins => links.TwinCount > 0;
+    public bool HasDuplicates => links.DuplicateCount > 0;
 
-    public int NextTwin(int node) => links.TwinOf(node) is var next && next < limit ? next : GraphLinks.End;
+    public int NextDuplicate(int node) => links.NextDuplicate(node) is var next && next < limit ? next : GraphLinks.End;
 
     public int RowOf(int node) => node;
 

@@ -29,7 +29,7 @@ internal sealed class HnswBatch
     private readonly List<int> _targets = [];
     private readonly int _efConstruction;
     private ulong[][][] _beams = [];
-    private int[] _twinOf = [];
+    private int[] _duplicateOf = [];
     private int _from;
     private int _entry;
     private int _next;
@@ -49,7 +49,7 @@ internal sealed class HnswBatch
     {
         (_from, To, _entry, _next) = (from, to, entry, 0);
         _beams = new ulong[to - from][][];
-        _twinOf = new int[to - from];
+        _duplicateOf = new int[to - from];
     }
 
     public int WorkersFor(HnswBatchStep step) =>
@@ -63,18 +63,18 @@ internal sealed class HnswBatch
         _ => Run<CosineMetric>(graph, step, worker, ct),
     };
 
-    /// <summary>Finds duplicate vectors within the batch. Explore has found those of existing nodes.</summary>
-    public void FindTwins(VectorSource source)
+    /// <summary>Finds duplicate vectors within the batch. Explore has already found duplicates of existing nodes.</summary>
+    public void FindDuplicates(VectorSource source)
     {
         _next = 0;
         _byHash.Clear();
-        for (int i = 0; i < _twinOf.Length; i++)
+        for (int i = 0; i < _duplicateOf.Length; i++)
         {
-            if (_twinOf[i] >= 0) continue;
+            if (_duplicateOf[i] >= 0) continue;
             ReadOnlySpan<float> row = source.Row(_from + i);
             int hash = HashOf(row);
             // On a hash collision, only the first row is kept. Missed duplicates waste links but lose no results.
-            if (!_byHash.TryAdd(hash, i) && source.Row(_from + _byHash[hash]).SequenceEqual(row)) _twinOf[i] = _from + _byHash[hash];
+            if (!_byHash.TryAdd(hash, i) && source.Row(_from + _byHash[hash]).SequenceEqual(row)) _duplicateOf[i] = _from + _byHash[hash];
         }
     }
 
@@ -84,10 +84,10 @@ internal sealed class HnswBatch
         _next = 0;
         _chosenBy.Clear();
         _targets.Clear();
-        for (int i = 0; i < _twinOf.Length; i++)
+        for (int i = 0; i < _duplicateOf.Length; i++)
         {
-            if (_twinOf[i] < 0) _notes.Tree.Adopt(_from + i);
-            for (int level = _twinOf[i] < 0 ? _links.Levels[_from + i] : -1; level >= 0; level--)
+            if (_duplicateOf[i] < 0) _notes.Tree.Adopt(_from + i);
+            for (int level = _duplicateOf[i] < 0 ? _links.Levels[_from + i] : -1; level >= 0; level--)
             {
                 foreach (int target in _links.List(_from + i, level))
                 {
@@ -109,9 +109,9 @@ internal sealed class HnswBatch
     /// <summary>Chains the duplicates and returns the new entry point.</summary>
     public int End()
     {
-        for (int i = 0; i < _twinOf.Length; i++)
+        for (int i = 0; i < _duplicateOf.Length; i++)
         {
-            if (_twinOf[i] >= 0) _notes.Twins.Hang(_from + i, _twinOf[i]);
+            if (_duplicateOf[i] >= 0) _notes.Duplicates.Append(_from + i, _duplicateOf[i]);
             else if (_links.Levels[_from + i] > _links.Levels[_entry]) _entry = _from + i;
         }
 
@@ -132,7 +132,7 @@ internal sealed class HnswBatch
         int dimension = source.Space.Dimension;
         float[] query = _linkers[worker].Prepare(dimension);
         using BatchedRows rows = source.View();
-        return graph.Flat(out ReadOnlySpan<float> values)
+        return graph.TryGetContiguous(out ReadOnlySpan<float> values)
             ? Run(
                 new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), source.InverseNorms, in query[0], dimension),
                 source, query, step, _linkers[worker], ct)
@@ -146,7 +146,7 @@ internal sealed class HnswBatch
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int items = step == HnswBatchStep.LinkTo ? _targets.Count - 1 : _twinOf.Length, done = 0;
+        int items = step == HnswBatchStep.LinkTo ? _targets.Count - 1 : _duplicateOf.Length, done = 0;
         for (int i = Interlocked.Increment(ref _next) - 1; i < items; i = Interlocked.Increment(ref _next) - 1, done++)
         {
             ct.ThrowIfCancellationRequested();
@@ -162,7 +162,7 @@ internal sealed class HnswBatch
                 Explore(measure, i, linker);
                 Thread.Yield(); // Otherwise, waiting threads run only at the next scheduler tick.
             }
-            else if (_twinOf[i] < 0) LinkFrom(measure, i, linker);
+            else if (_duplicateOf[i] < 0) LinkFrom(measure, i, linker);
         }
 
         return done;
@@ -184,7 +184,7 @@ internal sealed class HnswBatch
         }
 
         _beams[i] = beams;
-        _twinOf[i] = TwinChains.Find(measure, row, beams[0]);
+        _duplicateOf[i] = TwinChains.Find(measure, row, beams[0]);
     }
 
     private void LinkFrom<TRows, TMetric>(in Measure<TRows, TMetric> measure, int i, HnswLinker linker)
@@ -199,7 +199,7 @@ internal sealed class HnswBatch
             var candidates = linker.Candidates(beam);
             for (int j = 0; j < i; j++)
             {
-                if (_twinOf[j] >= 0 || _links.Levels[_from + j] < level) continue;
+                if (_duplicateOf[j] >= 0 || _links.Levels[_from + j] < level) continue;
                 ulong key = OrderedKey.Pack(measure.ToRow(_from + j), _from + j);
                 if (key < limit) candidates.Add(key);
             }

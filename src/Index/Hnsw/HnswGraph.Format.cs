@@ -8,8 +8,8 @@ namespace MiniMilvus.Index.Hnsw;
 
 // Bytes, little-endian, version 1:
 //   u8 version, u8 metric (0 L2, 1 IP, 2 cosine), i32 dimension, i32 rows, i32 M, i32 efConstruction, u64 seed,
-//   i32 entry row (−1 when empty), u8 level per row, i32 twins and per twin i32 row and i32 next row with the same vector,
-//   then the ground list of each row, then for each row its lists on levels 1..level.
+//   i32 entry row (−1 when empty), u8 level per row, i32 duplicate count, per duplicate i32 row and i32 next row with the same vector,
+//   then the level-0 list of each row, then for each row its lists on levels 1..level.
 //   A list is u16 count and count × i32 row. Vectors and checksums are stored by the enclosing file.
 public sealed partial class HnswGraph
 {
@@ -32,7 +32,7 @@ public sealed partial class HnswGraph
         BinaryPrimitives.WriteInt32LittleEndian(header[26..], _entry);
         writer.Advance(HeaderBytes);
         writer.Write(_links.Levels.AsSpan(0, rows));
-        WriteTwins(writer, rows);
+        WriteDuplicates(writer, rows);
         for (int row = 0; row < rows; row++) WriteList(writer, _links.List(row, 0));
         for (int row = 0; row < rows; row++)
         {
@@ -55,20 +55,20 @@ public sealed partial class HnswGraph
         Expect("version", FormatVersion, bytes[0]);
         Expect("metric", MetricByte(source.Space.Metric), bytes[1]);
         Expect("dimension", source.Space.Dimension, BinaryPrimitives.ReadInt32LittleEndian(bytes[2..]));
-        int rows = Within("rows", rowsMin, source.Count, BinaryPrimitives.ReadInt32LittleEndian(bytes[6..]));
-        int m = Within("M", 2, 2048, BinaryPrimitives.ReadInt32LittleEndian(bytes[10..]));
-        int efConstruction = Within("efConstruction", 1, 32768, BinaryPrimitives.ReadInt32LittleEndian(bytes[14..]));
+        int rows = CheckRange("rows", rowsMin, source.Count, BinaryPrimitives.ReadInt32LittleEndian(bytes[6..]));
+        int m = CheckRange("M", 2, 2048, BinaryPrimitives.ReadInt32LittleEndian(bytes[10..]));
+        int efConstruction = CheckRange("efConstruction", 1, 32768, BinaryPrimitives.ReadInt32LittleEndian(bytes[14..]));
         ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[18..]);
         int entry = BinaryPrimitives.ReadInt32LittleEndian(bytes[26..]);
         if (rows == 0) Expect("entry row", NoEntry, entry);
-        else Within("entry row", 0, rows - 1, entry);
+        else CheckRange("entry row", 0, rows - 1, entry);
 
         ReadOnlySpan<byte> rest = bytes[HeaderBytes..];
         if (rest.Length < rows) throw Malformed("levels", $"{rows} bytes", rest.Length);
         byte[] levels = rest[..rows].ToArray();
         rest = rest[rows..];
         long lists = rows;
-        foreach (byte level in levels) lists += Within("level", 0, HnswLevels.LevelMax, level);
+        foreach (byte level in levels) lists += CheckRange("level", 0, HnswLevels.LevelMax, level);
         // Check that the input can hold the list counts before allocating the lists.
         if (rest.Length < lists * sizeof(ushort)) throw Malformed("lists", $"{lists * sizeof(ushort)} bytes or more", rest.Length);
 
@@ -83,12 +83,13 @@ public sealed partial class HnswGraph
             throw new InvalidDataException($"HNSW graph: M {m} and levels do not fit: {e.Message}", e);
         }
 
-        BitSet twins = graph.ReadTwins(ref rest);
-        if (rows > 0 && twins[entry]) throw Malformed("entry row", "a linked row", $"the twin {entry}");
-        for (int row = 0; row < rows; row++) ReadList(ref rest, twins, levels, row, 0, graph._links.List(row, 0));
+        BitSet duplicates = graph.ReadDuplicates(ref rest);
+        if (rows > 0 && duplicates[entry]) throw Malformed("entry row", "a linked row", $"the twin {entry}");
+        for (int row = 0; row < rows; row++) ReadList(ref rest, duplicates, levels, row, 0, graph._links.List(row, 0));
         for (int row = 0; row < rows; row++)
         {
-            for (int level = 1; level <= levels[row]; level++) ReadList(ref rest, twins, levels, row, level, graph._links.List(row, level));
+            for (int level = 1; level <= levels[row]; level++)
+                ReadList(ref rest, duplicates, levels, row, level, graph._links.List(row, level));
         }
 
         Expect("bytes after the lists", 0, rest.Length);
@@ -106,54 +107,54 @@ public sealed partial class HnswGraph
         writer.Advance(bytes);
     }
 
-    private void WriteTwins(IBufferWriter<byte> writer, int rows)
+    private void WriteDuplicates(IBufferWriter<byte> writer, int rows)
     {
-        BinaryPrimitives.WriteInt32LittleEndian(writer.GetSpan(sizeof(int)), _links.TwinCount);
+        BinaryPrimitives.WriteInt32LittleEndian(writer.GetSpan(sizeof(int)), _links.DuplicateCount);
         writer.Advance(sizeof(int));
         for (int row = 0; row < rows; row++)
         {
-            if (_links.TwinOf(row) < 0) continue;
+            if (_links.NextDuplicate(row) < 0) continue;
             Span<byte> pair = writer.GetSpan(2 * sizeof(int));
             BinaryPrimitives.WriteInt32LittleEndian(pair, row);
-            BinaryPrimitives.WriteInt32LittleEndian(pair[sizeof(int)..], _links.TwinOf(row));
+            BinaryPrimitives.WriteInt32LittleEndian(pair[sizeof(int)..], _links.NextDuplicate(row));
             writer.Advance(2 * sizeof(int));
         }
     }
 
-    private BitSet ReadTwins(ref ReadOnlySpan<byte> rest)
+    private BitSet ReadDuplicates(ref ReadOnlySpan<byte> rest)
     {
-        var twins = new BitSet(_links.Capacity);
+        var duplicates = new BitSet(_links.Capacity);
         if (rest.Length < sizeof(int)) throw Malformed("twins", "a count", $"{rest.Length} bytes");
-        int count = Within("twins", 0, Math.Max(0, _links.Capacity - 1), BinaryPrimitives.ReadInt32LittleEndian(rest));
+        int count = CheckRange("twins", 0, Math.Max(0, _links.Capacity - 1), BinaryPrimitives.ReadInt32LittleEndian(rest));
         rest = rest[sizeof(int)..];
         if (rest.Length < count * 2L * sizeof(int)) throw Malformed("twins", $"{count} pairs", $"{rest.Length} bytes");
         int previous = -1;
         for (int i = 0; i < count; i++, rest = rest[(2 * sizeof(int))..])
         {
-            int row = Within("row with a twin", previous + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest));
+            int row = CheckRange("row with a twin", previous + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest));
             // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
-            int next = Within(
+            int next = CheckRange(
                 $"twin of row {row}", row + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[sizeof(int)..]));
-            if (twins[next] || !Source.Row(row).SequenceEqual(Source.Row(next)))
+            if (duplicates[next] || !Source.Row(row).SequenceEqual(Source.Row(next)))
                 throw Malformed($"twin of row {row}", "a row with the same vector not chained to another", $"row {next}");
-            twins[next] = true;
-            _links.AddTwin(row, next);
+            duplicates[next] = true;
+            _links.AddDuplicate(row, next);
             previous = row;
         }
 
-        return twins;
+        return duplicates;
     }
 
-    private static void ReadList(ref ReadOnlySpan<byte> rest, BitSet twins, byte[] levels, int row, int level, Span<int> slots)
+    private static void ReadList(ref ReadOnlySpan<byte> rest, BitSet duplicates, byte[] levels, int row, int level, Span<int> slots)
     {
         if (rest.Length < sizeof(ushort)) throw Malformed("list", "a count", $"{rest.Length} bytes");
-        int count = Within("list length", 0, slots.Length, BinaryPrimitives.ReadUInt16LittleEndian(rest));
+        int count = CheckRange("list length", 0, slots.Length, BinaryPrimitives.ReadUInt16LittleEndian(rest));
         rest = rest[sizeof(ushort)..];
         if (rest.Length < count * sizeof(int)) throw Malformed("list", $"{count} rows", $"{rest.Length} bytes");
         for (int i = 0; i < count; i++)
         {
-            int neighbor = Within("neighbor", 0, levels.Length - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[(i * sizeof(int))..]));
-            if (neighbor == row || levels[neighbor] < level || twins[neighbor])
+            int neighbor = CheckRange("neighbor", 0, levels.Length - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[(i * sizeof(int))..]));
+            if (neighbor == row || levels[neighbor] < level || duplicates[neighbor])
                 throw Malformed(
                     $"neighbor of row {row}", $"another linked row of level {level} or above",
                     $"row {neighbor} of level {levels[neighbor]}");
@@ -175,7 +176,7 @@ public sealed partial class HnswGraph
         if (expected != found) throw Malformed(what, expected, found);
     }
 
-    private static int Within(string what, int low, int high, int found) =>
+    private static int CheckRange(string what, int low, int high, int found) =>
         found >= low && found <= high ? found : throw Malformed(what, low == high ? low : $"{low}..{high}", found);
 
     private static InvalidDataException Malformed(string what, object expected, object found) =>

@@ -38,30 +38,30 @@ public sealed partial class HnswGraph
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(workers, 1);
         BeginWriting(end);
-        bool isWhole = true;
+        bool isConsistent = true;
         try
         {
-            await AloneAsync(() => Prepare(end, workers), cancellationToken);
-            int most = Math.Clamp(BatchKeysMax / Options.EfConstruction, 1, BatchRowsMax);
+            await RunSerialAsync(() => Prepare(end, workers), cancellationToken);
+            int batchRows = Math.Clamp(BatchKeysMax / Options.EfConstruction, 1, BatchRowsMax);
             while (_count < end)
             {
                 HnswBatch batch = _batch!;
-                batch.Begin(_count, Math.Min(end, _count + Math.Clamp(_count / LinkedPerBatchRow, 1, most)), _entry);
+                batch.Begin(_count, Math.Min(end, _count + Math.Clamp(_count / LinkedPerBatchRow, 1, batchRows)), _entry);
                 await RunAsync(batch, HnswBatchStep.Explore, cancellationToken);
-                await AloneAsync(() => batch.FindTwins(Source), cancellationToken);
+                await RunSerialAsync(() => batch.FindDuplicates(Source), cancellationToken);
                 await RunAsync(batch, HnswBatchStep.LinkFrom, cancellationToken);
-                isWhole = false; // The next steps modify existing lists and must not be canceled.
-                await AloneAsync(batch.Gather, CancellationToken.None);
+                isConsistent = false; // The next steps modify existing lists and must not be canceled.
+                await RunSerialAsync(batch.Gather, CancellationToken.None);
                 await RunAsync(batch, HnswBatchStep.LinkTo, CancellationToken.None);
                 int entry = batch.End();
                 Volatile.Write(ref _count, batch.To);
-                Volatile.Write(ref _entry, entry); // After the count, see Add.
-                isWhole = true;
+                Volatile.Write(ref _entry, entry); // Publish the entry point after the count, as in Add.
+                isConsistent = true;
             }
         }
         finally
         {
-            if (isWhole) Volatile.Write(ref _writing, 0);
+            if (isConsistent) Volatile.Write(ref _writing, 0);
         }
 
         void Prepare(int end, int workers)
@@ -76,6 +76,6 @@ public sealed partial class HnswGraph
             SharedWork.RunAsync(pool, batch.WorkersFor(step), w => batch.Run(this, step, w, ct), ct);
 
         // Serial steps also use the pool: its threads yield to searches, unlike await continuations.
-        Task AloneAsync(Action step, CancellationToken ct) => SharedWork.RunAsync(pool, 1, _ => step(), ct);
+        Task RunSerialAsync(Action step, CancellationToken ct) => SharedWork.RunAsync(pool, 1, _ => step(), ct);
     }
 }

@@ -21,8 +21,8 @@ public sealed partial class HnswGraph
     public override int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
-        // The entry is read before the count, so that it is below the count (see Add). If there was none yet, the first row reaches all
-        // that were added since. The links are read last, so that they cover every counted row.
+        // Read the entry point first, so that it is below the count (see Add). If there is no entry point yet, start at row 0, which
+        // reaches every row added since. Read the links last, so that they cover every counted row.
         int entry = Math.Max(0, Volatile.Read(ref _entry)), count = Count;
         GraphLinks links = Volatile.Read(ref _links);
         if (Wanted(query, search, count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
@@ -65,7 +65,7 @@ public sealed partial class HnswGraph
         int dimension = Source.Space.Dimension;
         ref readonly float query = ref walk.Scratch.Query[0];
         using BatchedRows rows = Source.View();
-        return Flat(out ReadOnlySpan<float> values)
+        return TryGetContiguous(out ReadOnlySpan<float> values)
             ? Run(
                 new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in query, dimension),
                 walk, ref stats)

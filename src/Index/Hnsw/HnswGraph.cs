@@ -133,7 +133,7 @@ public sealed partial class HnswGraph : GrowingIndex
         int dimension = Source.Space.Dimension;
         if (row == 0)
         {
-            // Entry before count: a reader that sees a row also sees an entry point.
+            // Publish the entry point first, so that a reader that sees a row also sees an entry point.
             Volatile.Write(ref _entry, 0);
             Volatile.Write(ref _count, 1);
             return;
@@ -150,7 +150,7 @@ public sealed partial class HnswGraph : GrowingIndex
         };
 
         Volatile.Write(ref _count, row + 1);
-        // Count before entry: a walk that reads the entry first never starts at a row above its limit.
+        // Publish the entry point after the count, so that no search starts beyond its row limit.
         if (linked && _links.Levels[row] > _links.Levels[_entry]) Volatile.Write(ref _entry, row);
     }
 
@@ -158,7 +158,7 @@ public sealed partial class HnswGraph : GrowingIndex
     {
         int dimension = Source.Space.Dimension;
         using BatchedRows rows = Source.View();
-        return Flat(out ReadOnlySpan<float> values)
+        return TryGetContiguous(out ReadOnlySpan<float> values)
             ? _inserter!.Add(
                 new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in prepared[0], dimension),
                 row, _entry)
@@ -167,7 +167,7 @@ public sealed partial class HnswGraph : GrowingIndex
                 row, _entry);
     }
 
-    internal bool Flat(out ReadOnlySpan<float> values)
+    internal bool TryGetContiguous(out ReadOnlySpan<float> values)
     {
         bool isFlat = Source is ContiguousVectors && Source.NarrowAt(0).Column is null;
         values = isFlat ? ((ContiguousVectors)Source).Values.Span : default;

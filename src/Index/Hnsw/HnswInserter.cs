@@ -63,7 +63,7 @@ internal sealed class HnswInserter
     {
         int first = TwinChains.Find(measure, row, beam);
         if (first < 0) return false;
-        _notes.Twins.Hang(row, first);
+        _notes.Duplicates.Append(row, first);
         return true;
     }
 }

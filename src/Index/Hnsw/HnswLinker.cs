@@ -71,33 +71,33 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         }
 
         foreach (int linked in list[..count]) measure.Prefetch(linked);
-        int together = level == 0 ? notes.ChosenTogether[target] : 0;
+        int diverseCount = level == 0 ? notes.DiversePrefix[target] : 0;
         if (_candidates.Length < count + rows.Length) _candidates = new ulong[count + rows.Length];
         Span<ulong> candidates = _candidates.AsSpan(0, count + rows.Length);
         for (int i = 0; i < count; i++)
-            candidates[i] = OrderedKey.Pack(measure.Between(list[i], target), list[i]) | (i < together ? OrderedKey.Mark : 0);
+            candidates[i] = OrderedKey.Pack(measure.Between(list[i], target), list[i]) | (i < diverseCount ? OrderedKey.Mark : 0);
         for (int i = 0; i < rows.Length; i++) candidates[count + i] = OrderedKey.Pack(measure.Between(rows[i], target), rows[i]);
         candidates.Sort();
-        if (level == 0) (together, count) = ChooseAndKeep(measure, target, candidates, list.Length);
-        else together = count = Choose(measure, candidates, list.Length);
-        Write(target, level, count, together);
+        if (level == 0) (diverseCount, count) = ChooseAndKeep(measure, target, candidates, list.Length);
+        else diverseCount = count = Choose(measure, candidates, list.Length);
+        Write(target, level, count, diverseCount);
     }
 
     /// <summary>Like <see cref="Choose"/>, but always keeps spanning-tree links. Non-diverse ones go last.</summary>
-    private (int Together, int Count) ChooseAndKeep<TRows, TMetric>(
+    private (int DiverseCount, int Count) ChooseAndKeep<TRows, TMetric>(
         in Measure<TRows, TMetric> measure, int of, ReadOnlySpan<ulong> sorted, int max)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int count = 0, kept = 0, toCome = 0;
-        foreach (ulong key in sorted) toCome += _tree.Joins(of, OrderedKey.Row(key)) ? 1 : 0;
+        int count = 0, kept = 0, treeLinksLeft = 0;
+        foreach (ulong key in sorted) treeLinksLeft += _tree.Joins(of, OrderedKey.Row(key)) ? 1 : 0;
         foreach (ulong key in sorted)
         {
-            bool isOfTree = toCome > 0 && _tree.Joins(of, OrderedKey.Row(key));
-            if (!isOfTree && count + kept + toCome == max) continue;
-            toCome -= isOfTree ? 1 : 0;
+            bool isTreeLink = treeLinksLeft > 0 && _tree.Joins(of, OrderedKey.Row(key));
+            if (!isTreeLink && count + kept + treeLinksLeft == max) continue;
+            treeLinksLeft -= isTreeLink ? 1 : 0;
             if (IsDiverse(measure, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
-            else if (isOfTree) _kept[kept++] = key;
+            else if (isTreeLink) _kept[kept++] = key;
         }
 
         _kept.AsSpan(0, kept).CopyTo(_chosen.AsSpan(count));
@@ -137,11 +137,11 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         return true;
     }
 
-    private void Write(int row, int level, int count, int together)
+    private void Write(int row, int level, int count, int diverseCount)
     {
         Span<int> list = links.List(row, level);
         for (int i = 0; i < count; i++) Volatile.Write(ref list[i], OrderedKey.Row(_chosen[i]));
         for (int i = count; i < list.Length; i++) Volatile.Write(ref list[i], GraphLinks.End);
-        if (level == 0) notes.ChosenTogether[row] = (ushort)together;
+        if (level == 0) notes.DiversePrefix[row] = (ushort)diverseCount;
     }
 }

@@ -5,10 +5,12 @@ namespace MiniMilvus.Index.Hnsw;
 /// <summary>How a graph is built. The names and bounds are Milvus's: M, efConstruction.</summary>
 public sealed record HnswOptions
 {
-    /// <summary>Larger values slow the build without improving a segment's graph.</summary>
+    /// <summary>The maximum efConstruction. Larger values slow the build without improving a segment's graph.</summary>
     public const int EfConstructionMax = 32768;
 
-    /// <summary>Larger values bring no benefit, and a large segment's lists would not fit in a file.</summary>
+    /// <summary>
+    /// The cap on an index definition's M. Larger values bring no benefit, and a large segment's lists would not fit in a file.
+    /// </summary>
     public const int MMax = 256;
 
     /// <summary>Neighbors per row on the upper levels, 2..2048. Level 0 holds twice as many.</summary>

@@ -19,7 +19,7 @@ internal sealed class HnswScratch
 
     public int BeamCount { get; set; }
 
-    /// <summary>The visited bitmap, for searches that set bits directly; see <see cref="ClearSeenWhole"/>.</summary>
+    /// <summary>The visited bitmap, for searches that set bits directly; see <see cref="RequireFullReset"/>.</summary>
     public Span<ulong> Seen => _seen;
 
     public int[] Pending { get; private set; } = [];
@@ -51,7 +51,7 @@ internal sealed class HnswScratch
     }
 
     /// <summary>Makes the next reset clear the whole bitmap, for searches that bypass the log.</summary>
-    public void ClearSeenWhole() => _seenCount = SeenLogMax + 1;
+    public void RequireFullReset() => _seenCount = SeenLogMax + 1;
 
     /// <summary>Marks a row; false when it was marked already.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -5,8 +5,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Chains duplicate vectors to their first occurrence (<see cref="GraphLinks.TwinOf"/>). Null vectors, stored as zeros, are not chained:
-/// they never match, and a search reaching them would visit them all. Used only by the writer.
+/// Chains duplicate vectors to their first occurrence (<see cref="GraphLinks.NextDuplicate"/>). Null vectors, stored as zeros, are not
+/// chained: they never match, and a search reaching them would visit them all. Used only by the writer.
 /// </summary>
 internal sealed class TwinChains(VectorSource source, GraphLinks links)
 {
@@ -31,12 +31,12 @@ internal sealed class TwinChains(VectorSource source, GraphLinks links)
     }
 
     /// <summary>Appends a row to a chain. Rows must arrive in ascending order.</summary>
-    public void Hang(int row, int first)
+    public void Append(int row, int first)
     {
         if (source.IsAbsent(row)) return;
         int last = _last.GetValueOrDefault(first, first);
-        for (int next = _links.TwinOf(last); next >= 0; next = _links.TwinOf(next)) last = next;
-        _links.AddTwin(last, row);
+        for (int next = _links.NextDuplicate(last); next >= 0; next = _links.NextDuplicate(next)) last = next;
+        _links.AddDuplicate(last, row);
         _last[first] = row;
     }
 }

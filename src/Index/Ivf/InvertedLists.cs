@@ -52,8 +52,8 @@ public sealed class InvertedLists : VectorIndex
     {
         ListsLayout layout = ListsLayout.Parse(bytes.Span);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
-        Layouts.Within("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
-        Layouts.Within("rows", source.Count, source.Count, layout.Rows);
+        Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
+        Layouts.CheckRange("rows", source.Count, source.Count, layout.Rows);
         return new InvertedLists(source, bytes, layout);
     }
 

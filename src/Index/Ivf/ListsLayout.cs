@@ -14,12 +14,12 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
     public const int Version = 1;
 
     public const long CentroidsAt = HeaderBytes;
-    public long StartsAt => Layouts.Up(CentroidsAt + (4L * Lists * Dimension));
-    public long RowsAt => Layouts.Up(StartsAt + (4L * (Lists + 1)));
-    public long NormsAt => Layouts.Up(RowsAt + (4L * Rows));
+    public long StartsAt => Layouts.AlignUp(CentroidsAt + (4L * Lists * Dimension));
+    public long RowsAt => Layouts.AlignUp(StartsAt + (4L * (Lists + 1)));
+    public long NormsAt => Layouts.AlignUp(RowsAt + (4L * Rows));
     public bool HasNorms => Metric == MetricType.Cosine;
-    public long VectorsAt => Layouts.Up(NormsAt + (HasNorms ? 4L * Rows : 0));
-    public long TotalBytes => Layouts.Up(VectorsAt + (4L * Rows * Dimension));
+    public long VectorsAt => Layouts.AlignUp(NormsAt + (HasNorms ? 4L * Rows : 0));
+    public long TotalBytes => Layouts.AlignUp(VectorsAt + (4L * Rows * Dimension));
 
     public static ReadOnlySpan<byte> Magic => "MMLISTS1"u8;
 
@@ -38,12 +38,12 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMLISTS1", $"{bytes.Length} bytes without it");
-        Layouts.Within("version", Version, Version, Layouts.Number(bytes, 8));
+        Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
         var layout = new ListsLayout(
-            Layouts.MetricOf(Layouts.Number(bytes, 12)),
-            Layouts.Within("dimension", 1, VectorSpace.DimensionMax, Layouts.Number(bytes, 16)),
-            Layouts.Within("rows", 0, int.MaxValue - 1, Layouts.Number(bytes, 20)),
-            Layouts.Within("lists", 1, IvfOptions.ListsMax, Layouts.Number(bytes, 24)));
+            Layouts.MetricOf(Layouts.ReadInt32(bytes, 12)),
+            Layouts.CheckRange("dimension", 1, VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 16)),
+            Layouts.CheckRange("rows", 0, int.MaxValue - 1, Layouts.ReadInt32(bytes, 20)),
+            Layouts.CheckRange("lists", 1, IvfOptions.ListsMax, Layouts.ReadInt32(bytes, 24)));
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
         Span<byte> expectedHeader = stackalloc byte[HeaderBytes];
         layout.Encode(expectedHeader);
@@ -63,13 +63,13 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
     private void Check(ReadOnlySpan<byte> bytes)
     {
         ReadOnlySpan<int> starts = Section<int>(bytes, StartsAt, Lists + 1), rows = Section<int>(bytes, RowsAt, Rows);
-        Layouts.Within("start of list 0", 0, 0, starts[0]);
-        Layouts.Within("end of the last list", Rows, Rows, starts[^1]);
-        for (int list = 1; list < Lists; list++) Layouts.Within("start of list", list, starts[list - 1], Rows, starts[list]);
+        Layouts.CheckRange("start of list 0", 0, 0, starts[0]);
+        Layouts.CheckRange("end of the last list", Rows, Rows, starts[^1]);
+        for (int list = 1; list < Lists; list++) Layouts.CheckRange("start of list", list, starts[list - 1], Rows, starts[list]);
         var seen = new BitSet(Rows);
         for (int at = 0; at < Rows; at++)
         {
-            int row = Layouts.Within("row at place", at, 0, Rows - 1, rows[at]);
+            int row = Layouts.CheckRange("row at place", at, 0, Rows - 1, rows[at]);
             if (seen[row]) throw Layouts.Malformed($"row at place {at}", "each row once", $"row {row} again");
             seen[row] = true;
         }

@@ -28,10 +28,13 @@ internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockB
         return nodes[found];
     }
 
-    /// <summary>Takes the covering rows, which reach isolated groups, and an even sample, which favors dense regions.</summary>
-    /// <param name="centre">The centroid as a node: a zero vector and its NodeNumbers.</param>
+    /// <summary>
+    /// Selects entry points from the covering rows, which represent isolated clusters, and from a uniform sample, which favors dense
+    /// regions.
+    /// </summary>
+    /// <param name="centroid">The centroid as a node: a zero vector and its NodeNumbers.</param>
     /// <param name="linkedAt">Maps an insertion position to its graph node.</param>
-    public void Choose<TKernels>(in QuantizedRecords records, int rows, ReadOnlySpan<int> covering, byte* centre, Func<int, int> linkedAt)
+    public void Choose<TKernels>(in QuantizedRecords records, int rows, ReadOnlySpan<int> covering, byte* centroid, Func<int, int> linkedAt)
         where TKernels : struct, IGraphKernels
     {
         int sampled = Math.Max(count / 2, count - covering.Length);
@@ -39,7 +42,7 @@ internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockB
         {
             nodes[i] = i < sampled ? linkedAt((int)((i + 0.5) * rows / sampled)) : covering[i - sampled];
             byte* block = blocks + ((nint)i / QuantizedRecords.BlockSlots * blockBytes);
-            TKernels.Link(centre, records.Code(nodes[i]), records.Padded, records.Coded, block, i % QuantizedRecords.BlockSlots);
+            TKernels.Link(centroid, records.Code(nodes[i]), records.Padded, records.Coded, block, i % QuantizedRecords.BlockSlots);
         }
     }
 }

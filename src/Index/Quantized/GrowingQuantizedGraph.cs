@@ -28,7 +28,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     private const float LengthReserve = 1.5f;
 
     private readonly EqualRows _equal = new();
-    private LinkedRows? _begun = begun;
+    private LinkedRows? _savedLinks = begun;
     private QuantizedSnapshot? _published;
     private GraphAssembly<TKernels>? _assembly;
     private int _checkedRows;
@@ -58,7 +58,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         try
         {
             if (Prepare(end, CooperativeYield.Of(Source.Space.Dimension)) is not { } assembly) return;
-            (assembly.RowsPerYield, assembly.IsCourteous) = (rowsPerYield, true);
+            (assembly.RowsPerYield, assembly.YieldsWhileEncoding) = (rowsPerYield, true);
             LinkingSteps.Run(assembly, end, Publish, cancellationToken);
             Check();
         }
@@ -75,7 +75,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         try
         {
             if (await pool.RunAsync(() => Prepare(end, default), cancellationToken) is not { } assembly) return;
-            assembly.IsCourteous = false;
+            assembly.YieldsWhileEncoding = false;
             await LinkingSteps.RunAsync(assembly, end, pool, workers, Publish, cancellationToken);
             await SharedWork.RunAsync(pool, 1, _ => Check(), cancellationToken);
         }
@@ -91,7 +91,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     {
         if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("expected no writer while the graph is saved, found one");
         if (_assembly is { } assembly) assembly.WriteLinks(writer);
-        else (_begun ?? NoRows).WriteTo(writer);
+        else (_savedLinks ?? NoRows).WriteTo(writer);
     }
 
     private LinkedRows NoRows =>
@@ -100,13 +100,13 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     private void Begin(int end)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(end, Source.Count);
-        ArgumentOutOfRangeException.ThrowIfLessThan(end, _begun?.Rows ?? 0);
+        ArgumentOutOfRangeException.ThrowIfLessThan(end, _savedLinks?.Rows ?? 0);
         if (Interlocked.Exchange(ref _writing, 1) != 0)
             throw new InvalidOperationException("expected one writer of the graph, found two, or one that failed");
     }
 
     // After a partly applied batch, the graph stays searchable but rejects writes.
-    private void End() => Volatile.Write(ref _writing, _assembly is { IsWhole: false } ? 1 : 0);
+    private void End() => Volatile.Write(ref _writing, _assembly is { IsConsistent: false } ? 1 : 0);
 
     private void Publish(int rows) => Volatile.Write(ref _published, _assembly!.Show(rows));
 
@@ -127,12 +127,12 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         GraphAssembly<TKernels>? old = _assembly;
         bool hasLengths = Source.Space.Metric == MetricType.IP;
         bool isLonger = hasLengths && old != null && longest > old.Statistics.SquaredLengthMax;
-        if (old != null && end <= old.Room && !isLonger) return old;
+        if (old != null && end <= old.Capacity && !isLonger) return old;
         QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, capacity);
-        if (Interlocked.Exchange(ref _begun, null) is { } begun && (!hasLengths || longest <= begun.Statistics.SquaredLengthMax))
+        if (Interlocked.Exchange(ref _savedLinks, null) is { } begun && (!hasLengths || longest <= begun.Statistics.SquaredLengthMax))
             return _assembly = new GraphAssembly<TKernels>(Source, layout, begun.Statistics, _equal, begun, isGrowing: true);
         RowStatistics statistics = RowStatistics.Of(Source, end, yielder);
-        if (old is { BegunRows: 0 } && !isLonger && old.Statistics.Serve(statistics))
+        if (old is { RowsToImport: 0 } && !isLonger && old.Statistics.IsValidFor(statistics))
             return _assembly = new GraphAssembly<TKernels>(Source, layout, old.Statistics, _equal, null, isGrowing: true, previous: old);
 
         float reserve = hasLengths ? LengthReserve : 1;
@@ -144,7 +144,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     private void Check()
     {
         if (Count - _checkedRows < RowsPerCheck) return;
-        if (!_assembly!.CodesTellNearRowsApart(_checkedRows, Count, SampledPerCheck)) Volatile.Write(ref _servesRows, false);
+        if (!_assembly!.IsQuantizationAccurate(_checkedRows, Count, SampledPerCheck)) Volatile.Write(ref _servesRows, false);
         _checkedRows = Count;
     }
 }

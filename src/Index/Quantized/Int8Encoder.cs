@@ -11,13 +11,13 @@ namespace MiniMilvus.Index.Quantized;
 /// Quantizes vectors: subtracts the centroid, rotates, and rounds to int8 with a per-vector scale. COSINE reduces to L2 between normalized
 /// vectors, and IP to L2 plus a per-row weight (<see cref="WeightOf"/>).
 /// </summary>
-internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> centre, int padded, ulong seed, float queryLength)
+internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> centroid, int padded, ulong seed, float queryLength)
 {
     private const int CodeMax = 127;
-    private readonly float[] _toCentroid = [.. centre.ToArray().Select(value => -value)];
+    private readonly float[] _toCentroid = [.. centroid.ToArray().Select(value => -value)];
     private readonly RandomRotation _rotation = new(padded, seed);
 
-    // Files of mostly zero vectors may store 0; any positive length works better.
+    // A graph of mostly zero vectors may store a query length of 0, which would scale every query to zero. Use 1 instead.
     private readonly float _queryLength = queryLength > 0 ? queryLength : 1;
 
     public int Padded => padded;
@@ -53,9 +53,9 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
         Round(values, length, codes, Avx512F.IsSupported);
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    internal static (float Scale, int Sum, float Norm) Round(float* values, int length, sbyte* codes, bool isWide)
+    internal static (float Scale, int Sum, float Norm) Round(float* values, int length, sbyte* codes, bool useAvx512)
     {
-        if (isWide) return RoundSixteens(values, length, codes);
+        if (useAvx512) return Round512(values, length, codes);
         Vector128<float> largest = default;
         for (int i = 0; i < length; i += 4) largest = Vector128.Max(largest, Vector128.Abs(Vector128.Load(values + i)));
         float widest = Math.Max(Math.Max(largest[0], largest[1]), Math.Max(largest[2], largest[3]));
@@ -64,8 +64,8 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
         Vector128<int> sum = default, squares = default;
         for (int i = 0; i < length; i += 16)
         {
-            Vector128<int> a = Steps(values + i, inverse), b = Steps(values + i + 4, inverse);
-            Vector128<int> c = Steps(values + i + 8, inverse), d = Steps(values + i + 12, inverse);
+            Vector128<int> a = Quantize(values + i, inverse), b = Quantize(values + i + 4, inverse);
+            Vector128<int> c = Quantize(values + i + 8, inverse), d = Quantize(values + i + 12, inverse);
             sum += a + b + (c + d);
             squares += (a * a) + (b * b) + ((c * c) + (d * d));
             Vector128.Narrow(Vector128.Narrow(a, b), Vector128.Narrow(c, d)).Store(codes + i);
@@ -75,7 +75,7 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static (float Scale, int Sum, float Norm) RoundSixteens(float* values, int length, sbyte* codes)
+    private static (float Scale, int Sum, float Norm) Round512(float* values, int length, sbyte* codes)
     {
         Vector512<float> largest = default;
         for (int i = 0; i < length; i += 16) largest = Vector512.Max(largest, Vector512.Abs(Vector512.Load(values + i)));
@@ -96,6 +96,6 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<int> Steps(float* values, Vector128<float> inverse) =>
+    private static Vector128<int> Quantize(float* values, Vector128<float> inverse) =>
         Vector128.ConvertToInt32Native(Vector128.Round(Vector128.Load(values) * inverse));
 }

@@ -29,11 +29,11 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         _bytes = bytes;
         byte* start = bytes.Pointer;
         var entries = new EntryPoints((int*)(start + layout.EntriesAt), start + layout.EntryBlocksAt, layout.BlockBytes, layout.Entries);
-        var centre = new ReadOnlySpan<float>(start + layout.CentreAt, layout.Dimension);
-        var encoder = new Int8Encoder(layout.Metric, centre, layout.Padded, layout.Seed, layout.QueryLength);
-        int* twins = layout.HasTwins ? (int*)(start + layout.TwinsAt) : null;
+        var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
+        var encoder = new Int8Encoder(layout.Metric, centroid, layout.Padded, layout.Seed, layout.QueryLength);
+        int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
         var records = new QuantizedRecords(layout, start, layout.Rows, isGrowing: false);
-        Shown = new QuantizedSnapshot(source, records, entries, encoder, twins, layout.Rows, bytes)
+        Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, bytes)
         {
             Growth = kernels switch
             {
@@ -45,7 +45,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         };
     }
 
-    internal QuantizedSnapshot Shown { get; }
+    internal QuantizedSnapshot Snapshot { get; }
 
     internal QuantizedRecords Records => _bytes.IsDisposed
         ? throw new ObjectDisposedException(nameof(QuantizedGraph))
@@ -75,8 +75,8 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     {
         QuantizedLayout layout = QuantizedLayout.Parse(bytes.Span);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
-        Layouts.Within("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
-        Layouts.Within("rows", source.Count, source.Count, layout.Rows);
+        Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
+        Layouts.CheckRange("rows", source.Count, source.Count, layout.Rows);
         var pinned = new PinnedBytes(bytes);
         try
         {
@@ -100,7 +100,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
         if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
-        int found = Shown.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
+        int found = Snapshot.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 }

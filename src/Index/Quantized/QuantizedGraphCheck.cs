@@ -4,14 +4,14 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>Validates every index that a search uses unchecked, so corrupt input cannot cause out-of-bounds reads.</summary>
+/// <summary>Validates every index that searches use without bounds checks, so corrupt input cannot cause out-of-bounds reads.</summary>
 internal static unsafe class QuantizedGraphCheck
 {
     private const int NodesPerYield = 64;
 
     public static void Check(QuantizedLayout layout, byte* start, VectorSource source)
     {
-        BitSet? copies = layout.HasTwins ? Twins(layout, (int*)(start + layout.TwinsAt), source) : null;
+        BitSet? copies = layout.HasDuplicates ? CheckDuplicates(layout, (int*)(start + layout.DuplicatesOffset), source) : null;
         var records = new QuantizedRecords(layout, start, layout.Rows, isGrowing: false);
         for (int node = 0; node < layout.Rows; node++)
         {
@@ -33,19 +33,19 @@ internal static unsafe class QuantizedGraphCheck
         int* entries = (int*)(start + layout.EntriesAt);
         for (int i = 0; i < layout.Entries; i++)
         {
-            Layouts.Within("entry", i, 0, layout.Rows - 1, entries[i]);
+            Layouts.CheckRange("entry", i, 0, layout.Rows - 1, entries[i]);
             if (copies?[entries[i]] == true) throw Layouts.Malformed($"entry {i}", "a linked row", entries[i]);
         }
     }
 
     // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
-    private static BitSet Twins(QuantizedLayout layout, int* twins, VectorSource source)
+    private static BitSet CheckDuplicates(QuantizedLayout layout, int* duplicates, VectorSource source)
     {
         var copies = new BitSet(layout.Rows);
         for (int row = 0; row < layout.Rows; row++)
         {
-            if (twins[row] < 0) continue;
-            int next = Layouts.Within("twin of row", row, row + 1, layout.Rows - 1, twins[row]);
+            if (duplicates[row] < 0) continue;
+            int next = Layouts.CheckRange("twin of row", row, row + 1, layout.Rows - 1, duplicates[row]);
             if (copies[next] || !source.Row(row).SequenceEqual(source.Row(next)))
                 throw Layouts.Malformed($"twin of row {row}", "a row with the same vector not chained to another", next);
             copies[next] = true;

@@ -33,11 +33,14 @@ internal sealed record QuantizedLayout
     /// <summary>The typical row norm, to which IP queries are scaled. 1 for COSINE; unused for L2.</summary>
     public required float QueryLength { get; init; }
 
-    public required bool HasTwins { get; init; }
+    public required bool HasDuplicates { get; init; }
 
     public int Padded => (Dimension + 63) / 64 * 64;
 
-    /// <summary>Dimensions with a sign bit. Half suffice for long vectors; 16-bit sums allow at most 1024.</summary>
+    /// <summary>
+    /// The number of dimensions with a sign bit: all of them up to 512, and about half above that. The kernels' 16-bit sums limit it to
+    /// 1024.
+    /// </summary>
     public int Coded => Padded <= 512 ? Padded : Math.Min(1024, ((Padded / 2) + 63) / 64 * 64);
 
     public int Slots => M <= 16 ? 32 : 64;
@@ -50,12 +53,12 @@ internal sealed record QuantizedLayout
     public int Entries => EntriesOf(Rows);
 
     public const long CodesAt = HeaderBytes;
-    public long ListsAt => Layouts.Up(CodesAt + ((long)Rows * CodeBytes));
-    public long CentreAt => ListsAt + ((long)Rows * ListBytes);
-    public long EntriesAt => Layouts.Up(CentreAt + (4L * Dimension));
+    public long ListsAt => Layouts.AlignUp(CodesAt + ((long)Rows * CodeBytes));
+    public long CentroidOffset => ListsAt + ((long)Rows * ListBytes);
+    public long EntriesAt => Layouts.AlignUp(CentroidOffset + (4L * Dimension));
     public long EntryBlocksAt => EntriesAt + (4L * Entries);
-    public long TwinsAt => Layouts.Up(EntryBlocksAt + ((long)Entries / QuantizedRecords.BlockSlots * BlockBytes));
-    public long TotalBytes => Layouts.Up(TwinsAt + (HasTwins ? 4L * Rows : 0));
+    public long DuplicatesOffset => Layouts.AlignUp(EntryBlocksAt + ((long)Entries / QuantizedRecords.BlockSlots * BlockBytes));
+    public long TotalBytes => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH2"u8;
 
@@ -73,7 +76,7 @@ internal sealed record QuantizedLayout
         EfConstruction = options.EfConstruction,
         Seed = options.Seed,
         QueryLength = 1,
-        HasTwins = true,
+        HasDuplicates = true,
     };
 
     public static int EntriesOf(int rows) => Math.Clamp(rows / 64 * 32, QuantizedRecords.BlockSlots, EntriesMax);
@@ -85,12 +88,12 @@ internal sealed record QuantizedLayout
         Magic.CopyTo(header);
         int[] numbers =
         [
-            Version, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, HasTwins ? 1 : 0, CodeBytes, ListBytes, Coded, Slots,
-            Entries,
+            Version, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, HasDuplicates ? 1 : 0, CodeBytes, ListBytes,
+            Coded, Slots, Entries,
         ];
         for (int i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], numbers[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
-        long[] offsets = [ListsAt, CentreAt, EntriesAt, EntryBlocksAt, TwinsAt, TotalBytes];
+        long[] offsets = [ListsAt, CentroidOffset, EntriesAt, EntryBlocksAt, DuplicatesOffset, TotalBytes];
         for (int i = 0; i < offsets.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(header[(64 + (8 * i))..], offsets[i]);
         BinaryPrimitives.WriteSingleLittleEndian(header[112..], QueryLength);
     }
@@ -100,15 +103,15 @@ internal sealed record QuantizedLayout
     {
         if (bytes.Length < HeaderBytes || !bytes[..8].SequenceEqual(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMGRAPH2", $"{bytes.Length} bytes without it");
-        Layouts.Within("version", Version, Version, Layouts.Number(bytes, 8));
+        Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
         var layout = new QuantizedLayout
         {
-            Metric = Layouts.MetricOf(Layouts.Number(bytes, 12)),
-            Dimension = Layouts.Within("dimension", 1, VectorSpace.DimensionMax, Layouts.Number(bytes, 16)),
-            Rows = Layouts.Within("rows", 1, int.MaxValue - 1, Layouts.Number(bytes, 20)),
-            M = Layouts.Within("M", 2, MMax, Layouts.Number(bytes, 24)),
-            EfConstruction = Layouts.Within("efConstruction", 1, HnswOptions.EfConstructionMax, Layouts.Number(bytes, 28)),
-            HasTwins = Layouts.Within("twins", 0, 1, Layouts.Number(bytes, 32)) == 1,
+            Metric = Layouts.MetricOf(Layouts.ReadInt32(bytes, 12)),
+            Dimension = Layouts.CheckRange("dimension", 1, VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 16)),
+            Rows = Layouts.CheckRange("rows", 1, int.MaxValue - 1, Layouts.ReadInt32(bytes, 20)),
+            M = Layouts.CheckRange("M", 2, MMax, Layouts.ReadInt32(bytes, 24)),
+            EfConstruction = Layouts.CheckRange("efConstruction", 1, HnswOptions.EfConstructionMax, Layouts.ReadInt32(bytes, 28)),
+            HasDuplicates = Layouts.CheckRange("twins", 0, 1, Layouts.ReadInt32(bytes, 32)) == 1,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]),
             QueryLength = BinaryPrimitives.ReadSingleLittleEndian(bytes[112..]),
         };

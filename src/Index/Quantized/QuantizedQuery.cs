@@ -57,7 +57,7 @@ internal readonly unsafe struct QuantizedQuery
         return new QuantizedQuery(scratch, records, numbers.Scale, numbers.Sum, numbers.Norm);
     }
 
-    /// <summary>The squared distance by int8 codes, with the node's weight; never below 0.</summary>
+    /// <summary>The squared int8 distance to a node, including <see cref="NodeNumbers.Weight"/>. Never negative.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public float To<TKernels>(int node, in QuantizedRecords records)
         where TKernels : struct, IGraphKernels

@@ -12,7 +12,7 @@ internal sealed unsafe class QuantizedScratch
     private const int Alignment = 64;
     private const int SeenLogMax = 4096;
 
-    /// <summary>The bitmap's offset in words, after the count's cache line and the log.</summary>
+    /// <summary>The visited bitmap's offset in 64-bit words. It follows the visit count (one cache line) and the visit log.</summary>
     private const int MarksAt = (Alignment / sizeof(ulong)) + (SeenLogMax * sizeof(int) / sizeof(ulong));
 
     private byte[] _memory = [];
@@ -35,13 +35,14 @@ internal sealed unsafe class QuantizedScratch
     public ulong* Seen { get; private set; }
 
     /// <summary>Sizes the buffers and clears the previous search.</summary>
-    /// <param name="beam">Keys, a multiple of 8.</param>
-    /// <param name="frontier">The same; 0 without a filter.</param>
+    /// <param name="beam">The beam's capacity in keys, a multiple of 8.</param>
+    /// <param name="frontier">The frontier's capacity in keys, a multiple of 8; 0 without a filter.</param>
     public void Prepare(in QuantizedRecords records, int beam, int frontier)
     {
-        int values = Up(sizeof(float) * records.Padded), codes = Up(records.Padded), table = Up(4 * records.Coded);
-        int estimates = Up(sizeof(float) * QuantizedRecords.BlockSlots), slots = Up(sizeof(int) * (records.Slots + 3));
-        int wanted = Alignment + values + codes + table + estimates + (2 * slots) + Up(sizeof(ulong) * beam) + Up(sizeof(ulong) * frontier);
+        int values = AlignUp(sizeof(float) * records.Padded), codes = AlignUp(records.Padded), table = AlignUp(4 * records.Coded);
+        int estimates = AlignUp(sizeof(float) * QuantizedRecords.BlockSlots), slots = AlignUp(sizeof(int) * (records.Slots + 3));
+        int wanted = Alignment + values + codes + table + estimates + (2 * slots)
+            + AlignUp(sizeof(ulong) * beam) + AlignUp(sizeof(ulong) * frontier);
         if (_memory.Length < wanted) _memory = GC.AllocateUninitializedArray<byte>(wanted + (wanted / 4), pinned: true);
         byte* at = Align(Marshal.UnsafeAddrOfPinnedArrayElement(_memory, 0));
         Query = (float*)Take(ref at, values);
@@ -50,11 +51,11 @@ internal sealed unsafe class QuantizedScratch
         Estimates = (float*)Take(ref at, estimates);
         Fresh = (int*)Take(ref at, slots);
         Pending = (int*)Take(ref at, slots);
-        Beam = (ulong*)Take(ref at, Up(sizeof(ulong) * beam));
+        Beam = (ulong*)Take(ref at, AlignUp(sizeof(ulong) * beam));
         Frontier = (ulong*)at;
         new Span<ulong>(Beam, beam).Fill(ulong.MaxValue);
         new Span<ulong>(Frontier, frontier).Fill(ulong.MaxValue);
-        Forget(records.Rows);
+        ResetVisited(records.Rows);
     }
 
     /// <summary>Logs a visited node, so that a reset need not clear the whole bitmap.</summary>
@@ -77,7 +78,7 @@ internal sealed unsafe class QuantizedScratch
         return true;
     }
 
-    private void Forget(int rows)
+    private void ResetVisited(int rows)
     {
         int words = (rows + 63) >> 6;
         if (_markedWords < words)
@@ -103,5 +104,5 @@ internal sealed unsafe class QuantizedScratch
         return found;
     }
 
-    private static int Up(int bytes) => (bytes + Alignment - 1) / Alignment * Alignment;
+    private static int AlignUp(int bytes) => (bytes + Alignment - 1) / Alignment * Alignment;
 }

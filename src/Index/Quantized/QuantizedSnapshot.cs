@@ -22,24 +22,25 @@ internal sealed unsafe class QuantizedSnapshot
     /// <summary>The prefetch distance for reranking.</summary>
     private const int PrefetchRows = 4;
 
-    /// <summary>If the row limit hides at most one row in this many, the traversal runs unfiltered.</summary>
+    /// <summary>The traversal runs unfiltered if the row limit hides at most 1/64 of the rows.</summary>
     private const int RowsPerHidden = 64;
 
     private readonly VectorSource _source;
     private readonly QuantizedRecords _records;
     private readonly EntryPoints _entries;
     private readonly Int8Encoder _encoder;
-    private readonly int* _twins;
+    private readonly int* _duplicates;
     private readonly object _owner;
 
     /// <param name="records">Must cover all searchable rows.</param>
-    /// <param name="twins">Each row's next duplicate; null if there are none.</param>
+    /// <param name="duplicates">Each row's next duplicate; null if there are none.</param>
     /// <param name="owner">Keeps the underlying memory alive.</param>
     public QuantizedSnapshot(
-        VectorSource source, in QuantizedRecords records, in EntryPoints entries, Int8Encoder encoder, int* twins, int rows, object owner)
+        VectorSource source, in QuantizedRecords records, in EntryPoints entries, Int8Encoder encoder, int* duplicates, int rows,
+        object owner)
     {
         (_source, _records, _entries, _encoder, _owner, Count) = (source, records, entries, encoder, owner, rows);
-        _twins = twins;
+        _duplicates = duplicates;
     }
 
     public int Count { get; }
@@ -48,7 +49,7 @@ internal sealed unsafe class QuantizedSnapshot
 
     public long MemoryBytes { get; init; }
 
-    /// <summary>How distances grow, see <see cref="WalkReach"/>.</summary>
+    /// <summary>The exponent g in squared distance ∝ rank^g, which sets the stopping rule (<see cref="WalkReach"/>).</summary>
     public float Growth { get; init; }
 
     /// <summary>
@@ -73,8 +74,8 @@ internal sealed unsafe class QuantizedSnapshot
         int ef = Math.Min(Math.Max(search.Ef, k), Count), width = (ef + 7) / 8 * 8;
         bool isScan = VectorIndex.ChoosesScan(search.Path, allowed, Count, RowsPerHop * width);
         // An int8 scan reads a quarter of the bytes, but its sorted beam costs about k² steps.
-        bool codesPay = allowed >= Math.Max(CodedRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
-        if (isScan && (search.Path == SearchPath.Scan || !codesPay)) return 0;
+        bool isInt8ScanCheaper = allowed >= Math.Max(CodedRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
+        if (isScan && (search.Path == SearchPath.Scan || !isInt8ScanCheaper)) return 0;
         HnswScratch scratch = pool.Rent();
         try
         {
@@ -85,7 +86,8 @@ internal sealed unsafe class QuantizedSnapshot
                 ? Walk<TKernels, RowsBelow>(query, search, new RowsBelow(limit), allowed, ef, scratch, ref heap, ref stats)
                 : Walk<TKernels, RowsInBelow>(
                     query, search, new RowsInBelow(search.Allowed, limit), allowed, ef, scratch, ref heap, ref stats));
-            if (!isWalked && !(codesPay && ScanCodes<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats))) return 0;
+            if (!isWalked && !(isInt8ScanCheaper && ScanCodes<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats)))
+                return 0;
             int found = heap.DrainSorted(results);
             return found == k || (found > 0 && results[found - 1].Distance > search.Cutoff) ? found : 0;
         }
@@ -104,27 +106,28 @@ internal sealed unsafe class QuantizedSnapshot
     {
         QuantizedScratch memory = scratch.Quantized;
         int width = (ef + 7) / 8 * 8;
-        bool isPlain = typeof(TFilter) == typeof(RowsBelow) && Count - allowed <= Count / RowsPerHidden;
+        bool isUnfiltered = typeof(TFilter) == typeof(RowsBelow) && Count - allowed <= Count / RowsPerHidden;
         // Fetch extra rows, because the row limit may hide some.
-        int wanted = isPlain && allowed < Count ? Math.Min(ef, heap.K + (heap.K / 16) + 1) : heap.K;
+        int wanted = isUnfiltered && allowed < Count ? Math.Min(ef, heap.K + (heap.K / 16) + 1) : heap.K;
         WalkReach reach = WalkReach.Of(wanted, ef, Growth);
         // On average, the frontier holds as many allowed nodes as the beam of an unfiltered walk.
-        int frontier = isPlain ? 0 : (int)Math.Clamp(2L * width * Count / allowed, width, Math.Max(width, FrontierMax)) / 8 * 8;
+        int frontier = isUnfiltered ? 0 : (int)Math.Clamp(2L * width * Count / allowed, width, Math.Max(width, FrontierMax)) / 8 * 8;
         memory.Prepare(_records, reach.Width, frontier);
         QuantizedQuery coded = QuantizedQuery.Of(query, _encoder, _records, memory);
         var walk = new QuantizedWalk<TKernels>(_records, coded, memory);
         int entry = _entries.Nearest<TKernels>(coded, memory.Estimates);
         bool isDone = true;
-        if (isPlain) walk.Nearest(entry, reach, ref stats);
+        if (isUnfiltered) walk.Nearest(entry, reach, ref stats);
         else
         {
             // Give up once the traversal has cost somewhat more than a scan.
             long budget = search.Path == SearchPath.Walk ? long.MaxValue : (long)(1.5 * allowed / RowsPerHop) + 1;
-            isDone = walk.Allowed(entry, reach, frontier, filter, _twins, budget, ref stats);
+            isDone = walk.Allowed(entry, reach, frontier, filter, _duplicates, budget, ref stats);
         }
 
         ReadOnlySpan<ulong> beam = new(memory.Beam, reach.Width);
-        if (isDone) Rank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, filter, _twins, ref heap, ref stats);
+        if (isDone)
+            Rerank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, filter, _duplicates, ref heap, ref stats);
         return isDone;
     }
 
@@ -143,24 +146,24 @@ internal sealed unsafe class QuantizedSnapshot
         stats.DistanceComputations += allowed;
         ReadOnlySpan<ulong> beam = new(memory.Beam, width);
         // The scan already includes duplicates, so their chains are not followed.
-        float last = Rank(
+        float last = Rerank(
             scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
         return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > last;
     }
 
-    private float Rank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest, TFilter filter,
-        int* twins, ref TopKHeap heap, ref SearchStats stats)
+    private float Rerank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest, TFilter filter,
+        int* duplicates, ref TopKHeap heap, ref SearchStats stats)
         where TFilter : struct, IRowFilter => _source.Space.Metric switch
         {
-            MetricType.L2 => Rank<L2Metric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
-            MetricType.IP => Rank<InnerProductMetric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
-            _ => Rank<CosineMetric, TFilter>(prepared, beam, scale, farthest, filter, twins, ref heap, ref stats),
+            MetricType.L2 => Rerank<L2Metric, TFilter>(prepared, beam, scale, farthest, filter, duplicates, ref heap, ref stats),
+            MetricType.IP => Rerank<InnerProductMetric, TFilter>(prepared, beam, scale, farthest, filter, duplicates, ref heap, ref stats),
+            _ => Rerank<CosineMetric, TFilter>(prepared, beam, scale, farthest, filter, duplicates, ref heap, ref stats),
         };
 
     /// <summary>Reranks the candidates that, given the int8 error, could be in the top k and in range.</summary>
     /// <returns>The int8 distance up to which candidates qualify.</returns>
-    private float Rank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest,
-        TFilter filter, int* twins, ref TopKHeap heap, ref SearchStats stats)
+    private float Rerank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest,
+        TFilter filter, int* duplicates, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
@@ -178,8 +181,8 @@ internal sealed unsafe class QuantizedSnapshot
             float distance = FloatSums<TMetric>.Distance(in prepared[0], in _source.Row(node, widened)[0], prepared.Length);
             if (TMetric.UsesNorms) distance *= _source.InverseNorms[node];
             stats.DistanceComputations++;
-            // Not beyond the snapshot, see QuantizedWalk.IsAllowed.
-            for (int row = node; (uint)row < (uint)Count && copies < heap.K; row = twins == null ? -1 : twins[row])
+            // Follow the duplicate chain only within the snapshot; see QuantizedWalk.IsAllowed.
+            for (int row = node; (uint)row < (uint)Count && copies < heap.K; row = duplicates == null ? -1 : duplicates[row])
             {
                 if (!filter.Allows(row)) continue;
                 heap.Push(row, distance);

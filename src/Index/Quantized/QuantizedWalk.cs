@@ -36,8 +36,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         var near = new SortedKeys(beam, reach.Width);
         int* fresh = scratch.Fresh, pending = scratch.Pending;
         ulong* keys = stackalloc ulong[BatchSize];
-        long hops = 0, measured = 0;
-        Descend(entry, ref near, fresh, ref hops, ref measured);
+        long hops = 0, distanceCount = 0;
+        Descend(entry, ref near, fresh, ref hops, ref distanceCount);
         for (ulong current = None; ;)
         {
             ulong limit = reach.Limit(beam, _query.Rounding), chosen = near.Take(limit);
@@ -49,7 +49,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
                 found = Neighbors(current, limit, fresh);
             }
 
-            measured += waiting;
+            distanceCount += waiting;
             for (int first = 0; first < waiting; first += BatchSize)
             {
                 int batchCount = ComputeDistances(pending, first, waiting, keys);
@@ -74,7 +74,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         }
 
         stats.Hops += hops;
-        stats.DistanceComputations += measured;
+        stats.DistanceComputations += distanceCount;
     }
 
     /// <summary>
@@ -82,25 +82,25 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     /// bounds the walk. If it fills up with excluded nodes, as for a query about a deleted topic, the walk gives up early.
     /// </summary>
     /// <param name="entry">A node near the query.</param>
-    /// <param name="room">The frontier's capacity.</param>
+    /// <param name="capacity">The frontier's capacity.</param>
     /// <param name="budget">The maximum number of hops.</param>
     /// <returns>False if the budget or frontier was too small, so results may be missing.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool Allowed<TFilter>(
-        int entry, in WalkReach reach, int room, TFilter filter, int* twins, long budget, ref SearchStats stats)
+        int entry, in WalkReach reach, int capacity, TFilter filter, int* duplicates, long budget, ref SearchStats stats)
         where TFilter : struct, IRowFilter
     {
         ulong* beam = scratch.Beam, frontier = scratch.Frontier;
-        SortedKeys near = new(beam, reach.Width), passed = new(frontier, room);
+        SortedKeys near = new(beam, reach.Width), passed = new(frontier, capacity);
         int* fresh = scratch.Fresh, pending = scratch.Pending;
         ulong* keys = stackalloc ulong[BatchSize];
         int waiting = 0, allowedMin = Math.Max(reach.K, reach.Width / 4);
-        long hops = 0, measured = 0;
+        long hops = 0, distanceCount = 0;
         scratch.TryMark(entry);
         pending[waiting++] = entry;
         for (ulong current = None; ;)
         {
-            ulong limit = Math.Min(reach.Limit(beam, _query.Rounding), frontier[room - 1]), chosen = passed.Take(limit);
+            ulong limit = Math.Min(reach.Limit(beam, _query.Rounding), frontier[capacity - 1]), chosen = passed.Take(limit);
             if (chosen != None) _records.PrefetchLinks(BeamKey.Node(chosen));
             int found = 0;
             if (current != None)
@@ -109,7 +109,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
                 found = Neighbors(current, limit, fresh);
             }
 
-            measured += waiting;
+            distanceCount += waiting;
             for (int first = 0; first < waiting; first += BatchSize)
             {
                 int batchCount = ComputeDistances(pending, first, waiting, keys);
@@ -117,12 +117,12 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
                 {
                     if (keys[i] >= limit) continue;
                     passed.Insert<TKernels>(keys[i], limit);
-                    if (IsAllowed(BeamKey.Node(keys[i]), filter, twins)) near.Insert<TKernels>(keys[i], limit);
+                    if (IsAllowed(BeamKey.Node(keys[i]), filter, duplicates)) near.Insert<TKernels>(keys[i], limit);
                 }
             }
 
-            // The first hops only approach the query, and say little about its surroundings.
-            if (hops > budget || (hops >= allowedMin && IsCrowdedOut(reach, allowedMin, frontier[room - 1]))) break;
+            // Do not check the frontier during the first hops: the search has not reached the query's neighborhood yet.
+            if (hops > budget || (hops >= allowedMin && IsCrowdedOut(reach, allowedMin, frontier[capacity - 1]))) break;
             if (chosen == None && found == 0 && waiting == 0)
             {
                 if (beam[reach.K - 1] != None || !scratch.TryMark(0)) break;
@@ -137,11 +137,13 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         }
 
         stats.Hops += hops;
-        stats.DistanceComputations += measured;
-        return hops <= budget && !IsCrowdedOut(reach, allowedMin, frontier[room - 1]);
+        stats.DistanceComputations += distanceCount;
+        return hops <= budget && !IsCrowdedOut(reach, allowedMin, frontier[capacity - 1]);
     }
 
-    /// <summary>Whether the frontier ends short of the reach and holds too few allowed nodes for a reliable result.</summary>
+    /// <summary>
+    /// Whether the frontier is full, ends before the stopping distance, and holds too few allowed nodes for a reliable result.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool IsCrowdedOut(in WalkReach reach, int allowedMin, ulong frontierEnd) =>
         frontierEnd < scratch.Beam[allowedMin - 1] && frontierEnd < reach.Limit(scratch.Beam, _query.Rounding);
@@ -151,19 +153,19 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     /// search revisits those that are near enough.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Descend(int entry, ref SortedKeys near, int* fresh, ref long hops, ref long measured)
+    private void Descend(int entry, ref SortedKeys near, int* fresh, ref long hops, ref long distanceCount)
     {
         scratch.TryMark(entry);
         _records.PrefetchLinks(entry);
         ulong nearest = BeamKey.Of(_query.To<TKernels>(entry, _records), entry), current;
         near.Insert<TKernels>(nearest, None);
-        measured++;
+        distanceCount++;
         do
         {
             current = nearest;
             hops++;
             int found = Neighbors(current, current, fresh);
-            measured += found;
+            distanceCount += found;
             for (int i = 0; i < found; i++)
             {
                 ulong key = BeamKey.Of(_query.To<TKernels>(fresh[i], _records), fresh[i]);
@@ -194,12 +196,12 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     }
 
     /// <summary>Whether the row or one of its duplicates passes the filter.</summary>
-    private bool IsAllowed<TFilter>(int node, TFilter filter, int* twins)
+    private bool IsAllowed<TFilter>(int node, TFilter filter, int* duplicates)
         where TFilter : struct, IRowFilter
     {
-        if (twins == null) return filter.Allows(node);
+        if (duplicates == null) return filter.Allows(node);
         // Chains ascend, so stop at the end of the snapshot. Later entries may not be visible to this CPU yet.
-        for (; (uint)node < (uint)_records.Rows; node = twins[node])
+        for (; (uint)node < (uint)_records.Rows; node = duplicates[node])
         {
             if (filter.Allows(node)) return true;
         }
@@ -218,7 +220,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         for (int block = 0; block < _records.Slots / QuantizedRecords.BlockSlots; block++, links += QuantizedRecords.BlockSlots)
         {
             uint near = _records.IsGrowing
-                ? NearBesideWriter(links, _records.Block(node, block), BeamKey.Distance(of), limit)
+                ? NearOptimistic(links, _records.Block(node, block), BeamKey.Distance(of), limit)
                 : TKernels.Near(_records.Block(node, block), _query.Table, BeamKey.Distance(of), limit, scratch.Estimates);
             for (; near != 0; near &= near - 1)
             {
@@ -243,7 +245,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     /// Changed slots count as near and are evaluated with their immutable int8 vectors.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private uint NearBesideWriter(int* links, byte* block, float start, float limit)
+    private uint NearOptimistic(int* links, byte* block, float start, float limit)
     {
         Vector256<int> a = Vector256.Load(links), b = Vector256.Load(links + 8);
         Vector256<int> c = Vector256.Load(links + 16), d = Vector256.Load(links + 24);

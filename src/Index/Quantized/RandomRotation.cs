@@ -39,14 +39,14 @@ internal sealed unsafe class RandomRotation
 
     public void Apply(float* values) => Apply(values, Avx512F.IsSupported);
 
-    internal void Apply(float* values, bool isWide)
+    internal void Apply(float* values, bool useAvx512)
     {
         fixed (float* factors = _factors)
         {
             for (int round = 0; round < Rounds; round++)
             {
                 Multiply(values, factors + (round * _length), _length);
-                Transform(values + From(round), _power, isWide);
+                Transform(values + From(round), _power, useAvx512);
             }
 
             Multiply(values, factors + (Rounds * _length), _length);
@@ -68,16 +68,16 @@ internal sealed unsafe class RandomRotation
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void Transform(float* values, int length, bool isWide)
+    private static void Transform(float* values, int length, bool useAvx512)
     {
         for (int half = length / 2; half >= 16; half /= 2)
         {
             for (int from = 0; from < length; from += 2 * half) AddAndSubtract(values + from, values + from + half, half);
         }
 
-        if (isWide)
+        if (useAvx512)
         {
-            TransformSixteens(values, length);
+            Transform512(values, length);
             return;
         }
 
@@ -88,16 +88,16 @@ internal sealed unsafe class RandomRotation
             Vector128<float> c = Vector128.Load(values + i + 8), d = Vector128.Load(values + i + 12);
             (a, b, c, d) = (a + c, b + d, a - c, b - d);
             (a, b, c, d) = (a + b, a - b, c + d, c - d);
-            Within(a, last2, last1).Store(values + i);
-            Within(b, last2, last1).Store(values + i + 4);
-            Within(c, last2, last1).Store(values + i + 8);
-            Within(d, last2, last1).Store(values + i + 12);
+            TransformLanes(a, last2, last1).Store(values + i);
+            TransformLanes(b, last2, last1).Store(values + i + 4);
+            TransformLanes(c, last2, last1).Store(values + i + 8);
+            TransformLanes(d, last2, last1).Store(values + i + 12);
         }
     }
 
     /// <summary>The last four butterfly stages in one register, with identical results.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void TransformSixteens(float* values, int length)
+    private static void Transform512(float* values, int length)
     {
         Vector512<float> last8 = Vector512.Create(Vector256.Create(1f), Vector256.Create(-1f));
         Vector512<float> last4 = Vector512.Create(Vector256.Create(Vector128.Create(1f), Vector128.Create(-1f)));
@@ -115,7 +115,7 @@ internal sealed unsafe class RandomRotation
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<float> Within(Vector128<float> v, Vector128<float> signs2, Vector128<float> signs1)
+    private static Vector128<float> TransformLanes(Vector128<float> v, Vector128<float> signs2, Vector128<float> signs1)
     {
         v = Vector128.Shuffle(v, Vector128.Create(2, 3, 0, 1)) + (v * signs2);
         return Vector128.Shuffle(v, Vector128.Create(1, 0, 3, 2)) + (v * signs1);

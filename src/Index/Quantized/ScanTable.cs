@@ -29,9 +29,9 @@ internal readonly unsafe struct ScanTable
     public static ScanTable Fill(float* values, int coded, byte* entries) => Fill(values, coded, entries, Avx512F.IsSupported);
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    internal static ScanTable Fill(float* values, int coded, byte* entries, bool isWide)
+    internal static ScanTable Fill(float* values, int coded, byte* entries, bool useAvx512)
     {
-        // A group's sums are within ±s, where s = Σ |value|. Its entries temporarily hold s.
+        // A group's sums are within ±s, where s = Σ |value|. Store s in the group's table entries until the second pass fills them.
         Vector128<float> widest = default, all = default;
         for (int i = 0; i < coded; i += 4)
         {
@@ -44,14 +44,14 @@ internal readonly unsafe struct ScanTable
         }
 
         float step = Math.Max(1e-30f, 2 * widest.ToScalar() / 255);
-        if (isWide) FillSixteens(values, coded, entries, 1 / step);
-        else FillFours(values, coded, entries, 1 / step);
+        if (useAvx512) Fill512(values, coded, entries, 1 / step);
+        else Fill128(values, coded, entries, 1 / step);
         return new ScanTable(entries, coded / 4, step, -all.ToScalar());
     }
 
     // Both variants add in the same order, for identical results. Adding 0.5 turns truncation into rounding.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void FillSixteens(float* values, int coded, byte* entries, float inverse)
+    private static void Fill512(float* values, int coded, byte* entries, float inverse)
     {
         Vector512<float> steps = Vector512.Create(inverse), half = Vector512.Create(0.5f);
         Vector512<float> signs1 = Vector512.Create(Vector256.Create(-1f, 1, -1, 1, -1, 1, -1, 1));
@@ -68,7 +68,7 @@ internal readonly unsafe struct ScanTable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void FillFours(float* values, int coded, byte* entries, float inverse)
+    private static void Fill128(float* values, int coded, byte* entries, float inverse)
     {
         Vector128<float> steps = Vector128.Create(inverse), half = Vector128.Create(0.5f);
         Vector128<float> signs1 = Vector128.Create(-1f, 1, -1, 1), signs2 = Vector128.Create(-1f, -1, 1, 1);

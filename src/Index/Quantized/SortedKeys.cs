@@ -5,17 +5,17 @@ namespace MiniMilvus.Index.Quantized;
 
 /// <summary>Candidates, nearest first. An insert shifts only those within the search's shrinking distance limit.</summary>
 /// <param name="keys">The buffer, with <see cref="BeamKey.None"/> in free slots.</param>
-/// <param name="room">A multiple of 8.</param>
-internal unsafe struct SortedKeys(ulong* keys, int room)
+/// <param name="capacity">The buffer's length in keys, a multiple of 8.</param>
+internal unsafe struct SortedKeys(ulong* keys, int capacity)
 {
     private const int Step = 8;
 
-    /// <summary>With fewer keys, shifting all is as fast as finding their end.</summary>
+    /// <summary>The minimum length of the active prefix. Tracking a shorter prefix would not make inserts faster.</summary>
     private const int UsedMin = 32;
 
-    private int _used = Math.Min(room, UsedMin);
+    private int _used = Math.Min(capacity, UsedMin);
 
-    // All earlier keys have been expanded.
+    // All keys before this index have been expanded.
     private int _next;
 
     /// <summary>Takes the nearest unexpanded key below the limit, or None. The limit must never increase.</summary>
@@ -35,7 +35,7 @@ internal unsafe struct SortedKeys(ulong* keys, int room)
     public void Insert<TKernels>(ulong key, ulong limit)
         where TKernels : struct, IGraphKernels
     {
-        if (keys[_used - 1] < limit && _used < room) _used += Step;
+        if (keys[_used - 1] < limit && _used < capacity) _used += Step;
         if (key < keys[_used - 1]) _next = Math.Min(_next, TKernels.Insert(keys, _used, key));
     }
 }

@@ -10,15 +10,15 @@ namespace MiniMilvus.Index.Quantized;
 /// Al-Jazzazi et al. 2025). Unlike a fixed beam, it stops early if the nearest neighbors stand out, and late if many rows are similarly
 /// close. On average, a beam of ef matches a factor of (ef / k) to the power of <see cref="GrowthOf"/>.
 /// </summary>
-/// <param name="K">Rows wanted.</param>
+/// <param name="K">The number of results requested.</param>
 /// <param name="Width">The beam's capacity, a multiple of 8, which bounds the search.</param>
 /// <param name="Factor">Applies to squared distances.</param>
 internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
 {
     /// <summary>Added to ef, so that the factor exceeds 1 even if ef = k.</summary>
-    private const int More = 4;
+    private const int EfMargin = 4;
 
-    private const int SampledRows = 32, Near = 10, Far = 63;
+    private const int SampledRows = 32, NearRank = 10, FarRank = 63;
 
     /// <summary>The most consecutive zero vectors that sampling skips.</summary>
     private const int ZerosMax = 64;
@@ -29,7 +29,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     /// <param name="ef">The width of a fixed beam with the same recall.</param>
     /// <param name="growth">The result of <see cref="GrowthOf"/>.</param>
     public static WalkReach Of(int k, int ef, float growth) =>
-        growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + More) / k, growth)) : Whole((ef + 7) / 8 * 8);
+        growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + EfMargin) / k, growth)) : Whole((ef + 7) / 8 * 8);
 
     /// <summary>Keys above this limit are not expanded.</summary>
     /// <param name="beam">Nearest first.</param>
@@ -49,7 +49,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
         VectorSource source, Int8Encoder encoder, in QuantizedRecords records, in EntryPoints entries)
         where TKernels : struct, IGraphKernels
     {
-        if (records.Rows <= Far) return 0;
+        if (records.Rows <= FarRank) return 0;
         var scratch = new QuantizedScratch();
         var unused = default(SearchStats);
         Span<double> found = stackalloc double[SampledRows];
@@ -58,12 +58,12 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
         {
             ReadOnlySpan<float> row = Sample(source, (int)((long)i * records.Rows / SampledRows), records.Rows);
             if (row.IsEmpty) continue;
-            scratch.Prepare(records, Far + 1, 0);
+            scratch.Prepare(records, FarRank + 1, 0);
             QuantizedQuery query = QuantizedQuery.Of(row, encoder, records, scratch);
             int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
-            new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, Whole(Far + 1), ref unused);
-            float near = BeamKey.Distance(scratch.Beam[Near]), far = BeamKey.Distance(scratch.Beam[Far]);
-            found[i] = near > query.Rounding && far > near ? Math.Log(far / near) / Math.Log((double)Far / Near) : 0;
+            new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, Whole(FarRank + 1), ref unused);
+            float near = BeamKey.Distance(scratch.Beam[NearRank]), far = BeamKey.Distance(scratch.Beam[FarRank]);
+            found[i] = near > query.Rounding && far > near ? Math.Log(far / near) / Math.Log((double)FarRank / NearRank) : 0;
         }
 
         double least = TensorPrimitives.Max<double>(found) / 8;
@@ -79,7 +79,10 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
         return counted == 0 ? 0 : (float)(sum / counted);
     }
 
-    /// <summary>The next nonzero vector, or empty if none follows soon. Nulls are zeros, equidistant from all rows by cosine.</summary>
+    /// <summary>
+    /// The next nonzero vector, or empty if none follows soon. Null vectors are stored as zeros, which make useless samples: their cosine
+    /// distance to every row is the same.
+    /// </summary>
     private static ReadOnlySpan<float> Sample(VectorSource source, int first, int rows)
     {
         for (int row = first; row < Math.Min(rows, first + ZerosMax); row++)

@@ -48,18 +48,18 @@ internal sealed record GraphLayout
     /// <summary>The size of an upper-level record: node, index in the level below, M links.</summary>
     public int UpperInts => 2 + M;
 
-    public required bool HasTwins { get; init; }
+    public required bool HasDuplicates { get; init; }
 
     public required long UpperBytes { get; init; }
 
     public const long RecordsAt = HeaderBytes;
-    public long RowsAt => Layouts.Up(RecordsAt + ((long)Rows * RecordBytes));
-    public long NormsAt => Layouts.Up(RowsAt + (4L * Rows));
+    public long RowsAt => Layouts.AlignUp(RecordsAt + ((long)Rows * RecordBytes));
+    public long NormsAt => Layouts.AlignUp(RowsAt + (4L * Rows));
     public bool HasNorms => Metric == MetricType.Cosine && Encoding == NodeEncoding.Float32;
-    public long TwinsAt => Layouts.Up(NormsAt + (HasNorms ? 4L * Rows : 0));
-    public long MiddlesAt => Layouts.Up(TwinsAt + (HasTwins ? 4L * Rows : 0));
-    public long UpperAt => Layouts.Up(MiddlesAt + (Encoding == NodeEncoding.Int8 ? 4L * Dimension : 0));
-    public long TotalBytes => Layouts.Up(UpperAt + UpperBytes);
+    public long DuplicatesOffset => Layouts.AlignUp(NormsAt + (HasNorms ? 4L * Rows : 0));
+    public long MidpointsOffset => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
+    public long UpperAt => Layouts.AlignUp(MidpointsOffset + (Encoding == NodeEncoding.Int8 ? 4L * Dimension : 0));
+    public long TotalBytes => Layouts.AlignUp(UpperAt + UpperBytes);
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH1"u8;
 
@@ -70,12 +70,12 @@ internal sealed record GraphLayout
         Magic.CopyTo(header);
         int[] numbers =
         [
-            Version, (int)Encoding, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, Levels, Entry, HasTwins ? 1 : 0,
+            Version, (int)Encoding, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, Levels, Entry, HasDuplicates ? 1 : 0,
             RecordBytes, LinksAt,
         ];
         for (int i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], numbers[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
-        long[] offsets = [RowsAt, NormsAt, TwinsAt, MiddlesAt, UpperAt, UpperBytes, TotalBytes];
+        long[] offsets = [RowsAt, NormsAt, DuplicatesOffset, MidpointsOffset, UpperAt, UpperBytes, TotalBytes];
         for (int i = 0; i < offsets.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(header[(64 + (8 * i))..], offsets[i]);
         BinaryPrimitives.WriteSingleLittleEndian(header[120..], Scale);
     }
@@ -85,18 +85,18 @@ internal sealed record GraphLayout
     {
         if (bytes.Length < HeaderBytes || !bytes[..8].SequenceEqual(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMGRAPH1", $"{bytes.Length} bytes without it");
-        Layouts.Within("version", Version, Version, Layouts.Number(bytes, 8));
+        Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
         var layout = new GraphLayout
         {
-            Encoding = (NodeEncoding)Layouts.Within("encoding", 0, 1, Layouts.Number(bytes, 12)),
-            Metric = Layouts.MetricOf(Layouts.Number(bytes, 16)),
-            Dimension = Layouts.Within("dimension", 1, Distances.VectorSpace.DimensionMax, Layouts.Number(bytes, 20)),
-            Rows = Layouts.Within("rows", 0, int.MaxValue - 1, Layouts.Number(bytes, 24)),
-            M = Layouts.Within("M", 2, 2048, Layouts.Number(bytes, 28)),
-            EfConstruction = Layouts.Within("efConstruction", 1, 32768, Layouts.Number(bytes, 32)),
-            Levels = Layouts.Within("levels", 0, LevelMax, Layouts.Number(bytes, 36)),
-            Entry = Layouts.Number(bytes, 40),
-            HasTwins = Layouts.Within("twins", 0, 1, Layouts.Number(bytes, 44)) == 1,
+            Encoding = (NodeEncoding)Layouts.CheckRange("encoding", 0, 1, Layouts.ReadInt32(bytes, 12)),
+            Metric = Layouts.MetricOf(Layouts.ReadInt32(bytes, 16)),
+            Dimension = Layouts.CheckRange("dimension", 1, Distances.VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 20)),
+            Rows = Layouts.CheckRange("rows", 0, int.MaxValue - 1, Layouts.ReadInt32(bytes, 24)),
+            M = Layouts.CheckRange("M", 2, 2048, Layouts.ReadInt32(bytes, 28)),
+            EfConstruction = Layouts.CheckRange("efConstruction", 1, 32768, Layouts.ReadInt32(bytes, 32)),
+            Levels = Layouts.CheckRange("levels", 0, LevelMax, Layouts.ReadInt32(bytes, 36)),
+            Entry = Layouts.ReadInt32(bytes, 40),
+            HasDuplicates = Layouts.CheckRange("twins", 0, 1, Layouts.ReadInt32(bytes, 44)) == 1,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]),
             UpperBytes = BinaryPrimitives.ReadInt64LittleEndian(bytes[104..]),
             Scale = BinaryPrimitives.ReadSingleLittleEndian(bytes[120..]),

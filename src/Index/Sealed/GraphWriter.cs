@@ -47,7 +47,7 @@ internal sealed class GraphWriter
             Seed = options.Seed,
             Entry = entry,
             Scale = _code?.Scale ?? 0,
-            HasTwins = links.TwinCount > 0,
+            HasDuplicates = links.DuplicateCount > 0,
             UpperBytes = (4L * top) + _levels.Sum(l => 4L * l.Length * (2 + options.M)),
         };
     }
@@ -65,12 +65,13 @@ internal sealed class GraphWriter
             WriteLinks(_links.List(_rowOf[node], 0), 0, record.Slice(_layout.LinksAt, 2 * _layout.M * sizeof(int)));
             Set(bytes, _layout.RowsAt, node, _rowOf[node]);
             if (_layout.HasNorms) Set(bytes, _layout.NormsAt, node, BitConverter.SingleToInt32Bits(_source.InverseNorms[_rowOf[node]]));
-            if (_layout.HasTwins)
-                Set(bytes, _layout.TwinsAt, node, _links.TwinOf(_rowOf[node]) is >= 0 and var next ? _nodeOf[next] : GraphLinks.End);
+            if (_layout.HasDuplicates)
+                Set(bytes, _layout.DuplicatesOffset, node,
+                    _links.NextDuplicate(_rowOf[node]) is >= 0 and var next ? _nodeOf[next] : GraphLinks.End);
         }
 
-        for (int i = 0; _code is not null && i < _code.Middles.Length; i++)
-            Set(bytes, _layout.MiddlesAt, i, BitConverter.SingleToInt32Bits(_code.Middles[i]));
+        for (int i = 0; _code is not null && i < _code.Midpoints.Length; i++)
+            Set(bytes, _layout.MidpointsOffset, i, BitConverter.SingleToInt32Bits(_code.Midpoints[i]));
         WriteUpper(bytes);
         return bytes;
     }

@@ -12,26 +12,26 @@ internal sealed class Int8Code
 {
     private const int CodeMax = 127;
 
-    // In multiples of the typical range: the outlier threshold, and the margin for unsampled values.
-    private const float FarOutside = 16;
-    private const float MarginOfUsual = 4;
+    // If the full range exceeds OutlierFactor times the typical range, quantize only RangeMargin times the typical range.
+    private const float OutlierFactor = 16;
+    private const float RangeMargin = 4;
 
     // The L2 query limit, in steps: keeps the sum of 32768 squares within 32 bits.
-    private const int QueryMax = 230;
+    private const int L2QueryMax = 230;
 
     // The IP and cosine query limit: keeps the sum of 32768 products within 31 bits.
-    private const int FineMax = 500;
+    private const int ProductQueryMax = 500;
 
-    public Int8Code(MetricType metric, float[] middles, float scale)
+    public Int8Code(MetricType metric, float[] midpoints, float scale)
     {
         Metric = metric;
-        Middles = middles;
+        Midpoints = midpoints;
         Scale = scale;
     }
 
     public MetricType Metric { get; }
 
-    public float[] Middles { get; }
+    public float[] Midpoints { get; }
 
     public float Scale { get; }
 
@@ -56,28 +56,28 @@ internal sealed class Int8Code
             }
         }
 
-        var middles = new float[dimension];
+        var midpoints = new float[dimension];
         float widest = 0;
         for (int i = 0; i < dimension; i++)
         {
             if (low[i] > high[i]) continue;
-            middles[i] = (low[i] / 2) + (high[i] / 2);
+            midpoints[i] = (low[i] / 2) + (high[i] / 2);
             widest = Math.Max(widest, Math.Min(float.MaxValue, (high[i] / 2) - (low[i] / 2)));
         }
 
-        (float[] usual, float width) = UsualRange(source, rows);
-        return width > 0 && widest > FarOutside * width
-            ? new Int8Code(source.Space.Metric, usual, MarginOfUsual * width / CodeMax)
-            : new Int8Code(source.Space.Metric, middles, widest / CodeMax);
+        (float[] typical, float width) = TypicalRange(source, rows);
+        return width > 0 && widest > OutlierFactor * width
+            ? new Int8Code(source.Space.Metric, typical, RangeMargin * width / CodeMax)
+            : new Int8Code(source.Space.Metric, midpoints, widest / CodeMax);
     }
 
     /// <summary>Returns the midpoints and half the widest range of a trimmed sample.</summary>
-    private static (float[] Middles, float Width) UsualRange(VectorSource source, int rows)
+    private static (float[] Midpoints, float Width) TypicalRange(VectorSource source, int rows)
     {
-        const int sampled = 1000, leftOut = 2; // Trim few at each end: a small, distant cluster is not an outlier.
+        const int sampled = 1000, trimmed = 2; // Trim few at each end: a small, distant cluster is not an outlier.
         int dimension = source.Space.Dimension, count = Math.Min(rows, sampled);
-        float[] middles = new float[dimension], vector = new float[dimension];
-        if (count < sampled) return (middles, 0);
+        float[] midpoints = new float[dimension], vector = new float[dimension];
+        if (count < sampled) return (midpoints, 0);
         var values = new float[dimension][];
         for (int i = 0; i < dimension; i++) values[i] = new float[count];
         for (int n = 0; n < count; n++)
@@ -90,12 +90,12 @@ internal sealed class Int8Code
         for (int i = 0; i < dimension; i++)
         {
             Array.Sort(values[i]);
-            float low = values[i][leftOut], high = values[i][^(leftOut + 1)];
-            middles[i] = (low / 2) + (high / 2);
+            float low = values[i][trimmed], high = values[i][^(trimmed + 1)];
+            midpoints[i] = (low / 2) + (high / 2);
             width = Math.Max(width, (high / 2) - (low / 2));
         }
 
-        return (middles, width);
+        return (midpoints, width);
     }
 
     /// <summary>Quantizes a vector and zeroes the padding.</summary>
@@ -103,7 +103,7 @@ internal sealed class Int8Code
     {
         float norm = Metric == MetricType.Cosine ? InnerProduct.InverseNorm(vector) : 1;
         code.Clear();
-        for (int i = 0; i < vector.Length; i++) code[i] = (sbyte)Steps((vector[i] * norm) - Middles[i], Scale, CodeMax);
+        for (int i = 0; i < vector.Length; i++) code[i] = (sbyte)Quantize((vector[i] * norm) - Midpoints[i], Scale, CodeMax);
     }
 
     /// <summary>
@@ -115,23 +115,23 @@ internal sealed class Int8Code
         query.Clear();
         if (Metric == MetricType.L2)
         {
-            for (int i = 0; i < prepared.Length; i++) query[i] = (short)Steps(prepared[i] - Middles[i], Scale, QueryMax);
+            for (int i = 0; i < prepared.Length; i++) query[i] = (short)Quantize(prepared[i] - Midpoints[i], Scale, L2QueryMax);
             return (0, Scale * Scale);
         }
 
-        float largest = 0, middles = 0;
+        float largest = 0, midpoints = 0;
         for (int i = 0; i < prepared.Length; i++)
         {
             if (float.IsFinite(prepared[i])) largest = Math.Max(largest, Math.Abs(prepared[i]));
-            middles += prepared[i] * Middles[i];
+            midpoints += prepared[i] * Midpoints[i];
         }
 
-        float step = largest / FineMax;
-        for (int i = 0; i < prepared.Length; i++) query[i] = (short)Steps(prepared[i], step, FineMax);
-        return (-middles, -step * Scale);
+        float step = largest / ProductQueryMax;
+        for (int i = 0; i < prepared.Length; i++) query[i] = (short)Quantize(prepared[i], step, ProductQueryMax);
+        return (-midpoints, -step * Scale);
     }
 
-    private static int Steps(float value, float step, int max)
+    private static int Quantize(float value, float step, int max)
     {
         if (!(step > 0) || float.IsNaN(value)) return 0;
         return (int)Math.Clamp(MathF.Round(value / step), -max, max);

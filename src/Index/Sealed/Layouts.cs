@@ -8,25 +8,25 @@ internal static class Layouts
 {
     public const int Alignment = 64;
 
-    public static long Up(long bytes) => (bytes + Alignment - 1) / Alignment * Alignment;
+    public static long AlignUp(long bytes) => (bytes + Alignment - 1) / Alignment * Alignment;
 
-    public static int Number(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadInt32LittleEndian(bytes[at..]);
+    public static int ReadInt32(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadInt32LittleEndian(bytes[at..]);
 
     public static int NumberOf(MetricType metric) => metric switch { MetricType.L2 => 0, MetricType.IP => 1, _ => 2 };
 
-    public static MetricType MetricOf(int number) => Within("metric", 0, 2, number) switch
+    public static MetricType MetricOf(int number) => CheckRange("metric", 0, 2, number) switch
     {
         0 => MetricType.L2,
         1 => MetricType.IP,
         _ => MetricType.Cosine,
     };
 
-    public static int Within(string what, int low, int high, int found) =>
+    public static int CheckRange(string what, int low, int high, int found) =>
         found >= low && found <= high ? found : throw Malformed(what, low == high ? low : $"{low}..{high}", found);
 
     /// <summary>Checks an array element, formatting its name only on failure.</summary>
-    public static int Within(string what, int which, int low, int high, int found) =>
-        found >= low && found <= high ? found : Within($"{what} {which}", low, high, found);
+    public static int CheckRange(string what, int which, int low, int high, int found) =>
+        found >= low && found <= high ? found : CheckRange($"{what} {which}", low, high, found);
 
     public static InvalidDataException Malformed(string what, object expected, object found) =>
         new($"sealed index: {what}: expected {expected}, found {found}");

@@ -14,10 +14,10 @@ internal static class NodeOrder
     /// <summary>The row of each node.</summary>
     public static int[] RowsOf(GraphLinks links, int rows)
     {
-        var twins = new bool[rows];
-        for (int row = 0; row < rows && links.TwinCount > 0; row++)
+        var duplicates = new bool[rows];
+        for (int row = 0; row < rows && links.DuplicateCount > 0; row++)
         {
-            if (links.TwinOf(row) >= 0) twins[links.TwinOf(row)] = true;
+            if (links.NextDuplicate(row) >= 0) duplicates[links.NextDuplicate(row)] = true;
         }
 
         var order = new int[rows];
@@ -27,7 +27,7 @@ internal static class NodeOrder
         int count = 0;
         for (int first = 0; first < rows; first++)
         {
-            if (isPlaced[first] || twins[first]) continue;
+            if (isPlaced[first] || duplicates[first]) continue;
             frontier.Enqueue(first);
             while (frontier.TryDequeue(out int seed))
             {

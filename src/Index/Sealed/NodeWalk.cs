@@ -6,14 +6,14 @@ using MiniMilvus.Index.Ranking;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>A sealed graph as one query sees it. A node's vector and its ground-level links are stored in one record.</summary>
+/// <summary>A sealed graph as one query sees it. A node's vector and its level-0 links are stored in one record.</summary>
 internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in GraphView graph, HnswScratch scratch) : IGraphLevel
     where TMeasure : struct, INodeMeasure
 {
     private readonly TMeasure _measure = measure;
     private readonly GraphView _graph = graph;
 
-    /// <summary>Greedy descent through the upper levels; the key of the nearest node found.</summary>
+    /// <summary>Greedy descent through the upper levels. Returns the key of the nearest node found.</summary>
     public ulong Descend(ref SearchStats stats)
     {
         int place = _graph.Entry, level = _graph.Levels;
@@ -46,9 +46,9 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
         return best;
     }
 
-    public bool HasTwins => _graph.Twins != null;
+    public bool HasDuplicates => _graph.Duplicates != null;
 
-    public int NextTwin(int node) => _graph.Twins[node];
+    public int NextDuplicate(int node) => _graph.Duplicates[node];
 
     public int RowOf(int node) => _graph.RowOf[node];
 
@@ -99,9 +99,9 @@ internal readonly unsafe struct GraphView
     public required float* Norms { get; init; }
 
     /// <summary>Each node's next duplicate, or −1. Null if the graph has no duplicates.</summary>
-    public required int* Twins { get; init; }
+    public required int* Duplicates { get; init; }
 
-    public required float* Middles { get; init; }
+    public required float* Midpoints { get; init; }
     public required int** UpperLevels { get; init; }
     public required int Levels { get; init; }
     public required int Entry { get; init; }

@@ -37,8 +37,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             LinksAt = layout.LinksAt,
             RowOf = (int*)(start + layout.RowsAt),
             Norms = layout.HasNorms ? (float*)(start + layout.NormsAt) : null,
-            Twins = layout.HasTwins ? (int*)(start + layout.TwinsAt) : null,
-            Middles = layout.Encoding == NodeEncoding.Int8 ? (float*)(start + layout.MiddlesAt) : null,
+            Duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null,
+            Midpoints = layout.Encoding == NodeEncoding.Int8 ? (float*)(start + layout.MidpointsOffset) : null,
             UpperLevels = bytes.KeepLevels(levels),
             Levels = layout.Levels,
             Entry = layout.Entry,
@@ -52,13 +52,13 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     /// <inheritdoc/>
     public override long MemoryBytes => _layout.TotalBytes;
 
-    /// <summary>Neighbors of a row on the upper levels.</summary>
+    /// <summary>The maximum number of neighbors per row on the upper levels.</summary>
     public int M => _layout.M;
 
     /// <summary>The beam width during construction.</summary>
     public int EfConstruction => _layout.EfConstruction;
 
-    /// <summary>True where nodes hold int8 codes and results are re-ranked from the source's floats.</summary>
+    /// <summary>Whether nodes store int8 vectors, in which case results are reranked at full precision.</summary>
     public bool IsQuantized => _layout.Encoding == NodeEncoding.Int8;
 
     /// <summary>Whether the bytes start with this format's magic.</summary>
@@ -69,8 +69,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
     {
         GraphLayout layout = GraphLayout.Parse(bytes.Span);
         if (layout.Metric != source.Space.Metric) throw Layouts.Malformed("metric", source.Space.Metric, layout.Metric);
-        Layouts.Within("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
-        Layouts.Within("rows", source.Count, source.Count, layout.Rows);
+        Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, layout.Dimension);
+        Layouts.CheckRange("rows", source.Count, source.Count, layout.Rows);
         var pinned = new PinnedBytes(bytes);
         try
         {
@@ -103,7 +103,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             try
             {
                 scratch.Prepare(count, ef, 2 * M, Math.Max(query.Length, _layout.VectorBytes / 2));
-                scratch.ClearSeenWhole();
+                scratch.RequireFullReset();
                 if (Walk(query, search, allowed, limit, ef, scratch, ref stats) && scratch.BeamCount >= k)
                 {
                     Collect(query, scratch, k, Math.Min(refined, scratch.BeamCount), results, ref stats);
@@ -147,7 +147,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             short[] steps = ArrayPool<short>.Shared.Rent(_layout.VectorBytes);
             try
             {
-                var code = new Int8Code(_layout.Metric, new ReadOnlySpan<float>(_view.Middles, _layout.Dimension).ToArray(), _layout.Scale);
+                var code = new Int8Code(
+                    _layout.Metric, new ReadOnlySpan<float>(_view.Midpoints, _layout.Dimension).ToArray(), _layout.Scale);
                 (float start, float factor) = code.Prepare(scratch.Query.AsSpan(0, query.Length), steps.AsSpan(0, _layout.VectorBytes));
                 fixed (short* coded = steps)
                 {

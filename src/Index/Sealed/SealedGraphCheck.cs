@@ -3,10 +3,10 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>Validates every index that a search uses unchecked, so corrupt input cannot cause out-of-bounds reads.</summary>
+/// <summary>Validates every index that searches use without bounds checks, so corrupt input cannot cause out-of-bounds reads.</summary>
 internal static unsafe class SealedGraphCheck
 {
-    /// <summary>Where the upper levels begin, from level 1 on.</summary>
+    /// <summary>Validates the sizes of the upper levels and returns a pointer to each, starting with level 1.</summary>
     public static int*[] Levels(GraphLayout layout, byte* start)
     {
         if (layout.UpperBytes < 4L * layout.Levels)
@@ -16,7 +16,7 @@ internal static unsafe class SealedGraphCheck
         long at = layout.Levels, ints = layout.UpperBytes / sizeof(int);
         for (int level = 1; level <= layout.Levels; level++)
         {
-            Layouts.Within($"rows of level {level}", 1, level == 1 ? layout.Rows : counts[level - 2], counts[level - 1]);
+            Layouts.CheckRange($"rows of level {level}", 1, level == 1 ? layout.Rows : counts[level - 2], counts[level - 1]);
             levels[level - 1] = counts + at;
             at += (long)counts[level - 1] * layout.UpperInts;
             if (at > ints) throw Layouts.Malformed("upper bytes", $"{4 * at} or more", layout.UpperBytes);
@@ -31,15 +31,15 @@ internal static unsafe class SealedGraphCheck
         int* counts = (int*)(view.Records - GraphLayout.RecordsAt + layout.UpperAt);
         if (rows == 0)
         {
-            Layouts.Within("entry", -1, -1, layout.Entry);
+            Layouts.CheckRange("entry", -1, -1, layout.Entry);
             return;
         }
 
-        Layouts.Within("entry", 0, (layout.Levels == 0 ? rows : counts[layout.Levels - 1]) - 1, layout.Entry);
+        Layouts.CheckRange("entry", 0, (layout.Levels == 0 ? rows : counts[layout.Levels - 1]) - 1, layout.Entry);
         var seen = new BitSet(rows);
         for (int node = 0; node < rows; node++)
         {
-            int row = Layouts.Within("row of node", node, 0, rows - 1, view.RowOf[node]);
+            int row = Layouts.CheckRange("row of node", node, 0, rows - 1, view.RowOf[node]);
             if (seen[row]) throw Layouts.Malformed($"row of node {node}", "each row once", $"row {row} again");
             seen[row] = true;
             CheckLinks(view.Links(node), 2 * layout.M, node, rows, 0);
@@ -51,15 +51,15 @@ internal static unsafe class SealedGraphCheck
             for (int place = 0; place < counts[level - 1]; place++)
             {
                 int* record = view.Upper(level, place);
-                Layouts.Within($"node at place {place} of level {level}", 0, rows - 1, record[0]);
-                Layouts.Within($"place below place {place} of level {level}", 0, below - 1, record[1]);
+                Layouts.CheckRange($"node at place {place} of level {level}", 0, rows - 1, record[0]);
+                Layouts.CheckRange($"place below place {place} of level {level}", 0, below - 1, record[1]);
                 int belowNode = level == 1 ? record[1] : view.Upper(level - 1, record[1])[0];
-                Layouts.Within($"node below place {place} of level {level}", record[0], record[0], belowNode);
+                Layouts.CheckRange($"node below place {place} of level {level}", record[0], record[0], belowNode);
                 CheckLinks(record + 2, layout.M, place, counts[level - 1], level);
             }
         }
 
-        if (layout.HasTwins) CheckTwins(layout, view, counts, source);
+        if (layout.HasDuplicates) CheckDuplicates(layout, view, counts, source);
     }
 
     private static void CheckLinks(int* links, int slots, int self, int end, int level)
@@ -72,38 +72,38 @@ internal static unsafe class SealedGraphCheck
     }
 
     // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
-    private static void CheckTwins(GraphLayout layout, in GraphView view, int* counts, VectorSource source)
+    private static void CheckDuplicates(GraphLayout layout, in GraphView view, int* counts, VectorSource source)
     {
         int rows = layout.Rows;
-        var hanging = new BitSet(rows);
+        var chained = new BitSet(rows);
         for (int node = 0; node < rows; node++)
         {
-            int next = view.Twins[node];
+            int next = view.Duplicates[node];
             if (next < 0) continue;
-            Layouts.Within("twin of node", node, node + 1, rows - 1, next);
-            if (hanging[next] || !source.Row(view.RowOf[node]).SequenceEqual(source.Row(view.RowOf[next])))
+            Layouts.CheckRange("twin of node", node, node + 1, rows - 1, next);
+            if (chained[next] || !source.Row(view.RowOf[node]).SequenceEqual(source.Row(view.RowOf[next])))
                 throw Layouts.Malformed($"twin of node {node}", "a node with the same vector not chained to another", next);
-            hanging[next] = true;
+            chained[next] = true;
         }
 
-        if (hanging.Count() == 0) return;
+        if (chained.Count() == 0) return;
         for (int node = 0; node < rows; node++)
         {
             int* links = view.Links(node);
             for (int i = 0; i < 2 * view.M && links[i] >= 0; i++)
             {
-                if (hanging[links[i]]) throw Layouts.Malformed($"link {i} of node {node}", "a node not chained to another", links[i]);
+                if (chained[links[i]]) throw Layouts.Malformed($"link {i} of node {node}", "a node not chained to another", links[i]);
             }
         }
 
         // A search must not start at a duplicate, because its chain would return it a second time.
-        if (layout.Levels == 0 && hanging[layout.Entry]) throw Layouts.Malformed("entry", "a node not chained to another", layout.Entry);
+        if (layout.Levels == 0 && chained[layout.Entry]) throw Layouts.Malformed("entry", "a node not chained to another", layout.Entry);
         for (int level = 1; level <= layout.Levels; level++)
         {
             for (int place = 0; place < counts[level - 1]; place++)
             {
                 int node = view.Upper(level, place)[0];
-                if (hanging[node]) throw Layouts.Malformed($"node at place {place} of level {level}", "one not chained to another", node);
+                if (chained[node]) throw Layouts.Malformed($"node at place {place} of level {level}", "one not chained to another", node);
             }
         }
     }

@@ -13,7 +13,7 @@ internal sealed class EqualRows
 {
     private const int None = -1;
 
-    /// <summary>Includes an entry in a hash table that is two-thirds full.</summary>
+    /// <summary>Memory per row: two array elements and an entry in a hash table that is two-thirds full.</summary>
     public const int BytesPerRow = (2 * sizeof(int)) + 42;
 
     private Dictionary<ulong, int>? _last;

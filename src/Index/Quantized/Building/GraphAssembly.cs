@@ -32,12 +32,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly GraphMemory? _memory;
     private readonly byte* _start;
     private readonly QuantizedRecords _records;
-    private readonly int* _twins;
+    private readonly int* _twins; // Each row's next duplicate, or −1. Null if the layout has no duplicate section.
     private readonly EqualRows _equal;
     private readonly RowStatistics _statistics;
     private readonly Int8Encoder _encoder;
-    private readonly ulong[] _counted;
-    private readonly ulong[] _kept;
+    private readonly ulong[] _selected;
+    private readonly ulong[] _permanent;
     private readonly int[][] _chosen = new int[BatchRowsMax][];
     private readonly bool[] _hasParent = new bool[BatchRowsMax];
     private readonly List<ulong> _links = [];
@@ -48,7 +48,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly LinkOrder _order;
     private readonly CoveringRows<TKernels> _covering;
     private NodeLinker<TKernels>[] _linkers = [];
-    private LinkedRows? _begun;
+    private LinkedRows? _savedLinks;
     private EntryPoints _entries;
     private byte[] _entryMemory = [];
     private int _entryRows;
@@ -57,7 +57,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private int _next;
 
     /// <param name="layout">Its row count sets the capacity.</param>
-    /// <param name="equal">Must cover each row before it is inserted.</param>
+    /// <param name="equal">The duplicate detector. Each row must be added to it before the row is inserted.</param>
     /// <param name="begun">Saved links to resume from.</param>
     /// <param name="isGrowing">Whether searches run concurrently.</param>
     /// <param name="merged">An alternative to <paramref name="begun"/>, only without concurrent searches.</param>
@@ -66,15 +66,15 @@ internal sealed unsafe class GraphAssembly<TKernels>
         VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? begun, bool isGrowing,
         MergedLinks? merged = null, GraphAssembly<TKernels>? previous = null)
     {
-        (_source, _statistics, _equal, _begun, _isGrowing, _merged) = (source, statistics, equal, begun, isGrowing, merged);
-        _order = merged is null ? default : new LinkOrder(merged.ChooseTakenOver());
-        BegunRows = begun?.Rows ?? _order.FirstRows;
-        Room = layout.Rows;
-        _layout = layout with { HasTwins = isGrowing || equal.HasAny, QueryLength = statistics.Length };
+        (_source, _statistics, _equal, _savedLinks, _isGrowing, _merged) = (source, statistics, equal, begun, isGrowing, merged);
+        _order = merged is null ? default : new LinkOrder(merged.ChooseReusedLists());
+        RowsToImport = begun?.Rows ?? _order.FirstRows;
+        Capacity = layout.Rows;
+        _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length };
         if (isGrowing)
         {
-            _memory = previous?._memory is { } reserved && reserved.Layout.Rows >= Room ? reserved : new GraphMemory(_layout);
-            _memory.Charge(Room);
+            _memory = previous?._memory is { } reserved && reserved.Layout.Rows >= Capacity ? reserved : new GraphMemory(_layout);
+            _memory.Charge(Capacity);
             _layout = _memory.Layout;
             _start = _memory.Start;
         }
@@ -87,23 +87,23 @@ internal sealed unsafe class GraphAssembly<TKernels>
             _start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(buffer, from);
         }
 
-        _records = new QuantizedRecords(_layout, _start, Room, isGrowing: false);
-        _twins = _layout.HasTwins ? (int*)(_start + _layout.TwinsAt) : null;
-        _encoder = new Int8Encoder(_layout.Metric, statistics.Centre, _layout.Padded, _layout.Seed, _layout.QueryLength);
-        (_counted, _kept) = (new ulong[Room], new ulong[Room]);
+        _records = new QuantizedRecords(_layout, _start, Capacity, isGrowing: false);
+        _twins = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
+        _encoder = new Int8Encoder(_layout.Metric, statistics.Centroid, _layout.Padded, _layout.Seed, _layout.QueryLength);
+        (_selected, _permanent) = (new ulong[Capacity], new ulong[Capacity]);
         _search = new NeighborSearch<TKernels>(_records, _order, equal, merged, _layout.EfConstruction);
         (_covering, _coveredRows) = (previous?._covering ?? new(), previous?._coveredRows ?? 0);
         if (previous is not null) CopyFrom(previous);
     }
 
-    public int Room { get; }
+    public int Capacity { get; }
 
     public RowStatistics Statistics => _statistics;
 
     /// <summary>Rows whose links have yet to be imported from another graph.</summary>
-    public int BegunRows { get; private set; }
+    public int RowsToImport { get; private set; }
 
-    /// <summary>The place of the batch's first row in the <see cref="LinkOrder"/>.</summary>
+    /// <summary>The position of the batch's first row in the <see cref="LinkOrder"/>.</summary>
     public int From { get; private set; }
 
     public int To { get; private set; }
@@ -111,25 +111,25 @@ internal sealed unsafe class GraphAssembly<TKernels>
     /// <summary>The number of inserted rows.</summary>
     public int Linked { get; private set; }
 
-    /// <summary>Rows between CPU yields, without which other threads wait for the next scheduler tick.</summary>
+    /// <summary>The number of rows between CPU yields. Without yielding, other threads wait for the next scheduler tick.</summary>
     public int RowsPerYield { get; set; } = 1;
 
     /// <summary>Whether to also yield while encoding. False when searches must scan the rows in the meantime.</summary>
-    public bool IsCourteous { get; set; }
+    public bool YieldsWhileEncoding { get; set; }
 
     /// <summary>False while a batch is partly applied.</summary>
-    public bool IsWhole { get; private set; } = true;
+    public bool IsConsistent { get; private set; } = true;
 
     /// <summary>Allocates a linker per worker.</summary>
-    public void Employ(int workers)
+    public void EnsureWorkers(int workers)
     {
         int more = Math.Max(0, workers - _linkers.Length);
         _linkers = [.. _linkers, .. Enumerable.Range(0, more).Select(_ => NewLinker())];
-        NodeLinker<TKernels> NewLinker() => new(_records, _counted, _kept, _layout.M, _order);
+        NodeLinker<TKernels> NewLinker() => new(_records, _selected, _permanent, _layout.M, _order);
     }
 
     /// <summary>Chains the duplicates among the new rows and prepares for encoding.</summary>
-    public void Admit(int end)
+    public void BeginEncoding(int end)
     {
         _next = Linked;
         for (int row = Linked; row < end && _twins != null; row++)
@@ -148,15 +148,15 @@ internal sealed unsafe class GraphAssembly<TKernels>
         {
             ct.ThrowIfCancellationRequested();
             for (int row = first; row < Math.Min(first + RowsPerTake, end); row++) Encode(row, scratch);
-            if (IsCourteous) Thread.Yield();
+            if (YieldsWhileEncoding) Thread.Yield();
         }
     }
 
     private void CopyFrom(GraphAssembly<TKernels> other)
     {
         Linked = other.Linked;
-        other._counted.AsSpan(0, Linked).CopyTo(_counted);
-        other._kept.AsSpan(0, Linked).CopyTo(_kept);
+        other._selected.AsSpan(0, Linked).CopyTo(_selected);
+        other._permanent.AsSpan(0, Linked).CopyTo(_permanent);
         if (other._memory == _memory) return;
         long codes = (long)Linked * _layout.CodeBytes, lists = (long)Linked * _layout.ListBytes;
         Copy(other._records.Code(0), _records.Code(0), codes);
@@ -175,19 +175,19 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    public void BeginTakingOver() => _next = 0;
+    public void BeginImport() => _next = 0;
 
     /// <summary>Imports and re-encodes another graph's links.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void TakeOver(int worker, CancellationToken ct)
+    public void ImportLinks(int worker, CancellationToken ct)
     {
-        for (int first = Take(RowsPerTake); first < BegunRows; first = Take(RowsPerTake))
+        for (int first = Take(RowsPerTake); first < RowsToImport; first = Take(RowsPerTake))
         {
             ct.ThrowIfCancellationRequested();
-            for (int place = first; place < Math.Min(first + RowsPerTake, BegunRows); place++)
+            for (int place = first; place < Math.Min(first + RowsPerTake, RowsToImport); place++)
             {
                 int row = _order.RowAt(place);
-                ReadOnlySpan<int> links = _begun is null ? _merged!.Of(row) : _begun.Of(row);
+                ReadOnlySpan<int> links = _savedLinks is null ? _merged!.Of(row) : _savedLinks.Of(row);
                 foreach (int neighbor in links)
                 {
                     if (neighbor >= 0) _records.PrefetchCode(neighbor);
@@ -197,32 +197,34 @@ internal sealed unsafe class GraphAssembly<TKernels>
                 for (int slot = 0; slot < links.Length; slot++)
                 {
                     int neighbor = links[slot];
-                    if (neighbor < 0 || _equal.First[neighbor] != neighbor || _order.PlaceOf(neighbor) >= BegunRows) continue;
+                    if (neighbor < 0 || _equal.First[neighbor] != neighbor || _order.PlaceOf(neighbor) >= RowsToImport) continue;
                     _linkers[worker].Write(row, slot, neighbor);
                     if (_merged is not null && _merged.Of(neighbor).Contains(row)) mutual |= 1UL << slot;
                 }
 
-                // Files do not distinguish selected neighbors from fillers, so treat mutual links as selected.
-                (_counted[row], _kept[row]) = _begun is null ? (mutual, 0) : (_begun.Counted[row], _begun.Kept[row]);
+                // Graph files do not record which neighbors were selected for diversity and which only fill spare slots. In a merge, treat
+                // bidirectional links as selected.
+                (_selected[row], _permanent[row]) =
+                    _savedLinks is null ? (mutual, 0) : (_savedLinks.Selected[row], _savedLinks.Permanent[row]);
             }
 
-            if (IsCourteous) Thread.Yield();
+            if (YieldsWhileEncoding) Thread.Yield();
         }
     }
 
     /// <summary>Completes the import. Graph files do not store parents, so a merge reassigns them.</summary>
-    public void EndTakingOver()
+    public void EndImport()
     {
-        if (_begun is { EntryRows: > 0 }) ChooseEntries(_begun.EntryRows);
-        for (int place = 1; _begun is null && place < BegunRows; place++)
+        if (_savedLinks is { EntryRows: > 0 }) ChooseEntries(_savedLinks.EntryRows);
+        for (int place = 1; _savedLinks is null && place < RowsToImport; place++)
         {
             int row = _order.RowAt(place);
             if (!_linkers[0].TryNeighbors(row, mayLink: false)) _linkers[0].FindParent(row, _equal.First);
             if (place % LinkedPerYield == 0) Thread.Yield();
         }
 
-        (Linked, BegunRows, _begun) = (BegunRows, 0, null);
-        if (Cover(Linked) && _entryRows > 0) WriteEntries();
+        (Linked, RowsToImport, _savedLinks) = (RowsToImport, 0, null);
+        if (UpdateCoveringRows(Linked) && _entryRows > 0) WriteEntries();
     }
 
     /// <summary>Begins the next batch; false if no rows remain.</summary>
@@ -268,7 +270,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
 
         _targets.Add(_links.Count);
-        IsWhole = false;
+        IsConsistent = false;
     }
 
     public void LinkBack(int worker)
@@ -295,8 +297,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
 
         Linked = To;
-        IsWhole = true;
-        if (Cover(Linked)) WriteEntries();
+        IsConsistent = true;
+        if (UpdateCoveringRows(Linked)) WriteEntries();
     }
 
     /// <summary>Creates a searchable snapshot of the first rows.</summary>
@@ -305,7 +307,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (_entryRows == 0) ChooseEntries(rows);
         var records = new QuantizedRecords(_layout, _start, rows, isGrowing: true);
         long perRow = (long)_layout.CodeBytes + _layout.ListBytes + sizeof(int) + EqualRows.BytesPerRow;
-        long bytes = (rows * perRow) + ((long)Room * 2 * sizeof(ulong));
+        long bytes = (rows * perRow) + ((long)Capacity * 2 * sizeof(ulong));
         return new QuantizedSnapshot(_source, records, _entries, _encoder, _twins, rows, (this, _entryMemory))
         {
             MemoryBytes = bytes,
@@ -315,24 +317,24 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     public LinkedRows Links()
     {
-        if (_begun is not null) return _begun;
+        if (_savedLinks is not null) return _savedLinks;
         var links = new LinkedRows(Linked, _layout.Slots, _entryRows, _statistics);
         for (int row = 0; row < Linked; row++) new ReadOnlySpan<int>(_records.Links(row), _layout.Slots).CopyTo(links.Of(row));
-        _counted.AsSpan(0, Linked).CopyTo(links.Counted);
-        _kept.AsSpan(0, Linked).CopyTo(links.Kept);
+        _selected.AsSpan(0, Linked).CopyTo(links.Selected);
+        _permanent.AsSpan(0, Linked).CopyTo(links.Permanent);
         return links;
     }
 
     /// <summary>Streams the links in the format of <see cref="LinkedRows.WriteTo"/>, avoiding a full copy.</summary>
     public void WriteLinks(IBufferWriter<byte> writer)
     {
-        if (_begun is not null)
+        if (_savedLinks is not null)
         {
-            _begun.WriteTo(writer);
+            _savedLinks.WriteTo(writer);
             return;
         }
 
-        LinkedRows.Begin(writer, _layout.Slots, _entryRows, _statistics, _counted.AsSpan(0, Linked), _kept.AsSpan(0, Linked));
+        LinkedRows.Begin(writer, _layout.Slots, _entryRows, _statistics, _selected.AsSpan(0, Linked), _permanent.AsSpan(0, Linked));
         for (int row = 0; row < Linked; row++)
         {
             writer.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<int>(_records.Links(row), _layout.Slots)));
@@ -346,7 +348,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         // Searches assume that every node is reachable from row 0.
         if (_order.RowAt(0) is > 0 and var root && _linkers[0].SlotOf(0, root) < 0) _linkers[0].LinkTo(0, root, asParent: false);
         _layout.Encode(_content.Span);
-        _statistics.Centre.CopyTo(new Span<float>(_start + _layout.CentreAt, _layout.Dimension));
+        _statistics.Centroid.CopyTo(new Span<float>(_start + _layout.CentroidOffset, _layout.Dimension));
         EntriesAt((int*)(_start + _layout.EntriesAt), _start + _layout.EntryBlocksAt, _layout.Entries, _layout.Rows);
         return _content;
     }
@@ -355,11 +357,11 @@ internal sealed unsafe class GraphAssembly<TKernels>
     /// Checks int8 accuracy with sample searches: the ten truly nearest candidates should rank in the first half of the beam. In clusters
     /// tighter than the quantization step, their ranks are random.
     /// </summary>
-    public bool CodesTellNearRowsApart(int from, int end, int sampled)
+    public bool IsQuantizationAccurate(int from, int end, int sampled)
     {
         const int width = 64, nearest = 10;
         if (_entryRows == 0) ChooseEntries(end);
-        int counted = 0, right = 0;
+        int counted = 0, correct = 0;
         for (int i = 0; i < sampled; i++)
         {
             int row = from + (int)((long)i * (end - from) / sampled);
@@ -369,10 +371,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
             // Near-ties count as correct. Around a zero vector, all rows may tie.
             float tenth = distances.Order().ElementAt(nearest - 1), limit = tenth + (1e-5f * Math.Abs(tenth));
             counted += nearest;
-            right += Math.Min(nearest, distances.Take(width / 2).Count(distance => distance <= limit));
+            correct += Math.Min(nearest, distances.Take(width / 2).Count(distance => distance <= limit));
         }
 
-        return right >= 0.9 * counted;
+        return correct >= 0.9 * counted;
     }
 
     private int Take(int count) => Interlocked.Add(ref _next, count) - count;
@@ -403,14 +405,14 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private void ChooseEntries(int rows)
     {
         _entryRows = rows;
-        Cover(rows);
+        UpdateCoveringRows(rows);
         WriteEntries();
         var records = new QuantizedRecords(_layout, _start, rows, isGrowing: false);
         if (_isGrowing) _growth = WalkReach.GrowthOf<TKernels>(_source, _encoder, records, _entries);
     }
 
     /// <summary>Returns whether the newly linked rows changed the covering rows.</summary>
-    private bool Cover(int rows)
+    private bool UpdateCoveringRows(int rows)
     {
         bool hasChanged = false;
         for (; _coveredRows < rows; _coveredRows++)
@@ -435,10 +437,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private EntryPoints EntriesAt(int* nodes, byte* blocks, int count, int rows)
     {
         var entries = new EntryPoints(nodes, blocks, _layout.BlockBytes, count);
-        byte* centre = stackalloc byte[_layout.Padded + NodeNumbers.Bytes];
-        new Span<byte>(centre, _layout.Padded).Fill(128);
-        *(NodeNumbers*)(centre + _layout.Padded) = default;
-        entries.Choose<TKernels>(_records, rows, _covering.Rows, centre, place => _equal.First[_order.RowAt(place)]);
+        byte* centroid = stackalloc byte[_layout.Padded + NodeNumbers.Bytes];
+        new Span<byte>(centroid, _layout.Padded).Fill(128);
+        *(NodeNumbers*)(centroid + _layout.Padded) = default;
+        entries.Choose<TKernels>(_records, rows, _covering.Rows, centroid, place => _equal.First[_order.RowAt(place)]);
         return entries;
     }
 }

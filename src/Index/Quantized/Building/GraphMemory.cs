@@ -11,7 +11,10 @@ internal sealed unsafe class GraphMemory
 {
     private const long SmallBytes = 2 << 20;
 
-    /// <summary>This also takes a block beyond 32 MiB, the size up to which glibc retains freed blocks.</summary>
+    /// <summary>
+    /// Reserve up to this multiple of the required size. The block then exceeds 32 MiB, so glibc returns it to the operating system when it
+    /// is freed.
+    /// </summary>
     private const int ReserveFactor = 16;
 
     private static long s_totalBytes;

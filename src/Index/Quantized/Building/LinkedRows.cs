@@ -6,9 +6,12 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>The neighbor lists of a source's first rows, from which another graph can resume. It requantizes the vectors.</summary>
-// Format, little-endian: magic; i32 rows, slots, dimension, EntryRows; f32 spread, length, largest squared length, centroid; a u64 counted
-// mask per row, then a u64 kept mask per row (see NodeLinker); i32 neighbors per row, −1 = free.
+/// <summary>
+/// The neighbor lists of a source's first rows, from which another graph can resume. Quantized vectors are not saved; the new graph
+/// recomputes them.
+/// </summary>
+// Format, little-endian: magic; i32 rows, slots, dimension, EntryRows; f32 spread, length, largest squared length, centroid; a u64 selected
+// mask per row, then a u64 permanent mask per row (see NodeLinker); i32 neighbors per row, −1 = free.
 public sealed class LinkedRows
 {
     private const int HeaderBytes = 36;
@@ -18,7 +21,7 @@ public sealed class LinkedRows
     {
         (Rows, Slots, EntryRows, Statistics) = (rows, slots, entryRows, statistics);
         _links = new int[(long)rows * slots];
-        (Counted, Kept) = (new ulong[rows], new ulong[rows]);
+        (Selected, Permanent) = (new ulong[rows], new ulong[rows]);
     }
 
     /// <summary>How many rows are linked.</summary>
@@ -29,12 +32,12 @@ public sealed class LinkedRows
     /// <summary>The row count when entry points were last chosen; 0 if never.</summary>
     internal int EntryRows { get; }
 
-    /// <summary>Saved so that, with the same entry points, a restored graph has the same codes and results.</summary>
+    /// <summary>The quantizer's statistics. With these and the same entry points, a restored graph returns the same results.</summary>
     internal RowStatistics Statistics { get; }
 
-    internal ulong[] Counted { get; }
+    internal ulong[] Selected { get; }
 
-    internal ulong[] Kept { get; }
+    internal ulong[] Permanent { get; }
 
     private static ReadOnlySpan<byte> Magic => "MMLINKS3"u8;
 
@@ -47,18 +50,19 @@ public sealed class LinkedRows
         if (bytes.Length < HeaderBytes || !IsLinkedRows(bytes))
             throw Layouts.Malformed("links", "a header", $"{bytes.Length} bytes without it");
         int wanted = QuantizedLayout.Of(source.Space, options, 1).Slots;
-        int slots = Layouts.Within("slots", wanted, wanted, MemoryMarshal.Read<int>(bytes[12..]));
-        int rows = Layouts.Within("linked rows", 0, source.Count, MemoryMarshal.Read<int>(bytes[8..]));
-        int dimension = Layouts.Within("dimension", source.Space.Dimension, source.Space.Dimension, MemoryMarshal.Read<int>(bytes[16..]));
+        int slots = Layouts.CheckRange("slots", wanted, wanted, MemoryMarshal.Read<int>(bytes[12..]));
+        int rows = Layouts.CheckRange("linked rows", 0, source.Count, MemoryMarshal.Read<int>(bytes[8..]));
+        int dimension =
+            Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, MemoryMarshal.Read<int>(bytes[16..]));
         long expected = HeaderBytes + (sizeof(float) * dimension) + (rows * ((2L * sizeof(ulong)) + (sizeof(int) * slots)));
         if (bytes.Length != expected) throw Layouts.Malformed("bytes of links", expected, bytes.Length);
-        int entryRows = Layouts.Within("rows at the choice of entry points", 0, rows, MemoryMarshal.Read<int>(bytes[20..]));
-        (float[] centre, float[] numbers) = (new float[dimension], new float[3]);
-        bytes = Take(Take(bytes[24..], numbers), centre);
-        if (centre.Concat(numbers).Any(value => !float.IsFinite(value)))
+        int entryRows = Layouts.CheckRange("rows at the choice of entry points", 0, rows, MemoryMarshal.Read<int>(bytes[20..]));
+        (float[] centroid, float[] numbers) = (new float[dimension], new float[3]);
+        bytes = Take(Take(bytes[24..], numbers), centroid);
+        if (centroid.Concat(numbers).Any(value => !float.IsFinite(value)))
             throw Layouts.Malformed("statistics", "finite numbers", "others");
-        var read = new LinkedRows(rows, slots, entryRows, new RowStatistics(centre, numbers[0], numbers[1], numbers[2]));
-        Take(Take(Take(bytes, read.Counted), read.Kept), read._links);
+        var read = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, numbers[0], numbers[1], numbers[2]));
+        Take(Take(Take(bytes, read.Selected), read.Permanent), read._links);
         for (int i = 0; i < read._links.Length; i++)
         {
             int neighbor = read._links[i], row = i / slots;
@@ -72,21 +76,21 @@ public sealed class LinkedRows
     /// <summary>Serializes the links.</summary>
     public void WriteTo(IBufferWriter<byte> writer)
     {
-        Begin(writer, Slots, EntryRows, Statistics, Counted, Kept);
+        Begin(writer, Slots, EntryRows, Statistics, Selected, Permanent);
         writer.Write(MemoryMarshal.AsBytes(_links.AsSpan()));
     }
 
     /// <summary>Writes everything before the neighbor lists, which the caller appends.</summary>
     internal static void Begin(
-        IBufferWriter<byte> writer, int slots, int entryRows, RowStatistics statistics, ReadOnlySpan<ulong> counted,
-        ReadOnlySpan<ulong> kept)
+        IBufferWriter<byte> writer, int slots, int entryRows, RowStatistics statistics, ReadOnlySpan<ulong> selected,
+        ReadOnlySpan<ulong> permanent)
     {
         writer.Write(Magic);
-        writer.Write(MemoryMarshal.AsBytes<int>([counted.Length, slots, statistics.Centre.Length, entryRows]));
+        writer.Write(MemoryMarshal.AsBytes<int>([selected.Length, slots, statistics.Centroid.Length, entryRows]));
         writer.Write(MemoryMarshal.AsBytes<float>([statistics.Spread, statistics.Length, statistics.SquaredLengthMax]));
-        writer.Write(MemoryMarshal.AsBytes(statistics.Centre.AsSpan()));
-        writer.Write(MemoryMarshal.AsBytes(counted));
-        writer.Write(MemoryMarshal.AsBytes(kept));
+        writer.Write(MemoryMarshal.AsBytes(statistics.Centroid.AsSpan()));
+        writer.Write(MemoryMarshal.AsBytes(selected));
+        writer.Write(MemoryMarshal.AsBytes(permanent));
     }
 
     internal Span<int> Of(int row) => _links.AsSpan(row * Slots, Slots);

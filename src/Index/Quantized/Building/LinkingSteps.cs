@@ -13,14 +13,14 @@ internal static class LinkingSteps
     public static void Run<TKernels>(GraphAssembly<TKernels> graph, int end, Action<int> linked, CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
-        graph.Employ(1);
-        graph.Admit(end);
+        graph.EnsureWorkers(1);
+        graph.BeginEncoding(end);
         graph.Encode(0, end, ct);
-        if (graph.BegunRows > 0)
+        if (graph.RowsToImport > 0)
         {
-            graph.BeginTakingOver();
-            graph.TakeOver(0, ct);
-            graph.EndTakingOver();
+            graph.BeginImport();
+            graph.ImportLinks(0, ct);
+            graph.EndImport();
         }
 
         while (graph.Begin(end))
@@ -40,14 +40,14 @@ internal static class LinkingSteps
         GraphAssembly<TKernels> graph, int end, IComputePool pool, int workers, Action<int> linked, CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
-        graph.Employ(workers);
-        await SharedWork.RunAsync(pool, 1, _ => graph.Admit(end), ct);
+        graph.EnsureWorkers(workers);
+        await SharedWork.RunAsync(pool, 1, _ => graph.BeginEncoding(end), ct);
         await SharedWork.RunAsync(pool, workers, w => graph.Encode(w, end, ct), ct);
-        if (graph.BegunRows > 0)
+        if (graph.RowsToImport > 0)
         {
-            graph.BeginTakingOver();
-            await SharedWork.RunAsync(pool, workers, w => graph.TakeOver(w, ct), ct);
-            await SharedWork.RunAsync(pool, 1, _ => graph.EndTakingOver(), ct);
+            graph.BeginImport();
+            await SharedWork.RunAsync(pool, workers, w => graph.ImportLinks(w, ct), ct);
+            await SharedWork.RunAsync(pool, 1, _ => graph.EndImport(), ct);
         }
 
         while (graph.Begin(end))

@@ -97,26 +97,26 @@ public sealed unsafe class MergedLinks
     /// hard to reach, so it is removed from other lists and reinserted. Selects none if more than one slot in 32 would be empty, which
     /// would hurt recall.
     /// </summary>
-    internal bool[] ChooseTakenOver()
+    internal bool[] ChooseReusedLists()
     {
-        bool[] isTaken = [.. _origins.Select(origin => origin != 0 && origin == _largest.Origin)];
+        bool[] isReused = [.. _origins.Select(origin => origin != 0 && origin == _largest.Origin)];
         for (int pass = 0; pass < PassesMax; pass++)
         {
-            (long slots, long filled, int left) = (0, 0, 0);
-            for (int row = 0; row < isTaken.Length; row++)
+            (long slots, long filled, int removed) = (0, 0, 0);
+            for (int row = 0; row < isReused.Length; row++)
             {
                 s_yield.After(row);
-                if (!isTaken[row]) continue;
+                if (!isReused[row]) continue;
                 int kept = 0;
-                foreach (int neighbor in Of(row)) kept += isTaken[neighbor] ? 1 : 0;
-                if (kept < _slots * 3 / 4) (isTaken[row], left) = (false, left + 1);
+                foreach (int neighbor in Of(row)) kept += isReused[neighbor] ? 1 : 0;
+                if (kept < _slots * 3 / 4) (isReused[row], removed) = (false, removed + 1);
                 else (slots, filled) = (slots + _slots, filled + kept);
             }
 
             if (filled < slots * 31 / 32) break;
-            if (left <= _largest.Rows / 1000) return isTaken;
+            if (removed <= _largest.Rows / 1000) return isReused;
         }
 
-        return new bool[isTaken.Length];
+        return new bool[isReused.Length];
     }
 }

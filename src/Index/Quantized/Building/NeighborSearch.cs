@@ -8,14 +8,14 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     QuantizedRecords records, LinkOrder order, EqualRows equal, MergedLinks? merged, int efConstruction)
     where TKernels : struct, IGraphKernels
 {
-    /// <summary>The minimum number of already inserted old neighbors needed to seed a search.</summary>
+    /// <summary>In a merge, a row's old neighbors seed its search only if at least this many are already in the new graph.</summary>
     private const int KnownMin = 4;
 
     // Spare slots are filled with near rows, so a much narrower beam matches full-precision HNSW in quality.
     private readonly int _width = WidthOf(efConstruction * 2 / 5, records.Slots);
     private readonly int _widthFromKnown = WidthOf(efConstruction * 6 / 25, records.Slots);
 
-    /// <param name="batch">The place of the first row that is not in the graph yet.</param>
+    /// <param name="batch">The insertion position of the first row that is not in the graph yet.</param>
     public ReadOnlySpan<ulong> Of(int row, int batch, in EntryPoints entries, QuantizedScratch scratch)
     {
         ReadOnlySpan<int> known = merged is null ? [] : merged.Of(row);
@@ -44,7 +44,10 @@ internal sealed unsafe class NeighborSearch<TKernels>(
 
     private static int WidthOf(int wanted, int slots) => (Math.Max(wanted, slots) + 7) / 8 * 8;
 
-    /// <summary>Seeds the search with the old neighbors, which also replace the scan of the batch.</summary>
+    /// <summary>
+    /// Starts the search from the row's neighbors in its input graph. Earlier rows of the same batch are considered only if they are among
+    /// those neighbors.
+    /// </summary>
     private ReadOnlySpan<ulong> FromKnown(int row, int batch, ReadOnlySpan<int> known, in EntryPoints entries, QuantizedScratch scratch)
     {
         scratch.Prepare(records, _width, 0);

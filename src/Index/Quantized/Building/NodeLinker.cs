@@ -9,11 +9,11 @@ namespace MiniMilvus.Index.Quantized.Building;
 /// Selects diverse neighbors by int8 distance (Malkov and Yashunin 2016, algorithm 4). The nearest remaining candidates fill the spare
 /// slots, because an empty slot costs as much to scan. Holds working memory, so it is not thread-safe.
 /// </summary>
-/// <param name="counted">Per node, a mask of the selected slots. The others are replaceable fillers.</param>
-/// <param name="kept">The subset that is never pruned. Every row but the first has such a link from an earlier row, its parent, so all are
-/// reachable from the first.</param>
+/// <param name="selected">Per node, a mask of the selected slots. The others are replaceable fillers.</param>
+/// <param name="permanent">The subset that is never pruned. Every row but the first has such a link from an earlier row, its parent, so
+/// all are reachable from the first.</param>
 internal sealed unsafe class NodeLinker<TKernels>(
-    QuantizedRecords records, ulong[] counted, ulong[] kept, int m, LinkOrder order = default)
+    QuantizedRecords records, ulong[] selected, ulong[] permanent, int m, LinkOrder order = default)
     where TKernels : struct, IGraphKernels
 {
     private const int Alignment = 64;
@@ -49,21 +49,21 @@ internal sealed unsafe class NodeLinker<TKernels>(
         others = Math.Min(others, records.Slots - ChosenCount);
         for (int i = 0; i < ChosenCount; i++) Write(node, i, _chosen[i]);
         for (int i = 0; i < others; i++) Write(node, ChosenCount + i, _others[i]);
-        counted[node] = (1UL << ChosenCount) - 1;
+        selected[node] = (1UL << ChosenCount) - 1;
     }
 
     /// <summary>Adds a reverse link from the target to the node.</summary>
     /// <param name="asParent">Whether to request a permanent link.</param>
-    /// <returns>Whether the link is permanent. At most half of a list can be.</returns>
+    /// <returns>Whether the link is permanent. At most half of a list's slots may hold permanent links.</returns>
     public bool LinkTo(int target, int node, bool asParent)
     {
         ulong all = records.Slots == 64 ? ulong.MaxValue : (1UL << records.Slots) - 1;
-        if (counted[target] == all) ChooseAgain(target, all);
-        int slot = Replaceable(target, ~counted[target] & all);
+        if (selected[target] == all) Prune(target, all);
+        int slot = FindReplaceableSlot(target, ~selected[target] & all);
         Write(target, slot, node);
-        counted[target] |= 1UL << slot;
+        selected[target] |= 1UL << slot;
         if (!asParent || !CanAddChild(target)) return false;
-        kept[target] |= 1UL << slot;
+        permanent[target] |= 1UL << slot;
         return true;
     }
 
@@ -98,15 +98,15 @@ internal sealed unsafe class NodeLinker<TKernels>(
         if (!CanAddChild(parent)) return false;
         int slot = SlotOf(parent, row);
         if (slot < 0) return mayLink && LinkTo(parent, row, asParent: true);
-        counted[parent] |= 1UL << slot;
-        kept[parent] |= 1UL << slot;
+        selected[parent] |= 1UL << slot;
+        permanent[parent] |= 1UL << slot;
         return true;
     }
 
-    private bool CanAddChild(int parent) => BitOperations.PopCount(kept[parent]) < records.Slots / 2;
+    private bool CanAddChild(int parent) => BitOperations.PopCount(permanent[parent]) < records.Slots / 2;
 
     // Picks a free slot from the mask, or else the farthest neighbor's slot.
-    private int Replaceable(int node, ulong slots)
+    private int FindReplaceableSlot(int node, ulong slots)
     {
         int* links = records.Links(node);
         int found = -1;
@@ -139,7 +139,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     // Prunes a full list by updating its mask; no codes are rewritten.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void ChooseAgain(int target, ulong all)
+    private void Prune(int target, ulong all)
     {
         int* links = records.Links(target);
         ChosenCount = 0;
@@ -157,9 +157,9 @@ internal sealed unsafe class NodeLinker<TKernels>(
             slots |= 1UL << slot;
         }
 
-        slots |= kept[target];
-        for (int i = records.Slots - 1; slots == all; i--) slots &= ~(1UL << BeamKey.Node(_nearest[i])) | kept[target];
-        counted[target] = slots;
+        slots |= permanent[target];
+        for (int i = records.Slots - 1; slots == all; i--) slots &= ~(1UL << BeamKey.Node(_nearest[i])) | permanent[target];
+        selected[target] = slots;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -53,10 +53,13 @@ public static class QuantizedGraphBuilder
         await SharedWork.RunAsync(pool, 1, _ => equal.Add(source, source.Count, yielder), ct);
         QuantizedLayout layout = QuantizedLayout.Of(source.Space, options, source.Count);
         GraphAssembly<TKernels> graph = await pool.RunAsync(
-            () => new GraphAssembly<TKernels>(source, layout, statistics, equal, begun, isGrowing: false, merged) { IsCourteous = true },
+            () => new GraphAssembly<TKernels>(source, layout, statistics, equal, begun, isGrowing: false, merged)
+            {
+                YieldsWhileEncoding = true,
+            },
             ct);
         await LinkingSteps.RunAsync(graph, source.Count, pool, workers, _ => { }, ct);
         return await pool.RunAsync(
-            () => graph.CodesTellNearRowsApart(0, source.Count, SampledRows) ? graph.Seal() : default(ReadOnlyMemory<byte>?), ct);
+            () => graph.IsQuantizationAccurate(0, source.Count, SampledRows) ? graph.Seal() : default(ReadOnlyMemory<byte>?), ct);
     }
 }

@@ -5,19 +5,19 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>The quantizer's training statistics.</summary>
-/// <param name="Centre">The sample mean, excluding unusually long vectors. For COSINE, the mean of normalized vectors.</param>
+/// <param name="Centroid">The sample mean, excluding unusually long vectors. For COSINE, the mean of normalized vectors.</param>
 /// <param name="Spread">The sample's mean squared distance to the centroid.</param>
 /// <param name="Length">The median norm, ignoring near-zero vectors.</param>
 /// <param name="SquaredLengthMax">The maximum over all rows; infinite if any is not finite.</param>
-internal sealed record RowStatistics(float[] Centre, float Spread, float Length, float SquaredLengthMax)
+internal sealed record RowStatistics(float[] Centroid, float Spread, float Length, float SquaredLengthMax)
 {
     private const int SampledRowsMax = 16_384;
 
     // A vector counts as zero below this fraction of the 90th-percentile squared norm.
-    private const float Nothing = 1e-4f;
+    private const float ZeroThreshold = 1e-4f;
 
     // A vector is an outlier above this multiple of the median squared norm.
-    private const float LongestCounted = 16;
+    private const float OutlierThreshold = 16;
 
     // The tolerated squared shift of the centroid, relative to the spread.
     private const float DriftMax = 1 / 16f;
@@ -36,13 +36,13 @@ internal sealed record RowStatistics(float[] Centre, float Spread, float Length,
         ];
         float[] squares = [.. sampled.Select(s => s.Square).Order()];
         // Missing vectors are stored as zeros.
-        squares = [.. squares.SkipWhile(s => s <= squares[squares.Length * 9 / 10] * Nothing)];
+        squares = [.. squares.SkipWhile(s => s <= squares[squares.Length * 9 / 10] * ZeroThreshold)];
         float median = squares.Length == 0 ? 0 : squares[squares.Length / 2];
         var sums = new double[dimension];
         (int counted, double total) = (0, 0);
         foreach ((int row, float square) in sampled)
         {
-            if (!isCosine && square > LongestCounted * median) continue;
+            if (!isCosine && square > OutlierThreshold * median) continue;
             float factor = isCosine ? source.InverseNorms[row] : 1;
             ReadOnlySpan<float> vector = source.Row(row);
             for (int i = 0; i < dimension; i++) sums[i] += vector[i] * factor;
@@ -50,13 +50,13 @@ internal sealed record RowStatistics(float[] Centre, float Spread, float Length,
             counted++;
         }
 
-        float[] centre = [.. sums.Select(s => (float)(s / counted))];
-        float spread = (float)Math.Max(0, (total / counted) - InnerProduct.Compute(centre, centre));
-        return new RowStatistics(centre, spread, isCosine ? 1 : MathF.Sqrt(median), isCosine ? 1 : longest);
+        float[] centroid = [.. sums.Select(s => (float)(s / counted))];
+        float spread = (float)Math.Max(0, (total / counted) - InnerProduct.Compute(centroid, centroid));
+        return new RowStatistics(centroid, spread, isCosine ? 1 : MathF.Sqrt(median), isCosine ? 1 : longest);
     }
 
     /// <summary>Whether the centroid has moved little enough to keep the quantizer.</summary>
-    public bool Serve(RowStatistics others) => L2Squared.Compute(Centre, others.Centre) <= DriftMax * others.Spread;
+    public bool IsValidFor(RowStatistics others) => L2Squared.Compute(Centroid, others.Centroid) <= DriftMax * others.Spread;
 
     /// <summary>Returns infinity if any row is not finite.</summary>
     public static float SquaredLengthMaxOf(VectorSource source, int from, int end, CooperativeYield yielder = default)

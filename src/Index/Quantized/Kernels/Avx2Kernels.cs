@@ -89,26 +89,27 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* centre = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
         int shift = slot / 16 * 4, keep = 0xF0 >> shift;
-        Vector256<float> squares = default, sizes = default, across = default;
-        Vector256<float> nodeScale = Vector256.Create(centre->Scale), otherScale = Vector256.Create(other->Scale);
+        Vector256<float> squares = default, absSum = default, signedSum = default;
+        Vector256<float> nodeScale = Vector256.Create(origin->Scale), otherScale = Vector256.Create(other->Scale);
         for (int i = 0; i < padded; i += 8)
         {
             Vector256<float> from = Values(node + i) * nodeScale, difference = (Values(neighbor + i) * otherScale) - from;
             squares += difference * difference;
             if (i >= coded) continue;
-            Vector256<float> isUp = Vector256.GreaterThanOrEqual(difference, Vector256<float>.Zero);
-            sizes += Vector256.Abs(difference);
-            across += Vector256.ConditionalSelect(isUp, from, -from);
-            int signs = (int)isUp.ExtractMostSignificantBits();
+            Vector256<float> isNonNegative = Vector256.GreaterThanOrEqual(difference, Vector256<float>.Zero);
+            absSum += Vector256.Abs(difference);
+            signedSum += Vector256.ConditionalSelect(isNonNegative, from, -from);
+            int signs = (int)isNonNegative.ExtractMostSignificantBits();
             byte* code = codes + (i * 4);
             code[0] = (byte)((code[0] & keep) | ((signs & 15) << shift));
             code[16] = (byte)((code[16] & keep) | ((signs >> 4) << shift));
         }
 
-        ScalarKernels.SetFactors(centre, other, Vector256.Sum(squares), Vector256.Sum(sizes), Vector256.Sum(across), (float*)block, slot);
+        ScalarKernels.SetFactors(
+            origin, other, Vector256.Sum(squares), Vector256.Sum(absSum), Vector256.Sum(signedSum), (float*)block, slot);
     }
 
     /// <summary>Four keys at a time, from the end: new[i] = max(old[i−1], min(old[i], key)).</summary>
@@ -134,12 +135,13 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
         float* estimates)
     {
         Vector128<ushort> evens = even.GetLower() + even.GetUpper(), odds = odd.GetLower() + odd.GetUpper();
-        return One(Sse2.UnpackLow(evens, odds), from, block, table, start, limit, estimates)
-            | (One(Sse2.UnpackHigh(evens, odds), from + 8, block, table, start, limit, estimates) << 8);
+        return EstimateSlots(Sse2.UnpackLow(evens, odds), from, block, table, start, limit, estimates)
+            | (EstimateSlots(Sse2.UnpackHigh(evens, odds), from + 8, block, table, start, limit, estimates) << 8);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint One(Vector128<ushort> sums, int slot, byte* block, in ScanTable table, float start, float limit, float* estimates)
+    private static uint EstimateSlots(
+        Vector128<ushort> sums, int slot, byte* block, in ScanTable table, float start, float limit, float* estimates)
     {
         float* first = (float*)block + slot;
         Vector256<float> numbers = Vector256.ConvertToSingle(Avx2.ConvertToVector256Int32(sums));

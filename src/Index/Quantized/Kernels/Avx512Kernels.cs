@@ -55,25 +55,26 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* centre = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         int* codes = (int*)(block + (2 * QuantizedRecords.BlockSlots * sizeof(float)));
         // 16 signs form four groups, one per 128-bit lane. The slot's four bits are in one int of each lane.
         int bit = (slot % 4 * 8) + (slot / 16 * 4);
-        Vector512<int> turns = Vector512.Create(bit) - (Vector512<int>.Indices & Vector512.Create(12));
-        Vector512<int> own =
+        Vector512<int> rotations = Vector512.Create(bit) - (Vector512<int>.Indices & Vector512.Create(12));
+        Vector512<int> slotMask =
             Vector512.Equals(Vector512<int>.Indices & Vector512.Create(3), Vector512.Create(slot % 16 / 4)) & Vector512.Create(15 << bit);
-        Vector512<float> squares = default, sizes = default, across = default;
-        Vector512<float> nodeScale = Vector512.Create(centre->Scale), otherScale = Vector512.Create(other->Scale);
+        Vector512<float> squares = default, absSum = default, signedSum = default;
+        Vector512<float> nodeScale = Vector512.Create(origin->Scale), otherScale = Vector512.Create(other->Scale);
         nint i = 0;
         for (; i < coded; i += 16)
         {
             Vector512<float> from = Values(node + i) * nodeScale, difference = (Values(neighbor + i) * otherScale) - from;
             squares += difference * difference;
-            Vector512<float> isUp = Vector512.GreaterThanOrEqual(difference, Vector512<float>.Zero);
-            sizes += Vector512.Abs(difference);
-            across += Vector512.ConditionalSelect(isUp, from, -from);
-            Vector512<int> signs = Avx512F.RotateLeftVariable(Vector512.Create((int)isUp.ExtractMostSignificantBits()), turns.AsUInt32());
-            Vector512.ConditionalSelect(own, signs, Vector512.Load(codes + i)).Store(codes + i);
+            Vector512<float> isNonNegative = Vector512.GreaterThanOrEqual(difference, Vector512<float>.Zero);
+            absSum += Vector512.Abs(difference);
+            signedSum += Vector512.ConditionalSelect(isNonNegative, from, -from);
+            Vector512<int> signs =
+                Avx512F.RotateLeftVariable(Vector512.Create((int)isNonNegative.ExtractMostSignificantBits()), rotations.AsUInt32());
+            Vector512.ConditionalSelect(slotMask, signs, Vector512.Load(codes + i)).Store(codes + i);
         }
 
         for (; i < padded; i += 16)
@@ -82,7 +83,8 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
             squares += difference * difference;
         }
 
-        ScalarKernels.SetFactors(centre, other, Vector512.Sum(squares), Vector512.Sum(sizes), Vector512.Sum(across), (float*)block, slot);
+        ScalarKernels.SetFactors(
+            origin, other, Vector512.Sum(squares), Vector512.Sum(absSum), Vector512.Sum(signedSum), (float*)block, slot);
     }
 
     /// <summary>Eight keys at a time, without a branch: new[i] = max(old[i−1], min(old[i], key)).</summary>

@@ -11,7 +11,7 @@ internal unsafe interface IGraphKernels
     /// <summary>Σ code · query; the length is a multiple of 64.</summary>
     static abstract int Dot(byte* code, sbyte* query, int length);
 
-    /// <summary>The same for four codes at once.</summary>
+    /// <summary>Computes <see cref="Dot"/> for four int8 vectors at once.</summary>
     static abstract Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length);
 
     /// <summary>Estimates of the distances from a query to the 32 neighbors of a block (FastScan).</summary>

@@ -34,33 +34,34 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
 
     public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* centre = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
         int shift = slot / 16 * 4, keep = 0xF0 >> shift;
-        float squares = 0, sizes = 0, across = 0;
+        float squares = 0, absSum = 0, signedSum = 0;
         for (int i = 0; i < padded; i++)
         {
-            float from = (node[i] - 128) * centre->Scale, difference = ((neighbor[i] - 128) * other->Scale) - from;
+            float from = (node[i] - 128) * origin->Scale, difference = ((neighbor[i] - 128) * other->Scale) - from;
             squares += difference * difference;
             if (i >= coded) continue;
-            sizes += Math.Abs(difference);
-            across += difference >= 0 ? from : -from;
+            absSum += Math.Abs(difference);
+            signedSum += difference >= 0 ? from : -from;
             byte* code = codes + (i / 4 * 16);
             if (i % 4 == 0) *code = (byte)(*code & keep);
             if (difference >= 0) *code |= (byte)(1 << ((i % 4) + shift));
         }
 
-        SetFactors(centre, other, squares, sizes, across, (float*)block, slot);
+        SetFactors(origin, other, squares, absSum, signedSum, (float*)block, slot);
     }
 
     /// <summary>
     /// With n the node, y the neighbor, d = y − n and s the signs of d: |q−y|² = |q−n|² + |d|² − 2 (q−n)·d, and (q−n)·d ≈ (q−n)·s ·
     /// |d|²/(d·s).
     /// </summary>
-    public static void SetFactors(NodeNumbers* centre, NodeNumbers* other, float squares, float sizes, float across, float* block, int slot)
+    public static void SetFactors(
+        NodeNumbers* origin, NodeNumbers* other, float squares, float absSum, float signedSum, float* block, int slot)
     {
-        float factor = sizes > 0 ? squares / sizes : 0;
-        block[slot] = squares + other->Weight - centre->Weight + (2 * factor * across);
+        float factor = absSum > 0 ? squares / absSum : 0;
+        block[slot] = squares + other->Weight - origin->Weight + (2 * factor * signedSum);
         block[QuantizedRecords.BlockSlots + slot] = -2 * factor;
     }
 

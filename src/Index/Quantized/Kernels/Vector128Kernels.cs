@@ -27,7 +27,8 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
     {
-        // Each lane of even also accumulates 256 times the odd byte, which is subtracted at the end. 256 bytes sum within 16 bits.
+        // Each 16-bit lane holds the bytes of two slots, so `even` also accumulates 256 times the odd slot's byte. That excess is
+        // subtracted at the end. There are at most 256 groups, so each slot's sum fits in 16 bits.
         Vector128<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
         Vector128<byte> low = Vector128.Create((byte)15);
@@ -51,24 +52,25 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* centre = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
         int shift = slot / 16 * 4, keep = 0xF0 >> shift;
-        Vector128<float> squares = default, sizes = default, across = default;
-        Vector128<float> nodeScale = Vector128.Create(centre->Scale), otherScale = Vector128.Create(other->Scale);
+        Vector128<float> squares = default, absSum = default, signedSum = default;
+        Vector128<float> nodeScale = Vector128.Create(origin->Scale), otherScale = Vector128.Create(other->Scale);
         for (int i = 0; i < padded; i += 4)
         {
             Vector128<float> from = Values(node + i) * nodeScale, difference = (Values(neighbor + i) * otherScale) - from;
             squares += difference * difference;
             if (i >= coded) continue;
-            Vector128<float> isUp = Vector128.GreaterThanOrEqual(difference, Vector128<float>.Zero);
-            sizes += Vector128.Abs(difference);
-            across += Vector128.ConditionalSelect(isUp, from, -from);
+            Vector128<float> isNonNegative = Vector128.GreaterThanOrEqual(difference, Vector128<float>.Zero);
+            absSum += Vector128.Abs(difference);
+            signedSum += Vector128.ConditionalSelect(isNonNegative, from, -from);
             byte* code = codes + (i * 4);
-            *code = (byte)((*code & keep) | ((int)isUp.ExtractMostSignificantBits() << shift));
+            *code = (byte)((*code & keep) | ((int)isNonNegative.ExtractMostSignificantBits() << shift));
         }
 
-        ScalarKernels.SetFactors(centre, other, Vector128.Sum(squares), Vector128.Sum(sizes), Vector128.Sum(across), (float*)block, slot);
+        ScalarKernels.SetFactors(
+            origin, other, Vector128.Sum(squares), Vector128.Sum(absSum), Vector128.Sum(signedSum), (float*)block, slot);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -112,13 +114,15 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         (Vector128<uint> lowOdd, Vector128<uint> highOdd) = Vector128.Widen(odd);
         (Vector128<uint> a, Vector128<uint> b) = Vector128.Widen((lowEven | (lowOdd << 16)).AsUInt16());
         (Vector128<uint> c, Vector128<uint> d) = Vector128.Widen((highEven | (highOdd << 16)).AsUInt16());
-        near |= (One(a, from, block, table, start, limit, estimates) | (One(b, from + 4, block, table, start, limit, estimates) << 4)
-            | (One(c, from + 8, block, table, start, limit, estimates) << 8)
-            | (One(d, from + 12, block, table, start, limit, estimates) << 12)) << from;
+        near |= (EstimateSlots(a, from, block, table, start, limit, estimates)
+            | (EstimateSlots(b, from + 4, block, table, start, limit, estimates) << 4)
+            | (EstimateSlots(c, from + 8, block, table, start, limit, estimates) << 8)
+            | (EstimateSlots(d, from + 12, block, table, start, limit, estimates) << 12)) << from;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint One(Vector128<uint> sums, int slot, byte* block, in ScanTable table, float start, float limit, float* estimates)
+    private static uint EstimateSlots(
+        Vector128<uint> sums, int slot, byte* block, in ScanTable table, float start, float limit, float* estimates)
     {
         float* first = (float*)block + slot;
         Vector128<float> signed =
