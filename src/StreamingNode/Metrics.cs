@@ -10,23 +10,25 @@ internal sealed class Metrics : IDisposable
 
     public Metrics(AppendService service)
     {
-        _meter.CreateObservableGauge("milvus_streamingnode_wal_tail_buffer_bytes", () => Each(service, o => o.Tail.Bytes), "bytes",
+        _meter.CreateObservableGauge("milvus_streamingnode_wal_tail_buffer_bytes", () => PerChannel(service, o => o.Tail.Bytes), "bytes",
             "Recent messages kept for tail readers");
-        _meter.CreateObservableGauge("milvus_streamingnode_wal_backlog_bytes", () => Each(service, o => o.Backlog.Bytes), "bytes",
+        _meter.CreateObservableGauge("milvus_streamingnode_wal_backlog_bytes", () => PerChannel(service, o => o.Backlog.Bytes), "bytes",
             "Log bytes above the lowest checkpoint");
-        _meter.CreateObservableGauge("milvus_streamingnode_wal_backlog_pressure", () => Each(service, o => o.Throttle.Pressure), "",
-            "Backpressure from the backlog: 0 = none, below 1 = throttled, 1 = rejected");
-        _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_slowed_appends", () => Each(service, o => o.Throttle.Slowed),
+        _meter.CreateObservableGauge("milvus_streamingnode_wal_backlog_pressure", () => PerChannel(service, o => o.Throttle.Pressure),
+            "", "Backpressure from the backlog: 0 = none, below 1 = throttled, 1 = rejected");
+        _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_slowed_appends",
+            () => PerChannel(service, o => o.Throttle.Delayed),
             "appends", "Appends of this term that were slowed because of the backlog");
-        _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_refused_appends", () => Each(service, o => o.Throttle.Refused),
+        _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_refused_appends",
+            () => PerChannel(service, o => o.Throttle.Rejected),
             "appends", "Appends of this term rejected because of the backlog");
-        _meter.CreateObservableGauge("milvus_streamingnode_wal_term", () => Each(service, o => o.Assignment.Term.Value), "term",
+        _meter.CreateObservableGauge("milvus_streamingnode_wal_term", () => PerChannel(service, o => o.Assignment.Term.Value), "term",
             "The term in which a pchannel is owned");
     }
 
     public void Dispose() => _meter.Dispose();
 
-    private static IEnumerable<Measurement<T>> Each<T>(AppendService service, Func<ChannelOwner, T> value)
+    private static IEnumerable<Measurement<T>> PerChannel<T>(AppendService service, Func<ChannelOwner, T> value)
         where T : struct =>
         service.Owners.Select(
             o => new Measurement<T>(value(o), new KeyValuePair<string, object?>("channel_name", o.Assignment.Channel.Name))).ToArray();

@@ -40,10 +40,10 @@ public sealed class StreamingNodeRole(
     /// <summary>How long rebalancing waits for a channel to open before it moves the next one.</summary>
     private static readonly TimeSpan s_openTimeMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a channel without shards waits for the others to open.</summary>
+    /// <summary>The longest time that a channel without shards waits for the channels with shards to open first.</summary>
     private static readonly TimeSpan s_unusedDelayMax = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan s_leavePause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_leaveRetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly AppendService _service = new(time, stations);
     private readonly ReopenBackoff _backoff = new();
@@ -52,7 +52,10 @@ public sealed class StreamingNodeRole(
     private ChannelRebalancer? _rebalancer;
     private long _node;
 
-    /// <summary>Stores recovery checkpoints and receipts. If null, a takeover replays the whole log and keys are rejected.</summary>
+    /// <summary>
+    /// Stores recovery checkpoints and idempotency receipts. If null, a takeover replays the whole log, and writes with idempotency keys
+    /// are rejected.
+    /// </summary>
     public IObjectStore? Objects { get; init; }
 
     /// <summary>The endpoint for appends, timetick signals and tail subscriptions.</summary>
@@ -72,10 +75,11 @@ public sealed class StreamingNodeRole(
         _service.Owners.FirstOrDefault(o => o.Assignment.Channel == channel)?.Tail.Last(count) ?? [];
 
     /// <summary>
-    /// Whether this node has at least one of <paramref name="assignments"/> and has opened all of its own, except corrupt ones.
+    /// Whether <paramref name="assignments"/> assigns at least one channel to this node, and each such channel is open or known to be
+    /// corrupt.
     /// </summary>
     public bool HasOpened(IReadOnlyCollection<ChannelAssignment> assignments) => Volatile.Read(ref _node) != 0
-        && assignments.Where(a => a.NodeId == _node).All(a => _service.HasOpened(a) || _service.IsDamaged(a.Channel))
+        && assignments.Where(a => a.NodeId == _node).All(a => _service.HasOpened(a) || _service.IsCorrupt(a.Channel))
         && assignments.Any(a => a.NodeId == _node);
 
     /// <summary>Whether this node is a standby: every channel is owned by another live streaming node.</summary>
@@ -91,11 +95,11 @@ public sealed class StreamingNodeRole(
         while (CanHandOverChannels(catalog.Current))
         {
             await assigner.LeaveAsync(_node, ct);
-            using var later = new CancellationTokenSource(s_leavePause, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, later.Token);
+            using var retryTimer = new CancellationTokenSource(s_leaveRetryInterval, time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, retryTimer.Token);
             try
             {
-                for (var view = catalog.Current; CanHandOverChannels(view); view = await catalog.ChangedAsync(view.Revision, either.Token))
+                for (var view = catalog.Current; CanHandOverChannels(view); view = await catalog.ChangedAsync(view.Revision, linked.Token))
                 {
                 }
             }
@@ -112,7 +116,7 @@ public sealed class StreamingNodeRole(
         using var metrics = new Metrics(_service);
         _node = await coordinator.RegisterAsync(NodeSession.StreamingNode, address, ct);
         _rebalancer = new ChannelRebalancer(
-            woodpecker, assigner, catalog, options, (a, token) => WhenOpenAsync(a, s_openTimeMax, token), time, logger)
+            woodpecker, assigner, catalog, options, (a, token) => WaitUntilOpenAsync(a, s_openTimeMax, token), time, logger)
         {
             Checkpoints = Checkpoints,
         };
@@ -129,18 +133,18 @@ public sealed class StreamingNodeRole(
                 {
                     if (assignment.NodeId == _node)
                     {
-                        _service.ForgetMove(assignment.Channel);
-                        await FollowAsync(assignment, ct);
+                        _service.ClearMoved(assignment.Channel);
+                        await ApplyAssignmentAsync(assignment, ct);
                     }
                     else if (_ownerships.ContainsKey(assignment.Channel))
                     {
                         _service.SetMoved(assignment);
-                        await EndAsync(assignment.Channel);
-                        _service.ForgetDamage(assignment.Channel); // The next owner detects corruption itself.
+                        await CloseChannelAsync(assignment.Channel);
+                        _service.ClearCorruption(assignment.Channel); // The next owner detects corruption itself.
                     }
                 }
 
-                _rebalancer.Follow(snapshot, _node, ct);
+                _rebalancer.StartIfNeeded(snapshot, _node, ct);
                 await catalog.ChangedAsync(snapshot.Revision, ct);
             }
         }
@@ -151,7 +155,7 @@ public sealed class StreamingNodeRole(
             await _rebalancer.Running;
             foreach (var channel in _ownerships.Keys.ToArray())
             {
-                await EndAsync(channel);
+                await CloseChannelAsync(channel);
             }
         }
     }
@@ -160,18 +164,18 @@ public sealed class StreamingNodeRole(
         Objects is null || options.RecoveryCheckpointBytes == 0 ? null : new RecoveryStore(Objects, time, logger);
 
     private bool CanHandOverChannels(CatalogSnapshot view) =>
-        view.Assignments.Values.Any(a => a.NodeId == _node && !_service.IsDamaged(a.Channel))
+        view.Assignments.Values.Any(a => a.NodeId == _node && !_service.IsCorrupt(a.Channel))
         && view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.NodeId != _node && !s.IsLeaving);
 
-    private async Task WhenOpenAsync(ChannelAssignment assignment, TimeSpan within, CancellationToken ct)
+    private async Task WaitUntilOpenAsync(ChannelAssignment assignment, TimeSpan waitMax, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(within, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        for (var changed = Changed; !_service.HasOpened(assignment) && !_service.IsDamaged(assignment.Channel); changed = Changed)
+        using var timeout = new CancellationTokenSource(waitMax, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        for (var changed = Changed; !_service.HasOpened(assignment) && !_service.IsCorrupt(assignment.Channel); changed = Changed)
         {
             try
             {
-                await changed.WaitAsync(either.Token);
+                await changed.WaitAsync(linked.Token);
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
@@ -180,16 +184,19 @@ public sealed class StreamingNodeRole(
         }
     }
 
-    /// <summary>Opening a log takes many calls and disk flushes, so the logs that clients are waiting for go first.</summary>
-    private Task YieldToUsedChannelsAsync(PChannel channel, CancellationToken ct)
+    /// <summary>
+    /// Delays opening a channel without shards until the channels with shards are open. Opening a log takes many calls and disk flushes, so
+    /// the channels that clients may be waiting for have priority.
+    /// </summary>
+    private Task WaitForChannelsWithShardsAsync(PChannel channel, CancellationToken ct)
     {
         var view = catalog.Current;
         var used = view.Collections.Values.SelectMany(c => c.Channels).Select(c => c.PChannel).ToHashSet();
         return address.Length == 0 || used.Contains(channel) ? Task.CompletedTask : Task.WhenAll(view.Assignments.Values
-            .Where(a => a.NodeId == _node && used.Contains(a.Channel)).Select(a => WhenOpenAsync(a, s_unusedDelayMax, ct)));
+            .Where(a => a.NodeId == _node && used.Contains(a.Channel)).Select(a => WaitUntilOpenAsync(a, s_unusedDelayMax, ct)));
     }
 
-    private async Task FollowAsync(ChannelAssignment assignment, CancellationToken ct)
+    private async Task ApplyAssignmentAsync(ChannelAssignment assignment, CancellationToken ct)
     {
         if (_ownerships.TryGetValue(assignment.Channel, out var current))
         {
@@ -198,14 +205,14 @@ public sealed class StreamingNodeRole(
                 return;
             }
 
-            await EndAsync(assignment.Channel);
+            await CloseChannelAsync(assignment.Channel);
         }
 
         var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         _ownerships[assignment.Channel] = (assignment, stop, OwnChannelAsync(assignment, stop.Token));
     }
 
-    private async Task EndAsync(PChannel channel)
+    private async Task CloseChannelAsync(PChannel channel)
     {
         if (_ownerships.Remove(channel, out var ownership))
         {
@@ -219,7 +226,7 @@ public sealed class StreamingNodeRole(
     /// <summary>Owns one channel for one term, from fencing to shutdown.</summary>
     private async Task OwnChannelAsync(ChannelAssignment assignment, CancellationToken ct)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         var hasOpened = false;
         if (stations.IsEnabled)
         {
@@ -229,7 +236,7 @@ public sealed class StreamingNodeRole(
 
         try
         {
-            await YieldToUsedChannelsAsync(assignment.Channel, ct);
+            await WaitForChannelsWithShardsAsync(assignment.Channel, ct);
             await catalog.RefreshAsync(ct);
             if (!await woodpecker.ExistsAsync(assignment.Channel.Name, ct))
             {
@@ -238,13 +245,13 @@ public sealed class StreamingNodeRole(
 
             await using var owner = await ChannelOwner.OpenAsync(
                 assignment, woodpecker, coordinator, catalog.Current.Collections.Values, options, memory, time, stations,
-                _rebalancer?.Take(assignment.Channel), Checkpoints, Objects, ct);
+                _rebalancer?.TakePreparedRecovery(assignment.Channel), Checkpoints, Objects, ct);
             _service.Add(owner);
             hasOpened = true;
-            _rebalancer?.ForgetFailures();
+            _rebalancer?.ResetBackoff();
             Log.ChannelOpened(logger, assignment.Channel, assignment.Term, owner.Confirmed, catalog.Current.Collections.Values.Count());
             using var stopTruncation = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            var truncation = TruncateAsync(owner, stopTruncation.Token);
+            var truncation = RunTruncationLoopAsync(owner, stopTruncation.Token);
             try
             {
                 await owner.Running.WaitAsync(ct);
@@ -275,20 +282,20 @@ public sealed class StreamingNodeRole(
                 Log.ChannelFailed(logger, assignment.Channel, assignment.Term, e);
             }
 
-            var pause = _backoff.After(assignment.Channel, time.GetElapsedTime(began));
-            if (e is MiniMilvusException { Kind: ErrorKind.Corrupted } damage)
+            var delay = _backoff.After(assignment.Channel, time.GetElapsedTime(startedAt));
+            if (e is MiniMilvusException { Kind: ErrorKind.Corrupted } corruption)
             {
-                _service.SetDamaged(assignment.Channel, damage);
-                pause = s_corruptionRetryDelay;
+                _service.MarkCorrupt(assignment.Channel, corruption);
+                delay = s_corruptionRetryDelay;
             }
 
-            var isOwnFailure = e is not MiniMilvusException { Kind: ErrorKind.Fenced or ErrorKind.Corrupted };
-            if (isOwnFailure)
+            var isLocalFailure = e is not MiniMilvusException { Kind: ErrorKind.Fenced or ErrorKind.Corrupted };
+            if (isLocalFailure)
             {
-                _rebalancer?.HoldOff();
+                _rebalancer?.SuspendTakeovers();
             }
 
-            if (await ReportAsync(assignment, pause, ct) is { } newest && newest.NodeId != _node && isOwnFailure)
+            if (await ReportFailureAsync(assignment, delay, ct) is { } newest && newest.NodeId != _node && isLocalFailure)
             {
                 Log.ChannelGivenUp(logger, assignment.Channel, newest.NodeId);
             }
@@ -296,13 +303,13 @@ public sealed class StreamingNodeRole(
     }
 
     /// <returns>The channel's current assignment, or null if this node is stopping.</returns>
-    private async Task<ChannelAssignment?> ReportAsync(ChannelAssignment assignment, TimeSpan pause, CancellationToken ct)
+    private async Task<ChannelAssignment?> ReportFailureAsync(ChannelAssignment assignment, TimeSpan delay, CancellationToken ct)
     {
         while (true)
         {
             try
             {
-                await Task.Delay(pause, time, ct);
+                await Task.Delay(delay, time, ct);
                 return await assigner.ReportErrorAsync(assignment, ct);
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -312,12 +319,12 @@ public sealed class StreamingNodeRole(
             catch (MiniMilvusException e) when (e.IsRetriable)
             {
                 Log.ChannelFailed(logger, assignment.Channel, assignment.Term, e);
-                pause = _backoff.After(assignment.Channel, TimeSpan.Zero); // Back off before retrying the report.
+                delay = _backoff.After(assignment.Channel, TimeSpan.Zero); // Back off before retrying the report.
             }
         }
     }
 
-    private async Task TruncateAsync(ChannelOwner owner, CancellationToken ct)
+    private async Task RunTruncationLoopAsync(ChannelOwner owner, CancellationToken ct)
     {
         var holds = new SubscriptionHolds(owner.Assignment.Channel, woodpecker, options.SubscriptionHoldBytes, time);
         var truncation = new LogTruncation(woodpecker, catalog, meta, holds, stations);

@@ -266,7 +266,7 @@ public sealed class ChannelOwnerTests
         var slowed = owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(0, 1)], default).AsTask();
         using var impatient = new CancellationTokenSource();
         var abandoned = owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(1, 1)], impatient.Token).AsTask();
-        Assert.Equal(2, owner.Throttle.Slowed);
+        Assert.Equal(2, owner.Throttle.Delayed);
         impatient.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => abandoned);
         time.Advance(TimeSpan.FromSeconds(4.9));
@@ -280,11 +280,11 @@ public sealed class ChannelOwnerTests
         Assert.Equal((ErrorReason.RateLimited, true), (error.Reason, error.IsRetriable));
         Assert.Contains($"expected at most {1000 << 20} unflushed bytes in its log", error.Message, StringComparison.Ordinal);
         Assert.Contains($"found {owner.Backlog.Bytes}", error.Message, StringComparison.Ordinal);
-        Assert.Equal(1, owner.Throttle.Refused);
+        Assert.Equal(1, owner.Throttle.Rejected);
 
         owner.Backlog.Release(end.Next);
         await owner.AppendAsync(OwnerWorld.Channel, [OwnerWorld.Rows(2, 1)], default);
-        Assert.Equal((2, 1), (owner.Throttle.Slowed, owner.Throttle.Refused));
+        Assert.Equal((2, 1), (owner.Throttle.Delayed, owner.Throttle.Rejected));
     }
 
     /// <summary>Q8: only a flush or a drop lets the log be truncated, so refusing them too would refuse everything for good.</summary>

@@ -28,8 +28,8 @@ internal sealed class AckTracker(
                 case UnackedAppend append:
                     await AckAsync(append);
                     break;
-                case UnackedRepeat repeat:
-                    repeat.Done.TrySetResult(new AppendResult(repeat.First.Tick, default, []) { Earlier = repeat.First.Receipt });
+                case UnackedDuplicate duplicate:
+                    duplicate.Done.TrySetResult(new AppendResult(duplicate.First.Tick, default, []) { Earlier = duplicate.First.Receipt });
                     break;
                 case UnackedTick tick:
                     Publish(tick.Tick);
@@ -90,7 +90,7 @@ internal sealed class AckTracker(
             _ = item switch
             {
                 UnackedAppend { Done: { } done } => done.TrySetException(reason),
-                UnackedRepeat repeat => repeat.Done.TrySetException(reason),
+                UnackedDuplicate duplicate => duplicate.Done.TrySetException(reason),
                 UnackedTick tick => tick.Done.TrySetException(reason),
                 _ => false,
             };

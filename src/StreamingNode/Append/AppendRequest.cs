@@ -6,23 +6,24 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.StreamingNode.Append;
 
-/// <summary>An item in the sequencer's queue: an append, a tick signal or a stored tick.</summary>
+/// <summary>An item in the sequencer's queue: a request to append messages, to publish a tick, or to write a tick to the log.</summary>
 internal abstract record SequencerRequest;
 
 internal sealed record AppendRequest(
     VChannel Channel, ImmutableArray<MessageBody> Bodies, AppendAttempt Attempt, TaskCompletionSource<AppendResult> Done) : SequencerRequest
 {
     /// <summary>
-    /// Whether backpressure applies. Control messages are exempt because they are small and may free space: a flush, a drop, or a
-    /// collection's first message, without which the log cannot be truncated.
+    /// True if the request writes rows, deletes or an idempotency key. Control messages are exempt because they are small and may be needed
+    /// to free space: the log cannot be truncated without flushes, drops and each collection's first message.
     /// </summary>
-    public bool IsRefusable => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
+    public bool IsSubjectToBackpressure => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
 }
 
+/// <summary>A request to publish a new tick in memory, without writing it to the log.</summary>
 /// <param name="WaitsForLog">If false and writes are pending, the answer is the last published tick instead of a new one.</param>
 internal sealed record SignalRequest(Timestamp AtLeast, bool WaitsForLog, TaskCompletionSource<Timestamp> Done) : SequencerRequest;
 
-/// <summary>A tick that enters the log (<c>StreamingNode:TimeTickPersist</c> = All).</summary>
+/// <summary>A request to write a tick to the log. Used only if <c>StreamingNode:TimeTickPersist</c> is All.</summary>
 internal sealed record StoredTickRequest : SequencerRequest;
 
 /// <summary>An item that awaits durability, in log order: a request's messages, a tick or a recovery checkpoint.</summary>
@@ -33,8 +34,8 @@ internal sealed record UnackedAppend(
     ImmutableArray<(LogMessage Message, int Bytes)> Messages, Task Durable, ImmutableArray<SegmentId> Sealed,
     TaskCompletionSource<AppendResult>? Done) : UnackedItem;
 
-/// <summary>A repeated request. It is answered when its first attempt, which precedes it in the log, is durable.</summary>
-internal sealed record UnackedRepeat(LoggedReceipt First, TaskCompletionSource<AppendResult> Done) : UnackedItem;
+/// <summary>A request whose idempotency key is already in the log. It is answered once the original append is durable.</summary>
+internal sealed record UnackedDuplicate(LoggedReceipt First, TaskCompletionSource<AppendResult> Done) : UnackedItem;
 
 /// <param name="BeginSave">Called when all earlier appends are acked.</param>
 internal sealed record UnackedCheckpoint(Action BeginSave) : UnackedItem;

@@ -20,7 +20,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<PChannel, ChannelOwner> _owners = new();
-    private readonly ConcurrentDictionary<PChannel, MiniMilvusException> _damaged = new();
+    private readonly ConcurrentDictionary<PChannel, MiniMilvusException> _corrupt = new();
     private readonly ConcurrentDictionary<PChannel, ChannelAssignment> _moved = new();
     private readonly AsyncSignal _changed = new();
 
@@ -33,15 +33,15 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         _owners.TryGetValue(assignment.Channel, out var owner) && owner.Assignment.Term >= assignment.Term;
 
     /// <summary>Whether the channel's log is corrupt and cannot be opened until it is repaired.</summary>
-    public bool IsDamaged(PChannel channel) => _damaged.ContainsKey(channel);
+    public bool IsCorrupt(PChannel channel) => _corrupt.ContainsKey(channel);
 
-    public void SetDamaged(PChannel channel, MiniMilvusException damage)
+    public void MarkCorrupt(PChannel channel, MiniMilvusException damage)
     {
-        _damaged[channel] = damage;
+        _corrupt[channel] = damage;
         _changed.Pulse();
     }
 
-    public void ForgetDamage(PChannel channel) => _damaged.TryRemove(channel, out _);
+    public void ClearCorruption(PChannel channel) => _corrupt.TryRemove(channel, out _);
 
     /// <summary>Rejects requests for a channel that another node now owns. They would otherwise wait for it to reopen here.</summary>
     public void SetMoved(ChannelAssignment successor)
@@ -50,12 +50,12 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         _changed.Pulse();
     }
 
-    public void ForgetMove(PChannel channel) => _moved.TryRemove(channel, out _);
+    public void ClearMoved(PChannel channel) => _moved.TryRemove(channel, out _);
 
     public void Add(ChannelOwner owner)
     {
         _owners[owner.Assignment.Channel] = owner;
-        _damaged.TryRemove(owner.Assignment.Channel, out _);
+        _corrupt.TryRemove(owner.Assignment.Channel, out _);
         _changed.Pulse();
         if (stations.IsEnabled)
         {
@@ -74,14 +74,14 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
             throw MiniMilvusException.Invalid($"channel {channel} does not belong to pchannel {pchannel}");
         }
 
-        var owner = await OwnerToWriteAsync(pchannel, term, ct);
-        var accepted = stations.IsEnabled ? time.GetTimestamp() : 0;
+        var owner = await WaitForOwnerBeforeAppendAsync(pchannel, term, ct);
+        var acceptedAt = stations.IsEnabled ? time.GetTimestamp() : 0;
         var result = await owner.AppendAsync(channel, messages, attempt, ct);
         if (stations.IsEnabled && result.Earlier is null)
         {
             stations.Emit(new StationEvent(Station.AppendService, pchannel.Name, result.Tick, result.Position, messages.Length)
             {
-                At = accepted,
+                At = acceptedAt,
             });
         }
 
@@ -90,30 +90,31 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
 
     public async ValueTask<Timestamp> SignalAsync(PChannel channel, Term term, Timestamp atLeast, CancellationToken ct)
     {
-        var owner = await OwnerAsync(channel, term, ct);
+        var owner = await WaitForOwnerAsync(channel, term, ct);
         return await owner.SignalAsync(atLeast, ct);
     }
 
     public async ValueTask<Timestamp> GetConfirmedTickAsync(PChannel channel, Term term, Timestamp wanted, CancellationToken ct)
     {
-        var owner = await OwnerAsync(channel, term, ct);
+        var owner = await WaitForOwnerAsync(channel, term, ct);
         return await owner.GetConfirmedTickAsync(wanted, ct);
     }
 
     public async ValueTask<TailSubscription> SubscribeAsync(PChannel channel, LogPosition from, CancellationToken ct)
     {
-        var owner = await OwnerAsync(channel, Term.None, ct);
+        var owner = await WaitForOwnerAsync(channel, Term.None, ct);
         return owner.Tail.Subscribe(from, ct);
     }
 
     /// <summary>
-    /// Waits for the owner. Cancellation during this wait is reported as "nothing was written", which spares the client an unknown outcome.
+    /// Waits until the channel is open on this node. Cancellation is reported as a Fenced error, so that the client knows that nothing was
+    /// written.
     /// </summary>
-    private async ValueTask<ChannelOwner> OwnerToWriteAsync(PChannel channel, Term term, CancellationToken ct)
+    private async ValueTask<ChannelOwner> WaitForOwnerBeforeAppendAsync(PChannel channel, Term term, CancellationToken ct)
     {
         try
         {
-            return await OwnerAsync(channel, term, ct);
+            return await WaitForOwnerAsync(channel, term, ct);
         }
         catch (OperationCanceledException e)
         {
@@ -121,26 +122,26 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         }
     }
 
-    private async ValueTask<ChannelOwner> OwnerAsync(PChannel channel, Term term, CancellationToken ct)
+    private async ValueTask<ChannelOwner> WaitForOwnerAsync(PChannel channel, Term term, CancellationToken ct)
     {
-        if (Find(channel, term) is { } present)
+        if (FindOwner(channel, term) is { } current)
         {
-            return present;
+            return current;
         }
 
         using var timeout = new CancellationTokenSource(OpenTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         while (true)
         {
             var changed = _changed.Next;
-            if (Find(channel, term) is { } owner)
+            if (FindOwner(channel, term) is { } owner)
             {
                 return owner;
             }
 
             try
             {
-                await changed.WaitAsync(either.Token);
+                await changed.WaitAsync(linked.Token);
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
@@ -150,7 +151,10 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         }
     }
 
-    private ChannelOwner? Find(PChannel channel, Term term)
+    /// <summary>
+    /// Returns null if the channel is not yet open in this term. Throws if the term is stale, the channel has moved, or its log is corrupt.
+    /// </summary>
+    private ChannelOwner? FindOwner(PChannel channel, Term term)
     {
         if (_moved.TryGetValue(channel, out var successor) && term <= successor.Term)
         {
@@ -160,7 +164,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
 
         if (!_owners.TryGetValue(channel, out var owner))
         {
-            return _damaged.TryGetValue(channel, out var damage)
+            return _corrupt.TryGetValue(channel, out var damage)
                 ? throw MiniMilvusException.Corrupted($"the log is damaged: {damage.Message}", damage)
                 : null;
         }

@@ -3,21 +3,24 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.StreamingNode.Append;
 
-/// <summary>Counts the log bytes above the lowest checkpoint (Q8), in steps of 1/32 of the limit, at most 4 MiB.</summary>
+/// <summary>
+/// Counts the backlog: the log bytes above the lowest checkpoint (Q8). To save memory, consecutive entries are grouped into steps, and each
+/// step is released as a whole. The step size is 1/32 of the backlog limit or 4 MiB, whichever is smaller.
+/// </summary>
 internal sealed class BacklogGauge(long bytesMax)
 {
     private readonly long _stepBytes = Math.Min(4L << 20, bytesMax / 32);
 
     private readonly Lock _lock = new();
     private readonly Queue<(LogPosition End, long Bytes)> _steps = new();
-    private LogPosition _openEnd;
-    private long _open;
+    private LogPosition _currentStepEnd;
+    private long _currentStepBytes;
     private long _total;
     private long _added;
 
     public long Bytes => Interlocked.Read(ref _total);
 
-    /// <summary>Includes the bytes that have been released.</summary>
+    /// <summary>The total bytes ever added, including those released since.</summary>
     public long AddedBytes => Interlocked.Read(ref _added);
 
     public void Add(LogPosition position, long bytes)
@@ -26,28 +29,30 @@ internal sealed class BacklogGauge(long bytesMax)
         {
             _total += bytes;
             _added += bytes;
-            _open += bytes;
-            _openEnd = position;
-            if (_open >= _stepBytes)
+            _currentStepBytes += bytes;
+            _currentStepEnd = position;
+            if (_currentStepBytes >= _stepBytes)
             {
-                _steps.Enqueue((position, _open));
-                _open = 0;
+                _steps.Enqueue((position, _currentStepBytes));
+                _currentStepBytes = 0;
             }
         }
     }
 
-    /// <summary>Passing these to <see cref="Add"/> restores the gauge.</summary>
+    /// <summary>
+    /// Returns the last position and size of each step, oldest first. Passing them to <see cref="Add"/> rebuilds the gauge.
+    /// </summary>
     public ImmutableArray<(LogPosition End, long Bytes)> Steps()
     {
         lock (_lock)
         {
-            return [.. _steps, (_openEnd, _open)];
+            return [.. _steps, (_currentStepEnd, _currentStepBytes)];
         }
     }
 
     /// <summary>Releases the bytes below a position that every consumer has persisted.</summary>
-    /// <param name="next">Receives the released bytes.</param>
-    public void Release(LogPosition below, BacklogGauge? next = null)
+    /// <param name="transferTo">If not null, the released bytes are added to this gauge.</param>
+    public void Release(LogPosition below, BacklogGauge? transferTo = null)
     {
         lock (_lock)
         {
@@ -55,14 +60,14 @@ internal sealed class BacklogGauge(long bytesMax)
             {
                 _total -= step.Bytes;
                 _steps.Dequeue();
-                next?.Add(step.End, step.Bytes);
+                transferTo?.Add(step.End, step.Bytes);
             }
 
-            if (_steps.Count == 0 && _openEnd < below)
+            if (_steps.Count == 0 && _currentStepEnd < below)
             {
-                next?.Add(_openEnd, _open);
-                _total -= _open;
-                _open = 0;
+                transferTo?.Add(_currentStepEnd, _currentStepBytes);
+                _total -= _currentStepBytes;
+                _currentStepBytes = 0;
             }
         }
     }

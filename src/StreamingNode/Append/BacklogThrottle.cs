@@ -13,30 +13,30 @@ internal sealed class BacklogThrottle(
     PChannel channel, BacklogGauge gauge, MemoryBudget memory, StreamingNodeOptions options, TimeProvider time)
 {
     private readonly Watermarks _watermarks = Watermarks.Of(options.BacklogBytesMax, options.BacklogSlowFrom);
-    private long _throttled;
+    private long _delayed;
     private long _rejected;
 
-    public long Slowed => Interlocked.Read(ref _throttled);
+    public long Delayed => Interlocked.Read(ref _delayed);
 
-    public long Refused => Interlocked.Read(ref _rejected);
+    public long Rejected => Interlocked.Read(ref _rejected);
 
     public double Pressure => _watermarks.PressureAt(gauge.Bytes);
 
-    public ValueTask SlowAsync(CancellationToken ct)
+    public ValueTask DelayIfNeededAsync(CancellationToken ct)
     {
-        var full = memory.Pressure;
-        if (full > 0)
+        var memoryPressure = memory.Pressure;
+        if (memoryPressure > 0)
         {
             memory.AskForRelief();
         }
 
-        var delay = options.BacklogDelayMax * Math.Max(Pressure, full);
-        if (delay == TimeSpan.Zero || gauge.Bytes > _watermarks.High || full >= 1)
+        var delay = options.BacklogDelayMax * Math.Max(Pressure, memoryPressure);
+        if (delay == TimeSpan.Zero || gauge.Bytes > _watermarks.High || memoryPressure >= 1)
         {
             return default; // Rejections are not delayed.
         }
 
-        Interlocked.Increment(ref _throttled);
+        Interlocked.Increment(ref _delayed);
         return new(Task.Delay(delay, time, ct));
     }
 

@@ -67,7 +67,9 @@ internal sealed class ChannelOwner : IAsyncDisposable
 
     /// <param name="prepared">Recovery state from reading the log before the takeover, if any.</param>
     /// <param name="checkpoints">Null if recovery checkpoints are not used.</param>
-    /// <param name="objects">Stores the receipts. If null, idempotency keys are rejected.</param>
+    /// <param name="objects">
+    /// Stores the receipts, which record the idempotency keys already used. If null, appends with such keys are rejected.
+    /// </param>
     public static async Task<ChannelOwner> OpenAsync(
         ChannelAssignment assignment, IWoodpecker woodpecker, ICoordinator coordinator, IEnumerable<CollectionRecord> collections,
         StreamingNodeOptions options, MemoryBudget memory, TimeProvider time, IStationSink stations, ChannelRecovery? prepared,
@@ -93,24 +95,25 @@ internal sealed class ChannelOwner : IAsyncDisposable
 
             if (prepared is not null || recovery.IsFromCheckpoint)
             {
-                // The previous owner may have truncated entries since they were counted.
+                // The recovered backlog may include entries that the previous owner has since truncated.
                 recovery.Backlog.Release((await woodpecker.GetWatermarksAsync(channel.Name, ct)).TruncatedUntil);
             }
 
             Emit(Station.LogReplayed);
             var owner = new ChannelOwner(assignment, options, writer, tail, recovery, objects, memory, time);
             var ticks = new TimeTickStage(channel, assignment.Term, coordinator, recovery.LastTick);
-            var isEmpty = recovery.LastTick == Timestamp.Zero && writer.Confirmed != LogPosition.Beginning;
+            var isFullyTruncated = recovery.LastTick == Timestamp.Zero && writer.Confirmed != LogPosition.Beginning;
             await owner.BeginTermAsync(ticks, recovery.OpenTransaction, ct);
-            if (isEmpty)
+            if (isFullyTruncated)
             {
-                recovery.Recent.ForgetUntil(ticks.Last); // The log is fully truncated, so earlier appends cannot be deduplicated.
+                // No earlier appends were replayed, so their retries cannot be deduplicated.
+                recovery.Recent.MarkIncompleteUntil(ticks.Last);
             }
 
             Emit(Station.TermBegun);
             owner.Checkpointer =
                 checkpoints is null ? null : new RecoveryCheckpointer(channel, recovery, checkpoints, owner._archive, options, time);
-            tail.CountIn(memory);
+            tail.ChargeTo(memory);
             owner._running = owner.RunAsync(
                 ticks, new SegmentStage(assignment.Term, options, coordinator, recovery.Shards), time, stations);
             return owner;
@@ -142,9 +145,10 @@ internal sealed class ChannelOwner : IAsyncDisposable
             await (key.MayBeRepeat ? archive.LoadAsync(ct) : Task.CompletedTask);
         }
 
-        if (request.IsRefusable && attempt.RepeatedSince is null)
+        if (request.IsSubjectToBackpressure && attempt.RepeatedSince is null)
         {
-            await _throttle.SlowAsync(ct); // Not in the sequencer, where it would delay all callers and hold a timestamp grant (T8).
+            // Wait before queuing the request. A wait in the sequencer would delay all callers and let its timestamps go stale (T8).
+            await _throttle.DelayIfNeededAsync(ct);
             await _writer.AdmitAsync(ct);
         }
 
@@ -172,7 +176,8 @@ internal sealed class ChannelOwner : IAsyncDisposable
         await _running.ContinueWith(
             static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         await _writer.DisposeAsync();
-        await Task.WhenAny(Checkpointer?.Saved ?? Task.CompletedTask); // A save in progress ends as cancelled.
+        // Wait for any checkpoint save in progress. WhenAny does not throw if the save was cancelled.
+        await Task.WhenAny(Checkpointer?.Saved ?? Task.CompletedTask);
         _stop.Dispose();
     }
 
@@ -197,12 +202,12 @@ internal sealed class ChannelOwner : IAsyncDisposable
     }
 
     /// <summary>Starts the term: rolls back any transaction left open by an earlier term and writes the first tick (T2, S10).</summary>
-    private async Task BeginTermAsync(TimeTickStage ticks, LogMessage? open, CancellationToken ct)
+    private async Task BeginTermAsync(TimeTickStage ticks, LogMessage? openTransaction, CancellationToken ct)
     {
         var grant = await ticks.BeginGroupAsync(2, ct);
-        if (open is not null)
+        if (openTransaction is not null)
         {
-            await WriteAsync(new RollbackTransactionBody(), open.Channel, grant.Next(), open.TimeTick, ct);
+            await WriteAsync(new RollbackTransactionBody(), openTransaction.Channel, grant.Next(), openTransaction.TimeTick, ct);
         }
 
         await WriteAsync(new TimeTickBody(), null, grant.Next(), Timestamp.Zero, ct);
@@ -213,7 +218,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
         var message =
             new LogMessage { Term = _assignment.Term, TimeTick = tick, Channel = channel, Transaction = transaction, Body = body };
         var entry = MessageCodec.Encode(message);
-        // Exempt from backpressure: only a channel with an owner can flush, drop or truncate, so a full log would otherwise stay full.
+        // Bypass backpressure. A channel must open even if its log is full, because only an open channel can free log space.
         var pending = (await _writer.AppendBatchAsync([entry], isRefusable: false, ct))[0];
         await pending.Durable.WaitAsync(ct);
         Tail.Publish(message with { Position = pending.Position }, entry.Length);
@@ -242,8 +247,8 @@ internal sealed class ChannelOwner : IAsyncDisposable
             loops.Add(StoreTicksAsync(time, _stop.Token));
         }
 
-        var first = await Task.WhenAny(loops);
-        var reason = first.Exception?.InnerException ?? _writer.Failure
+        var firstStopped = await Task.WhenAny(loops);
+        var reason = firstStopped.Exception?.InnerException ?? _writer.Failure
             ?? MiniMilvusException.Unavailable($"pchannel {channel}: the owner of term {_assignment.Term} was stopped");
         _stop.Cancel();
         _requests.Writer.TryComplete(reason);
@@ -253,22 +258,22 @@ internal sealed class ChannelOwner : IAsyncDisposable
                 static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }
 
-        var unknown = MiniMilvusException.OutcomeUnknown(
+        var outcomeUnknown = MiniMilvusException.OutcomeUnknown(
             $"pchannel {channel}: the owner stopped before the append was acknowledged: {reason.Message}", reason);
-        AckTracker.Drain(_unacked.Reader, unknown);
+        AckTracker.Drain(_unacked.Reader, outcomeUnknown);
         while (_requests.Reader.TryRead(out var request))
         {
-            var untouched = MiniMilvusException.Fenced($"pchannel {channel}: the owner stopped; nothing was written", reason);
+            var nothingWritten = MiniMilvusException.Fenced($"pchannel {channel}: the owner stopped; nothing was written", reason);
             _ = request switch
             {
-                AppendRequest append => append.Done.TrySetException(untouched),
-                SignalRequest signal => signal.Done.TrySetException(untouched),
+                AppendRequest append => append.Done.TrySetException(nothingWritten),
+                SignalRequest signal => signal.Done.TrySetException(nothingWritten),
                 _ => false,
             };
         }
 
         Tail.Close(reason);
-        if (!first.IsCanceled)
+        if (!firstStopped.IsCanceled)
         {
             throw reason;
         }

@@ -33,13 +33,13 @@ internal sealed class RecentAppends(int countMax)
         {
             var oldest = _order.Dequeue();
             _known.Remove(oldest.Id);
-            ForgetUntil(oldest.Tick);
+            MarkIncompleteUntil(oldest.Tick);
         }
     }
 
     /// <summary>The remembered appends, oldest first.</summary>
     public (AppendId Id, Timestamp Tick, Task<AppendResult> Outcome)[] ToArray() => _order.ToArray();
 
-    /// <summary>Records that appends stamped at or below the tick may have been accepted without being remembered.</summary>
-    public void ForgetUntil(Timestamp tick) => CompleteAbove = Timestamp.Later(CompleteAbove, tick);
+    /// <summary>Records that appends at or below <paramref name="tick"/> may be missing from this cache.</summary>
+    public void MarkIncompleteUntil(Timestamp tick) => CompleteAbove = Timestamp.Later(CompleteAbove, tick);
 }

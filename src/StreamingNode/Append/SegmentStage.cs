@@ -46,9 +46,10 @@ internal sealed class SegmentStage(
                     throw MiniMilvusException.Conflict(ErrorReason.SchemaMismatch,
                         $"channel {channel}: expected schema version {shard.SchemaVersion}, found {insert.SchemaVersion}");
                 case InsertBody insert when shard.DroppedPartitions.Contains(insert.Partition):
-                    throw Dropped(insert.Partition);
+                    throw PartitionDropped(insert.Partition);
                 case DeleteBody delete when shard.DroppedPartitions.Contains(delete.Partition):
-                    throw Dropped(delete.Partition); // A new partition with the same name may now hold the row.
+                    // Reject instead of ignoring the delete: the row may now be in a new partition with the same name.
+                    throw PartitionDropped(delete.Partition);
                 case InsertBody or DeleteBody or ManualFlushBody or DropCollectionBody
                     or CreatePartitionBody or DropPartitionBody or SchemaChangeBody:
                     break;
@@ -57,7 +58,7 @@ internal sealed class SegmentStage(
             }
         }
 
-        MiniMilvusException Dropped(PartitionId partition) =>
+        MiniMilvusException PartitionDropped(PartitionId partition) =>
             MiniMilvusException.NotFound(ErrorReason.PartitionNotFound, $"channel {channel}: partition {partition} is dropped");
     }
 
@@ -78,7 +79,7 @@ internal sealed class SegmentStage(
     }
 
     /// <summary>An upper bound on the number of messages that <paramref name="bodies"/> produce, including transaction markers.</summary>
-    public int MessagesAtMost(VChannel channel, ImmutableArray<MessageBody> bodies) =>
+    public int MaxMessageCount(VChannel channel, ImmutableArray<MessageBody> bodies) =>
         2 + (3 * bodies.Length)
         + (bodies.Any(b => b is ManualFlushBody or SchemaChangeBody) ? shards.GetValueOrDefault(channel)?.Growing.Count ?? 0 : 0);
 
@@ -157,10 +158,12 @@ internal sealed class SegmentStage(
         return growing.Id;
     }
 
-    /// <summary>Deleted rows stay in memory and in the graph of a growing segment. Only flushed rows can be reclaimed.</summary>
+    /// <summary>
+    /// Whether to seal the segment early. Deleted rows occupy memory and graph index nodes until their segment has been flushed.
+    /// </summary>
     private bool HasManyDeletedRows(GrowingAssignment growing) =>
-        (growing.Rows >= options.SegmentReplacedRowsMin && growing.Keys.DeletedShare >= 0.5)
-        || (growing.Bytes >= options.SegmentReplacedBytesMin && growing.Keys.DeletedShare >= 0.2);
+        (growing.Rows >= options.SegmentReplacedRowsMin && growing.Keys.DeletedFraction >= 0.5)
+        || (growing.Bytes >= options.SegmentReplacedBytesMin && growing.Keys.DeletedFraction >= 0.2);
 
     private ImmutableArray<SegmentId> SealAll(VChannel channel, ImmutableArray<MessageBody>.Builder placed)
     {

@@ -38,7 +38,8 @@ namespace MiniMilvus.StreamingNode.Append;
 //   - Any failure other than a rejection stops this owner. Its successor decides where the log ends.
 
 /// <summary>
-/// The single loop that orders a pchannel (decision 6). Requests that arrive while a group is being stamped form the next group.
+/// The single loop that orders the messages of a pchannel (decision 6). It processes requests in groups: those that arrive while one group
+/// is being processed form the next.
 /// </summary>
 internal sealed class Sequencer(
     PChannel channel,
@@ -68,27 +69,28 @@ internal sealed class Sequencer(
         while (await requests.WaitToReadAsync(ct))
         {
             _group.Clear();
-            var atMost = 0;
-            while (atMost < options.GroupMessagesMax && requests.TryRead(out var request))
+            var messagesMax = 0;
+            while (messagesMax < options.GroupMessagesMax && requests.TryRead(out var request))
             {
                 _group.Add(request);
-                atMost += request is AppendRequest append ? segments.MessagesAtMost(append.Channel, append.Bodies) : 1;
+                messagesMax += request is AppendRequest append ? segments.MaxMessageCount(append.Channel, append.Bodies) : 1;
             }
 
-            // Messages such as SchemaChange may grow a shard between counting and placement, but never by more than the slack below.
+            // Reserve 4 spare ticks per request. A flush or schema change writes one Flush message per growing segment, and earlier
+            // requests in this group may create segments that were not counted above.
             TimeTickStage.TickGrant grant;
             try
             {
-                grant = await ticks.BeginGroupAsync(atMost + (4 * _group.Count), ct);
+                grant = await ticks.BeginGroupAsync(messagesMax + (4 * _group.Count), ct);
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
             {
-                Reject(0, e);
+                RejectGroupFrom(0, e);
                 continue;
             }
             catch (Exception e)
             {
-                Reject(0, NothingWritten(e));
+                RejectGroupFrom(0, NothingWritten(e));
                 throw;
             }
 
@@ -103,12 +105,12 @@ internal sealed class Sequencer(
 
     private async ValueTask SubmitGroupAsync(TimeTickStage.TickGrant grant, CancellationToken ct)
     {
-        var at = 0;
+        var index = 0;
         try
         {
-            for (; at < _group.Count; at++)
+            for (; index < _group.Count; index++)
             {
-                switch (_group[at])
+                switch (_group[index])
                 {
                     case AppendRequest append:
                         await AppendAsync(append, grant, ct);
@@ -125,7 +127,7 @@ internal sealed class Sequencer(
         catch (Exception e)
         {
             // The failed request has been answered; the later ones have not been processed.
-            Reject(at + 1, NothingWritten(e));
+            RejectGroupFrom(index + 1, NothingWritten(e));
             throw;
         }
     }
@@ -146,7 +148,7 @@ internal sealed class Sequencer(
     private MiniMilvusException NothingWritten(Exception reason) =>
         MiniMilvusException.Fenced($"pchannel {channel}: the owner of term {term} is stopping; nothing was written", reason);
 
-    private void Reject(int from, MiniMilvusException reason)
+    private void RejectGroupFrom(int from, MiniMilvusException reason)
     {
         foreach (var request in _group.Skip(from))
         {
@@ -169,7 +171,7 @@ internal sealed class Sequencer(
             return;
         }
 
-        // The grant proves that no newer owner had acked anything when the request arrived (T7).
+        // Only the current term is granted ticks, so no newer owner can have acked a write before this request arrived (T7).
         if (!signal.WaitsForLog && tail.Tick is var confirmed && confirmed < _lastWritten)
         {
             signal.Done.TrySetResult(confirmed);
@@ -188,7 +190,7 @@ internal sealed class Sequencer(
     }
 
     /// <summary>Answers a retried append if it was already accepted, or if it is too old to deduplicate.</summary>
-    private bool IsAnswered(AppendRequest request)
+    private bool TryAnswerRetry(AppendRequest request)
     {
         var (id, since) = request.Attempt;
         if (recent.Find(id) is { } first)
@@ -201,7 +203,7 @@ internal sealed class Sequencer(
 
         if (request.Attempt.Key is { MayBeRepeat: true })
         {
-            return false; // The receipts decide (S14).
+            return false; // The caller deduplicates this request by its idempotency key (S14).
         }
 
         return since < recent.CompleteAbove && request.Done.TrySetException(MiniMilvusException.OutcomeUnknown(
@@ -211,7 +213,7 @@ internal sealed class Sequencer(
 
     private async ValueTask AppendAsync(AppendRequest request, TimeTickStage.TickGrant grant, CancellationToken ct)
     {
-        if (IsAnswered(request))
+        if (TryAnswerRetry(request))
         {
             return;
         }
@@ -222,14 +224,15 @@ internal sealed class Sequencer(
         {
             if (request.Attempt.Key is { } key && receipts.Find(key, grant.First) is { } first)
             {
-                await unacked.WriteAsync(new UnackedRepeat(first, request.Done), ct);
+                await unacked.WriteAsync(new UnackedDuplicate(first, request.Done), ct);
                 return;
             }
 
-            if (request.IsRefusable)
+            if (request.IsSubjectToBackpressure)
             {
                 backlog.ThrowIfOverloaded();
-                await writer.AppendBatchAsync([], isRefusable: true, ct); // Check capacity before creating a segment for the rows.
+                // An empty append throws if the log is full. Check this before creating a segment for the rows.
+                await writer.AppendBatchAsync([], isRefusable: true, ct);
             }
 
             segments.Check(request.Channel, request.Bodies);
@@ -253,7 +256,7 @@ internal sealed class Sequencer(
             && e is { Kind: ErrorKind.Invalid or ErrorKind.NotFound or ErrorKind.Conflict or ErrorKind.Unavailable }
                 or { Reason: ErrorReason.NotRetained })
         {
-            // Rejected before anything entered the log, so the channel continues.
+            // The request was rejected before anything was written, so this owner can keep running.
             segments.Restore(request.Channel, saved);
             request.Done.TrySetException(e);
         }
@@ -274,7 +277,8 @@ internal sealed class Sequencer(
             bodies = [new BeginTransactionBody(bodies.Length), .. bodies, new CommitTransactionBody()];
         }
 
-        bodies = bodies.IsEmpty ? [new TimeTickBody()] : bodies; // A receipt without rows is logged with a tick, which changes nothing.
+        // A request without messages must still log its idempotency receipt, so attach the receipt to a no-op TimeTick message.
+        bodies = bodies.IsEmpty ? [new TimeTickBody()] : bodies;
         var messages = ImmutableArray.CreateBuilder<LogMessage>(bodies.Length);
         foreach (var body in bodies)
         {
@@ -306,14 +310,14 @@ internal sealed class Sequencer(
         var entries = messages.Select(MessageCodec.Encode).ToArray();
         var placed = await writer.AppendBatchAsync(entries, isRefusable, ct);
         var written = ImmutableArray.CreateBuilder<(LogMessage Message, int Bytes)>(messages.Length);
-        foreach (var (at, message) in messages.Index())
+        foreach (var (index, message) in messages.Index())
         {
-            var (position, bytes) = (placed[at].Position, entries[at].Length);
+            var (position, bytes) = (placed[index].Position, entries[index].Length);
             written.Add((message with { Position = position }, bytes));
-            checkpointer?.Count(written[at].Message, bytes);
+            checkpointer?.Count(written[index].Message, bytes);
             if (stations.IsEnabled)
             {
-                Emit(message, position, bytes);
+                EmitStageEvents(message, position, bytes);
             }
         }
 
@@ -321,8 +325,10 @@ internal sealed class Sequencer(
         return new UnackedAppend(written.MoveToImmutable(), placed[^1].Durable, sealedIds, done);
     }
 
-    /// <summary>Emits the events for stamping and placement, which had to wait until the entry's position was known.</summary>
-    private void Emit(LogMessage message, LogPosition position, int bytes)
+    /// <summary>
+    /// Emits the trace events for tick and segment assignment. They are emitted after the append because they include the log position.
+    /// </summary>
+    private void EmitStageEvents(LogMessage message, LogPosition position, int bytes)
     {
         stations.Emit(new StationEvent(Station.TimeTickStage, channel.Name, message.TimeTick, position, 1)
         {

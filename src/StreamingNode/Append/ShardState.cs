@@ -5,13 +5,16 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.StreamingNode.Append;
 
-/// <summary>The owner's size accounting for a growing segment.</summary>
+/// <summary>The row count and size of a growing segment, which the channel's owner tracks to decide when to seal it.</summary>
 internal sealed record GrowingAssignment(SegmentId Id)
 {
     public long Rows { get; init; }
     public long Bytes { get; init; }
 
-    /// <summary>Shared by all versions of this record, which is acceptable for an estimate.</summary>
+    /// <summary>
+    /// A mutable sample shared by all copies of this record. Rolling back an append does not restore it, which is acceptable because it
+    /// only provides an estimate.
+    /// </summary>
     public KeySample Keys { get; init; } = new(0, 0, []);
 
     public GrowingAssignment With(RowBatch rows)
@@ -22,8 +25,8 @@ internal sealed record GrowingAssignment(SegmentId Id)
 }
 
 /// <summary>
-/// The owner's state for one vchannel, used to validate appends (S11) and assign rows to segments (S1). It is immutable, so each append can
-/// save it for rollback at a cost independent of the partition count.
+/// The state of one shard (vchannel), used to validate appends (S11) and assign rows to segments (S1). It is immutable, so an append can be
+/// rolled back by restoring a reference to the previous state.
 /// </summary>
 internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
 {
@@ -34,7 +37,7 @@ internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
     public ShardState Drop(PartitionId partition) =>
         this with { DroppedPartitions = DroppedPartitions.Add(partition), Growing = Growing.Remove(partition) };
 
-    /// <summary>A copy that later appends do not change.</summary>
+    /// <summary>Returns a snapshot with its own copies of the mutable key samples, so that later appends do not affect it.</summary>
     public ShardState Copy() =>
         this with { Growing = Growing.ToImmutableSortedDictionary(g => g.Key, g => g.Value with { Keys = g.Value.Keys.Copy() }) };
 
@@ -43,14 +46,14 @@ internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
     {
         if (partition != PartitionId.All)
         {
-            Growing.GetValueOrDefault(partition)?.Keys.Delete(KeySample.Of(keys));
+            Growing.GetValueOrDefault(partition)?.Keys.Delete(KeySample.SampleHashes(keys));
             return;
         }
 
         List<uint>? sampled = null;
         foreach (var growing in Growing.Values)
         {
-            growing.Keys.Delete(sampled ??= KeySample.Of(keys));
+            growing.Keys.Delete(sampled ??= KeySample.SampleHashes(keys));
         }
     }
 

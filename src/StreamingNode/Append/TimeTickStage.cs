@@ -5,8 +5,9 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>
-/// Station 6: assigns timeticks, which are unique and increasing on the pchannel. Each group gets a fresh grant of timestamps (T8). The
-/// coordinator denies grants to a stale term (T7), so a deposed owner can neither write nor publish a tick.
+/// Station 6: assigns timeticks, which are unique and increasing on the pchannel. For each group of requests, it obtains a new range of
+/// timestamps (a grant) from the coordinator (T8). The coordinator rejects stale terms (T7), so an owner that has been replaced can neither
+/// write nor publish a tick.
 /// </summary>
 internal sealed class TimeTickStage(PChannel channel, Term term, ITimestampOracle oracle, Timestamp last)
 {

@@ -7,8 +7,9 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.StreamingNode.Append;
 
 /// <summary>
-/// The validation step of optimistic concurrency control (S13, decision 18). Only the sequencer's loop uses it, so no write comes between
-/// the check and the append. Nothing is recovered from the log: a read from before this term is a conflict.
+/// The validation step of optimistic concurrency control (S13, decision 18). Only the sequencer's loop uses this class, so no write can
+/// occur between the check and the append. The write history is not recovered after a takeover, so an append that depends on a read from an
+/// earlier term is always treated as a conflict.
 /// </summary>
 internal sealed class WriteConflicts(int keysMax, Timestamp firstTickOfTerm)
 {
@@ -20,7 +21,9 @@ internal sealed class WriteConflicts(int keysMax, Timestamp firstTickOfTerm)
     {
         foreach (var body in bodies)
         {
-            // A delete can be ordered before a write that read nothing. A partial upsert would keep the deleted values alive.
+            // A partial upsert conflicts with any write to its keys since its read. A delete by expression conflicts only with partial
+            // upserts, which copy forward values that should be deleted. Other writes do not read the old row, so the delete can be
+            // serialized before them.
             if (body is DeleteBody { IfUnchangedSince: { } since } delete
                 && (IsPartialUpsert(bodies) ? _allWrites : _partialUpserts).MayContain(delete.Collection, delete.Keys, since))
             {

@@ -10,9 +10,9 @@ using MiniMilvus.Woodpecker;
 namespace MiniMilvus.StreamingNode.Checkpoint;
 
 /// <summary>
-/// Station 21: truncates the log up to the minimum of the shard checkpoints and the reported reader positions (S3). A new owner can recover
-/// from that point. It finds every growing segment complete, because a growing segment holds back its shard's checkpoint (S4). Subscribers
-/// can hold back more of the log, within limits (C5).
+/// Station 21: truncates the log up to the minimum of the shard checkpoints and the reported reader positions (S3). A new owner can rebuild
+/// every growing segment from the remaining log, because a shard's checkpoint never passes the start of a growing segment (S4). A limited
+/// amount of older log is also retained for subscribers (C5).
 /// <code>
 /// ··· truncated ···├───────────┼─────────┼──────────┤
 ///               shard A     reader    shard B   confirmed

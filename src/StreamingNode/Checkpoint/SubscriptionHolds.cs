@@ -6,16 +6,16 @@ using MiniMilvus.Woodpecker;
 namespace MiniMilvus.StreamingNode.Checkpoint;
 
 /// <summary>
-/// Keeps the log of one pchannel for subscribers, up to a limit (C5). These bytes are counted apart from the backlog, so they never slow
-/// down a writer.
+/// Retains the log entries of one pchannel that subscribers have not yet read, up to a size limit (C5). These bytes do not count toward the
+/// backlog, so they never cause backpressure.
 /// </summary>
 internal sealed class SubscriptionHolds(PChannel channel, IWoodpecker woodpecker, long bytesMax, TimeProvider time)
 {
-    /// <summary>The entries that only subscribers need. Null until the first call.</summary>
+    /// <summary>The size of the entries retained only for subscribers. Null until <see cref="LimitAsync"/> is first called.</summary>
     private BacklogGauge? _held;
 
     /// <summary>Releases the backlog below <paramref name="consumed"/>, and returns how far the log may be truncated.</summary>
-    /// <param name="consumed">The nodes need nothing below this position.</param>
+    /// <param name="consumed">The position up to which the log could be truncated if there were no subscribers.</param>
     public async ValueTask<LogPosition> LimitAsync(
         CatalogSnapshot catalog, BacklogGauge backlog, LogPosition consumed, CancellationToken ct)
     {
@@ -23,8 +23,9 @@ internal sealed class SubscriptionHolds(PChannel channel, IWoodpecker woodpecker
         var until = catalog.Subscriptions.Values.Where(s => s.ExpiresAt > now && catalog.FindCollection(s.Collection) is not null)
             .Select(s => s.Positions.GetValueOrDefault(channel.Name, LogPosition.Max)).Append(consumed).Min();
         backlog.Release(consumed, _held);
-        _held ??= await MeasureAsync(until, consumed, ct);
+        _held ??= await MeasureHeldBytesAsync(until, consumed, ct);
         var bytes = 0L;
+        // Sum the retained bytes from newest to oldest. Entries beyond the size limit are released even if a subscriber needs them.
         foreach (var step in _held.Steps().Reverse().TakeWhile(step => step.Bytes == 0 || step.End >= until))
         {
             if ((bytes += step.Bytes) > bytesMax)
@@ -38,11 +39,11 @@ internal sealed class SubscriptionHolds(PChannel channel, IWoodpecker woodpecker
         return until;
     }
 
-    /// <summary>A new owner does not know the size of what its predecessor kept, so it reads those entries once.</summary>
-    private async ValueTask<BacklogGauge> MeasureAsync(LogPosition needed, LogPosition consumed, CancellationToken ct)
+    /// <summary>Reads the entries that the previous owner retained for subscribers, to compute their size. Called once per term.</summary>
+    private async ValueTask<BacklogGauge> MeasureHeldBytesAsync(LogPosition neededFrom, LogPosition consumed, CancellationToken ct)
     {
         var held = new BacklogGauge(bytesMax);
-        if (needed < consumed)
+        if (neededFrom < consumed)
         {
             await foreach (var entry in woodpecker.ReadAsync(channel.Name, LogPosition.Beginning, consumed, ct))
             {

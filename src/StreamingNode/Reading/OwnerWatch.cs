@@ -5,8 +5,9 @@ using MiniMilvus.Core.Streaming;
 namespace MiniMilvus.StreamingNode.Reading;
 
 /// <summary>
-/// Cancels a tail subscription when the channel gets a new owner. The old owner normally closes it, but a paused process cannot, and Strong
-/// searches would fail until it resumed. Watches only the local catalog view.
+/// Cancels a tail subscription when the local catalog view shows that the channel has a new owner. Normally the old owner closes the
+/// subscription. If its process is paused, however, the reader would receive no more ticks, and searches with Strong consistency would
+/// fail.
 /// </summary>
 internal sealed class OwnerWatch : IAsyncDisposable
 {
@@ -49,7 +50,7 @@ internal sealed class OwnerWatch : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or MiniMilvusException)
         {
-            // Either the subscription has ended, or the channel is unassigned and the old owner will close it.
+            // Either the subscription has ended, or the channel is unassigned, in which case the old owner closes the subscription.
         }
     }
 }

@@ -3,8 +3,8 @@ using MiniMilvus.Core;
 namespace MiniMilvus.StreamingNode.Reading;
 
 /// <summary>
-/// A reader's progress: its consumer has processed everything below <see cref="Next"/>. One thread updates it. During a move to another log
-/// segment, other threads may briefly see the start of the old or the new segment.
+/// The progress of a log reader: every entry below <see cref="Next"/> has been processed. Only one thread updates the cursor. Moving to
+/// another log segment is not atomic, so other threads may briefly see an earlier position, such as the start of either segment.
 /// </summary>
 internal sealed class ReadCursor : IDisposable
 {
@@ -12,12 +12,12 @@ internal sealed class ReadCursor : IDisposable
     private long _segment;
     private long _entry;
 
-    public ReadCursor(PChannel channel, LogPosition from, ICollection<ReadCursor> among)
+    public ReadCursor(PChannel channel, LogPosition from, ICollection<ReadCursor> registry)
     {
-        (Channel, _segment, _entry, _registry) = (channel, from.Segment, from.Entry, among);
-        lock (among)
+        (Channel, _segment, _entry, _registry) = (channel, from.Segment, from.Entry, registry);
+        lock (registry)
         {
-            among.Add(this);
+            registry.Add(this);
         }
     }
 

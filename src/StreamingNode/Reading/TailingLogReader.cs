@@ -23,12 +23,14 @@ public sealed class TailingLogReader(
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How many consecutive failures of the stored log are retried, with backoff, before the consumer sees the error.</summary>
+    /// <summary>How many consecutive failed reads from Woodpecker are retried, with backoff, before the error is thrown.</summary>
     private const int FailuresMax = 6;
 
     private readonly List<ReadCursor> _reads = [];
 
-    /// <summary>Whether a read may start inside a transaction, whose rest is then skipped. Otherwise that counts as corruption.</summary>
+    /// <summary>
+    /// If true, a read that starts inside a transaction skips the rest of that transaction. If false, such a read reports corruption.
+    /// </summary>
     public bool StartsAnywhere { get; init; }
 
     /// <summary>The channel and the first unprocessed position of each active read.</summary>
@@ -47,7 +49,7 @@ public sealed class TailingLogReader(
     public async IAsyncEnumerable<LogEvent> ReadAsync(PChannel channel, LogPosition from, [EnumeratorCancellation] CancellationToken ct)
     {
         var assembler = new TransactionAssembler(channel, startsAnywhere: StartsAnywhere || from == LogPosition.Beginning);
-        var deliver = new List<LogMessage>();
+        var deliverable = new List<LogMessage>();
         var (next, failures) = (from, 0);
         using var cursor = new ReadCursor(channel, from, _reads);
         while (true)
@@ -57,24 +59,24 @@ public sealed class TailingLogReader(
             if (subscription is not null && subscription.Start > next)
             {
                 await using var entries = woodpecker.ReadAsync(channel.Name, next, subscription.Start, ct).GetAsyncEnumerator(ct);
-                bool? found;
-                while ((found = await MoveNextAsync(entries, canRetry: failures < FailuresMax)) == true)
+                bool? hasEntry;
+                while ((hasEntry = await MoveNextAsync(entries, canRetry: failures < FailuresMax)) == true)
                 {
                     failures = 0;
                     var entry = entries.Current;
                     next = entry.Position.Next;
-                    assembler.Add(MessageCodec.Decode(DetachFromBlock(entry.Bytes), entry.Position), deliver);
-                    foreach (var message in deliver)
+                    assembler.Add(MessageCodec.Decode(DetachFromBlock(entry.Bytes), entry.Position), deliverable);
+                    foreach (var message in deliverable)
                     {
                         Emit(channel, message);
                         yield return LogEvent.Of(message);
                     }
 
-                    deliver.Clear();
+                    deliverable.Clear();
                     cursor.MoveTo(next);
                 }
 
-                if (found is null)
+                if (hasEntry is null)
                 {
                     await Task.Delay(RetryDelay * (1 << failures++), time, ct);
                     continue;
@@ -102,14 +104,14 @@ public sealed class TailingLogReader(
                     }
 
                     next = stored.Position.Next;
-                    assembler.Add(stored, deliver);
-                    foreach (var message in deliver)
+                    assembler.Add(stored, deliverable);
+                    foreach (var message in deliverable)
                     {
                         Emit(channel, message);
                         yield return LogEvent.Of(message);
                     }
 
-                    deliver.Clear();
+                    deliverable.Clear();
                     cursor.MoveTo(next);
                 }
             }

@@ -13,11 +13,11 @@ namespace MiniMilvus.StreamingNode.Reading;
 internal sealed class TransactionAssembler(PChannel channel, bool startsAnywhere = false)
 {
     private bool _mayLackBegin = startsAnywhere;
-    private readonly List<LogMessage> _open = [];
+    private readonly List<LogMessage> _uncommitted = [];
     private LogMessage? _begin;
     private Timestamp _last;
 
-    /// <summary>The Begin of the open transaction, or null.</summary>
+    /// <summary>The BeginTransaction message of the open transaction, or null if none is open.</summary>
     public LogMessage? OpenTransaction => _begin;
 
     /// <summary>The highest tick seen.</summary>
@@ -51,15 +51,15 @@ internal sealed class TransactionAssembler(PChannel channel, bool startsAnywhere
                 break;
             case CommitTransactionBody:
                 Expect(message, _begin is not null, "an open transaction");
-                foreach (var part in _open)
+                foreach (var part in _uncommitted)
                 {
                     deliver.Add(part with { CommitTick = message.TimeTick, ResumePosition = _begin!.Position });
                 }
 
-                Close();
+                EndTransaction();
                 break;
             case RollbackTransactionBody:
-                Close();
+                EndTransaction();
                 break;
             default:
                 if (message.Transaction == Timestamp.Zero)
@@ -70,20 +70,20 @@ internal sealed class TransactionAssembler(PChannel channel, bool startsAnywhere
                 }
 
                 Expect(message, _begin?.TimeTick == message.Transaction, $"the Begin at {message.Transaction}");
-                _open.Add(message);
+                _uncommitted.Add(message);
                 break;
         }
     }
 
-    private void Close()
+    private void EndTransaction()
     {
-        _open.Clear();
+        _uncommitted.Clear();
         _begin = null;
     }
 
-    private void Expect(LogMessage message, bool holds, string expected)
+    private void Expect(LogMessage message, bool condition, string expected)
     {
-        if (!holds)
+        if (!condition)
         {
             throw MiniMilvusException.Corrupted($"pchannel {channel}, entry {message.Position}: found {message.Type}, expected {expected}");
         }

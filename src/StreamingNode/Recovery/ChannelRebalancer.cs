@@ -11,78 +11,80 @@ using MiniMilvus.Woodpecker;
 namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
-/// Takes over this node's share of the channels: one at a time from nodes that have more, and all at once from nodes that are stopping. It
-/// replays a log while the owner is still serving and requests the channel once nearly caught up, so writes pause only for the handover.
+/// Moves channels to this node until it owns its fair share. Channels of nodes that own too many are moved one at a time; channels of nodes
+/// that are shutting down are moved in parallel. This node replays each log while the current owner is still serving, and requests the
+/// channel only when it has nearly caught up, so writes pause only for the handover.
 /// </summary>
-/// <param name="opened">Waits until this node serves the channel, with a timeout.</param>
+/// <param name="waitUntilOpen">Waits until this node serves the channel, with a timeout.</param>
 internal sealed class ChannelRebalancer(
     IWoodpecker woodpecker, IChannelAssigner assigner, CatalogView catalog, StreamingNodeOptions options,
-    Func<ChannelAssignment, CancellationToken, Task> opened, TimeProvider time, ILogger logger)
+    Func<ChannelAssignment, CancellationToken, Task> waitUntilOpen, TimeProvider time, ILogger logger)
 {
-    /// <summary>A replay round shorter than this counts as caught up.</summary>
-    private static readonly TimeSpan s_remainder = TimeSpan.FromMilliseconds(200);
+    /// <summary>This node is considered caught up when a round of replay takes less than this time.</summary>
+    private static readonly TimeSpan s_caughtUpThreshold = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Bounds the catch-up if the log grows faster than it is replayed.</summary>
     private const int RoundsMax = 10;
 
     private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan s_holdOffFirst = TimeSpan.FromMinutes(1), s_holdOffMax = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan s_backoffInitial = TimeSpan.FromMinutes(1), s_backoffMax = TimeSpan.FromMinutes(10);
 
     private readonly ConcurrentDictionary<PChannel, ChannelRecovery> _prepared = [];
-    private readonly ConcurrentDictionary<PChannel, bool> _damaged = [];
-    private readonly AsyncGate _taking = new();
-    private readonly Lock _gate = new();
-    private readonly AsyncSignal _opened = new();
-    private TimeSpan _nextHoldOff = s_holdOffFirst;
-    private (long Since, TimeSpan Time) _holdOff;
+    private readonly ConcurrentDictionary<PChannel, bool> _corrupt = [];
+    private readonly AsyncGate _takeoverGate = new();
+    private readonly Lock _lock = new();
+    private readonly AsyncSignal _backoffReset = new();
+    private TimeSpan _nextBackoff = s_backoffInitial;
+    private (long Since, TimeSpan Time) _backoff;
 
     public RecoveryStore? Checkpoints { get; init; }
 
-    /// <summary>Completes when this node has its share.</summary>
+    /// <summary>Completes when this node owns its fair share of the channels.</summary>
     public Task Running { get; private set; } = Task.CompletedTask;
 
-    public bool IsHoldingOff => HoldOffLeft() > TimeSpan.Zero;
+    public bool IsSuspended => BackoffRemaining() > TimeSpan.Zero;
 
     /// <summary>Starts rebalancing if needed. Calls must be serialized.</summary>
-    public void Follow(CatalogSnapshot view, long node, CancellationToken ct)
+    public void StartIfNeeded(CatalogSnapshot view, long node, CancellationToken ct)
     {
-        if (Running.IsCompleted && FindNext(view, node).Count > 0)
+        if (Running.IsCompleted && FindChannelsToTake(view, node).Count > 0)
         {
             Running = RunAsync(node, ct);
         }
     }
 
     /// <summary>
-    /// Suspends takeovers with exponential backoff after a channel fails here. This node may be able to read logs but not write them.
+    /// Suspends takeovers, with exponential backoff, after a channel fails on this node. Otherwise, a node that can read logs but not write
+    /// them would keep taking over channels that it cannot serve.
     /// </summary>
-    public void HoldOff()
+    public void SuspendTakeovers()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (HoldOffLeft() <= TimeSpan.Zero)
+            if (BackoffRemaining() <= TimeSpan.Zero)
             {
-                _holdOff = (time.GetTimestamp(), _nextHoldOff);
-                _nextHoldOff = _nextHoldOff * 2 < s_holdOffMax ? _nextHoldOff * 2 : s_holdOffMax;
+                _backoff = (time.GetTimestamp(), _nextBackoff);
+                _nextBackoff = _nextBackoff * 2 < s_backoffMax ? _nextBackoff * 2 : s_backoffMax;
             }
         }
     }
 
     /// <summary>Resets the backoff: opening a channel proves that this node can write.</summary>
-    public void ForgetFailures()
+    public void ResetBackoff()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            (_holdOff, _nextHoldOff) = (default, s_holdOffFirst);
+            (_backoff, _nextBackoff) = (default, s_backoffInitial);
         }
 
-        _opened.Pulse();
+        _backoffReset.Pulse();
     }
 
     /// <summary>Removes and returns the state replayed ahead of a takeover, or null.</summary>
-    public ChannelRecovery? Take(PChannel channel) => _prepared.TryRemove(channel, out var recovery) ? recovery : null;
+    public ChannelRecovery? TakePreparedRecovery(PChannel channel) => _prepared.TryRemove(channel, out var recovery) ? recovery : null;
 
     /// <summary>The channels that <paramref name="node"/> should take now; none if it has its share or is stopping.</summary>
-    private List<ChannelAssignment> FindNext(CatalogSnapshot view, long node)
+    private List<ChannelAssignment> FindChannelsToTake(CatalogSnapshot view, long node)
     {
         var nodes = view.Sessions.Values.Where(s => s.Role == NodeSession.StreamingNode).ToDictionary(s => s.NodeId);
         if (nodes.Count < 2 || !nodes.TryGetValue(node, out var self) || self.IsLeaving)
@@ -91,10 +93,10 @@ internal sealed class ChannelRebalancer(
         }
 
         var owned = view.Assignments.Values.CountBy(a => a.NodeId).ToDictionary();
-        var candidates = view.Assignments.Values.Where(a => a.NodeId != node && !_damaged.ContainsKey(a.Channel)
+        var candidates = view.Assignments.Values.Where(a => a.NodeId != node && !_corrupt.ContainsKey(a.Channel)
             && nodes.TryGetValue(a.NodeId, out var owner)
             && ChannelShares.IsWorthMoving(owned[a.NodeId], owner.IsLeaving, owned.GetValueOrDefault(node))).ToList();
-        // Nodes that rebalance concurrently start with different channels.
+        // Choose by this node's rank, so that nodes that rebalance concurrently pick different channels.
         var eligible = nodes.Values.Where(n => !n.IsLeaving).Select(n => n.NodeId).Order().ToList();
         var rank = eligible.IndexOf(node);
         var urgent = candidates.Where(a => nodes[a.NodeId].IsLeaving).Where((_, i) => i % eligible.Count == rank).ToList();
@@ -105,14 +107,16 @@ internal sealed class ChannelRebalancer(
     {
         while (true)
         {
-            for (var able = _opened.Next; !ct.IsCancellationRequested && HoldOffLeft() is { Ticks: > 0 } left; able = _opened.Next)
+            for (var reset = _backoffReset.Next;
+                !ct.IsCancellationRequested && BackoffRemaining() is { Ticks: > 0 } left;
+                reset = _backoffReset.Next)
             {
                 using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ct);
-                await Task.WhenAny(Task.Delay(left, time, waiting.Token), able);
+                await Task.WhenAny(Task.Delay(left, time, waiting.Token), reset);
                 waiting.Cancel();
             }
 
-            if (ct.IsCancellationRequested || FindNext(catalog.Current, node) is not { Count: > 0 } next)
+            if (ct.IsCancellationRequested || FindChannelsToTake(catalog.Current, node) is not { Count: > 0 } next)
             {
                 return;
             }
@@ -123,11 +127,12 @@ internal sealed class ChannelRebalancer(
 
     /// <summary>Takes over a channel that the coordinator has suggested, unless its log is known to be corrupt.</summary>
     public Task TakeOverAsync(ChannelAssignment suggested, long node, CancellationToken ct) =>
-        _damaged.ContainsKey(suggested.Channel) ? Task.CompletedTask : TakeOverAllAsync([suggested], node, ct);
+        _corrupt.ContainsKey(suggested.Channel) ? Task.CompletedTask : TakeOverAllAsync([suggested], node, ct);
 
     private async Task TakeOverAllAsync(List<ChannelAssignment> channels, long node, CancellationToken ct)
     {
-        using var turn = await _taking.EnterAsync(CancellationToken.None); // The same token cancels the holder.
+        // This wait need not be cancellable: at shutdown, the takeover that holds the gate is cancelled and releases it.
+        using var held = await _takeoverGate.EnterAsync(CancellationToken.None);
         await Task.WhenAll(channels.Select(channel => TakeOverOneAsync(channel, node, ct)));
     }
 
@@ -135,13 +140,13 @@ internal sealed class ChannelRebalancer(
     {
         try
         {
-            _prepared[next.Channel] = await PrepareAsync(next.Channel, ct);
+            _prepared[next.Channel] = await CatchUpAsync(next.Channel, ct);
             var newest = await assigner.TakeOverAsync(next, node, ct);
             await catalog.RefreshAsync(ct);
             if (newest.NodeId == node)
             {
                 Log.ChannelTaken(logger, next.Channel, next.NodeId, newest.Term);
-                await opened(newest, ct);
+                await waitUntilOpen(newest, ct);
             }
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -153,7 +158,7 @@ internal sealed class ChannelRebalancer(
             Log.ChannelNotTaken(logger, next.Channel, next.NodeId, e.Message);
             if (e.Kind == ErrorKind.Corrupted)
             {
-                _damaged[next.Channel] = true;
+                _corrupt[next.Channel] = true;
             }
 
             await Task.Delay(s_retryDelay, time, ct).ConfigureAwait(
@@ -165,22 +170,22 @@ internal sealed class ChannelRebalancer(
         }
     }
 
-    private TimeSpan HoldOffLeft()
+    private TimeSpan BackoffRemaining()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            return _holdOff.Time - time.GetElapsedTime(_holdOff.Since);
+            return _backoff.Time - time.GetElapsedTime(_backoff.Since);
         }
     }
 
-    private async Task<ChannelRecovery> PrepareAsync(PChannel channel, CancellationToken ct)
+    private async Task<ChannelRecovery> CatchUpAsync(PChannel channel, CancellationToken ct)
     {
         var recovery = new ChannelRecovery(channel, catalog.Current.Collections.Values, options, Checkpoints);
         for (var round = 0; round < RoundsMax; round++)
         {
-            var began = time.GetTimestamp();
+            var startedAt = time.GetTimestamp();
             await recovery.ReplayAsync(woodpecker, (await woodpecker.GetWatermarksAsync(channel.Name, ct)).Confirmed, ct);
-            if (time.GetElapsedTime(began) < s_remainder)
+            if (time.GetElapsedTime(startedAt) < s_caughtUpThreshold)
             {
                 break;
             }

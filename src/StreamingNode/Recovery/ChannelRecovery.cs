@@ -24,7 +24,7 @@ internal sealed class ChannelRecovery(
 {
     private readonly Dictionary<VChannel, ShardState> _shards = ShardState.FromCatalog(channel, collections);
     private readonly TransactionAssembler _assembler = new(channel, startsAnywhere: true);
-    private readonly List<LogMessage> _deliver = [];
+    private readonly List<LogMessage> _deliverable = [];
 
     private TailBuffer? _tail;
     private LogPosition _next = LogPosition.Beginning;
@@ -35,7 +35,7 @@ internal sealed class ChannelRecovery(
 
     public RecentAppends Recent { get; } = new(options.RecentAppendsMax);
 
-    /// <summary>The replayed receipts. <see cref="ReceiptArchive"/> adds the earlier ones.</summary>
+    /// <summary>The idempotency receipts found during replay. <see cref="ReceiptArchive"/> loads the earlier ones.</summary>
     public RecentReceipts Receipts { get; } = new(channel, options);
 
     /// <summary>The Begin message of a transaction that the previous owner left open, or null.</summary>
@@ -45,7 +45,7 @@ internal sealed class ChannelRecovery(
 
     public bool IsFromCheckpoint { get; private set; }
 
-    /// <summary>The part of the log that no checkpoint covered.</summary>
+    /// <summary>How much of the log has been replayed, excluding the part restored from a checkpoint.</summary>
     public (long Entries, long Bytes) Replayed { get; private set; }
 
     /// <summary>
@@ -106,14 +106,15 @@ internal sealed class ChannelRecovery(
             return false;
         }
 
-        // Later shards come from the log. Merging the catalog in could revive a dropped one.
+        // Replace the shards from the catalog with those of the checkpoint: merging the two could restore a dropped shard. Shards created
+        // after the checkpoint are added during replay.
         _shards.Clear();
         foreach (var (vchannel, shard) in checkpoint.Shards)
         {
             _shards[vchannel] = shard;
         }
 
-        Recent.ForgetUntil(checkpoint.AppendsCompleteAbove);
+        Recent.MarkIncompleteUntil(checkpoint.AppendsCompleteAbove);
         foreach (var (id, result) in checkpoint.Appends)
         {
             Recent.Add(id, result.Tick, Task.FromResult(result));
@@ -124,7 +125,8 @@ internal sealed class ChannelRecovery(
             Backlog.Add(end, bytes);
         }
 
-        _assembler.Add(last, deliver: []); // Only for its tick (T6): the state already includes the message.
+        // The checkpoint already includes this message. Pass it to the assembler only to restore the last tick (T6).
+        _assembler.Add(last, deliver: []);
         _next = last.Position.Next;
         _tail = new TailBuffer(_next, options.TailBufferBytes);
         IsFromCheckpoint = true;
@@ -139,26 +141,26 @@ internal sealed class ChannelRecovery(
             _tail = new TailBuffer(entry.Position, options.TailBufferBytes);
             if (entry.Position != LogPosition.Beginning)
             {
-                Recent.ForgetUntil(message.TimeTick); // Earlier appends have been truncated.
+                Recent.MarkIncompleteUntil(message.TimeTick); // Earlier appends have been truncated.
             }
         }
 
-        Remember(message);
+        RecordForDeduplication(message);
         _tail.Publish(message, entry.Bytes.Length);
         Backlog.Add(entry.Position, entry.Bytes.Length);
-        _assembler.Add(message, _deliver);
-        foreach (var delivered in _deliver)
+        _assembler.Add(message, _deliverable);
+        foreach (var delivered in _deliverable)
         {
             Apply(delivered);
         }
 
-        _deliver.Clear();
+        _deliverable.Clear();
         _next = entry.Position.Next;
         Replayed = (Replayed.Entries + 1, Replayed.Bytes + entry.Bytes.Length);
     }
 
     /// <summary>Records an append for deduplication. Only its last message carries the id, so a recorded append is complete.</summary>
-    private void Remember(LogMessage message)
+    private void RecordForDeduplication(LogMessage message)
     {
         if (!message.Append.IsNone)
         {
@@ -201,8 +203,8 @@ internal sealed class ChannelRecovery(
                 _shards[vchannel] = shard.Drop(drop.Partition);
                 break;
             case CreateSegmentBody created:
-                var begun = new GrowingAssignment(created.Segment);
-                _shards[vchannel] = shard with { Growing = shard.Growing.SetItem(created.Partition, begun) };
+                var newSegment = new GrowingAssignment(created.Segment);
+                _shards[vchannel] = shard with { Growing = shard.Growing.SetItem(created.Partition, newSegment) };
                 break;
             case InsertBody insert when shard.Growing.TryGetValue(insert.Partition, out var growing) && growing.Id == insert.Segment:
                 _shards[vchannel] = shard with { Growing = shard.Growing.SetItem(insert.Partition, growing.With(insert.Rows)) };
@@ -210,8 +212,8 @@ internal sealed class ChannelRecovery(
             case DeleteBody delete:
                 shard.Delete(delete.Partition, delete.Keys);
                 break;
-            case FlushBody flush when shard.Growing.FirstOrDefault(g => g.Value.Id == flush.Segment) is { Value: not null } ended:
-                _shards[vchannel] = shard with { Growing = shard.Growing.Remove(ended.Key) };
+            case FlushBody flush when shard.Growing.FirstOrDefault(g => g.Value.Id == flush.Segment) is { Value: not null } flushed:
+                _shards[vchannel] = shard with { Growing = shard.Growing.Remove(flushed.Key) };
                 break;
         }
     }

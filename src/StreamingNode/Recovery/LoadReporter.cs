@@ -7,8 +7,8 @@ using MiniMilvus.StreamingNode.Append;
 namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
-/// Reports the bytes appended per second to each of this node's channels, and takes over the channel that the coordinator suggests in
-/// reply. An idle node reports too, because it is the one that can relieve others.
+/// Reports the write rate of each of this node's channels to the coordinator, in bytes per second, and takes over any channel that the
+/// coordinator suggests in reply. Idle nodes report too, so that they can be offered channels from busy nodes.
 /// </summary>
 internal sealed class LoadReporter(
     AppendService service, IChannelAssigner assigner, ChannelRebalancer rebalancer, TimeProvider time, ILogger logger)
@@ -29,7 +29,7 @@ internal sealed class LoadReporter(
                     .ToDictionary(a => a.Key.Channel, a => (long)((a.Value - previous[a.Key]) / seconds));
                 (previous, previousAt) = (appended, time.GetTimestamp());
                 // After a recent write failure, skip the report so that no channel is suggested.
-                if (!rebalancer.IsHoldingOff && await assigner.ReportLoadAsync(node, rates, ct) is { } suggested)
+                if (!rebalancer.IsSuspended && await assigner.ReportLoadAsync(node, rates, ct) is { } suggested)
                 {
                     await rebalancer.TakeOverAsync(suggested, node, ct);
                 }

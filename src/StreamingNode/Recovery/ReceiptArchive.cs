@@ -10,14 +10,16 @@ using MiniMilvus.StreamingNode.Append;
 namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
-/// Keeps the receipts that the next owner will not replay (S14): they are saved before the log is truncated and before a recovery
-/// checkpoint is written. The file is loaded on first use, so a takeover does not wait for it. Its name is its tick, so a late save by a
-/// deposed owner replaces nothing.
+/// Persists idempotency receipts in the object store (S14). They are saved before the log is truncated and before a recovery checkpoint is
+/// written, because the next owner will not replay the entries that contain them. They are loaded on first use, so a takeover does not wait
+/// for them. Each file is named after the last tick that it covers, so a delayed save by a previous owner cannot overwrite a newer file.
 /// </summary>
 /// <param name="receipts">Already contains the receipts that this owner replayed.</param>
 internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, IObjectStore objects, TimeProvider time)
 {
-    /// <summary>A listing that runs during a save could otherwise miss both the old file and the new one.</summary>
+    /// <summary>
+    /// The previous file is kept too. Otherwise, a listing concurrent with a save could miss both the old and the new file.
+    /// </summary>
     private const int FilesKept = 2;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(15);
@@ -27,11 +29,11 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
     private volatile bool _isLoaded;
     private Timestamp _savedUntil;
 
-    /// <summary>Merges in the receipts of the newest file, once.</summary>
-    public Task LoadAsync(CancellationToken ct) => _isLoaded ? Task.CompletedTask : RunLoadedAsync(_ => Task.CompletedTask, ct);
+    /// <summary>Loads the receipts of the newest file into memory, unless they are already loaded.</summary>
+    public Task LoadAsync(CancellationToken ct) => _isLoaded ? Task.CompletedTask : LoadThenRunAsync(_ => Task.CompletedTask, ct);
 
     /// <param name="until">Every append up to this tick is durable.</param>
-    public Task SaveAsync(Timestamp until, CancellationToken ct) => !receipts.IsUsed ? Task.CompletedTask : RunLoadedAsync(async token =>
+    public Task SaveAsync(Timestamp until, CancellationToken ct) => !receipts.IsUsed ? Task.CompletedTask : LoadThenRunAsync(async token =>
     {
         if (until <= _savedUntil || !receipts.HasAddedAbove(_savedUntil))
         {
@@ -47,21 +49,21 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
         }
     }, ct);
 
-    private async Task RunLoadedAsync(Func<CancellationToken, Task> action, CancellationToken ct)
+    private async Task LoadThenRunAsync(Func<CancellationToken, Task> action, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(s_timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            using var turn = await _gate.EnterAsync(either.Token);
-            if (!_isLoaded && await ListAsync(either.Token) is [.., var newest])
+            using var held = await _gate.EnterAsync(linked.Token);
+            if (!_isLoaded && await ListAsync(linked.Token) is [.., var newest])
             {
-                receipts.Restore(await ReadAsync(newest.Key, newest.Until, either.Token));
+                receipts.Restore(await ReadAsync(newest.Key, newest.Until, linked.Token));
                 _savedUntil = newest.Until;
             }
 
             _isLoaded = true;
-            await action(either.Token);
+            await action(linked.Token);
         }
         catch (Exception e) when (e is MiniMilvusException or OperationCanceledException && !ct.IsCancellationRequested)
         {
@@ -78,7 +80,7 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
         {
-            // Requests that depend on the lost receipts report this until the window has passed.
+            // Mark the receipts as lost. Requests that may duplicate them fail with an unknown outcome until the idempotency window ends.
             return new ReceiptFile(Timestamp.Zero, Timestamp.Zero, LostUntil: until, []);
         }
     }

@@ -9,7 +9,7 @@ using MiniMilvus.StreamingNode.Append;
 
 namespace MiniMilvus.StreamingNode.Recovery;
 
-/// <summary>The unexpired receipts of a log up to one tick (docs/formats/receipts.md).</summary>
+/// <summary>A snapshot of the unexpired idempotency receipts of a log, up to the tick <c>Until</c> (docs/formats/receipts.md).</summary>
 /// <param name="EvictedUntil">Receipts of generated keys at or below this tick may be missing.</param>
 /// <param name="LostUntil">Any receipt at or below this tick may be missing, because an earlier file was damaged.</param>
 internal sealed record ReceiptFile(Timestamp Until, Timestamp EvictedUntil, Timestamp LostUntil, ImmutableArray<LoggedReceipt> Receipts)
@@ -21,21 +21,21 @@ internal sealed record ReceiptFile(Timestamp Until, Timestamp EvictedUntil, Time
 
     public ReadOnlyMemory<byte> Encode()
     {
-        var to = new ArrayBufferWriter<byte>(HeaderBytes + Receipts.Sum(r => sizeof(ulong) + r.Receipt.EncodedBytes) + sizeof(uint));
-        to.Write(Prefix);
-        Write(to, Until);
-        Write(to, EvictedUntil);
-        Write(to, LostUntil);
+        var writer = new ArrayBufferWriter<byte>(HeaderBytes + Receipts.Sum(r => sizeof(ulong) + r.Receipt.EncodedBytes) + sizeof(uint));
+        writer.Write(Prefix);
+        WriteTick(writer, Until);
+        WriteTick(writer, EvictedUntil);
+        WriteTick(writer, LostUntil);
         foreach (var (receipt, tick, _) in Receipts)
         {
-            Write(to, tick);
-            receipt.Encode(to);
+            WriteTick(writer, tick);
+            receipt.Encode(writer);
         }
 
-        var checksum = Crc32C.Of(to.WrittenSpan);
-        BinaryPrimitives.WriteUInt32LittleEndian(to.GetSpan(sizeof(uint)), checksum);
-        to.Advance(sizeof(uint));
-        return to.WrittenMemory;
+        var checksum = Crc32C.Of(writer.WrittenSpan);
+        BinaryPrimitives.WriteUInt32LittleEndian(writer.GetSpan(sizeof(uint)), checksum);
+        writer.Advance(sizeof(uint));
+        return writer.WrittenMemory;
     }
 
     /// <exception cref="MiniMilvusException">Corrupted: the bytes are damaged or have an unknown version.</exception>
@@ -51,18 +51,18 @@ internal sealed record ReceiptFile(Timestamp Until, Timestamp EvictedUntil, Time
         for (var rest = bytes[HeaderBytes..^sizeof(uint)]; !rest.IsEmpty;)
         {
             var receipt = WriteReceipt.Decode(rest[sizeof(ulong)..]);
-            receipts.Add(new LoggedReceipt(receipt, Read(rest)));
+            receipts.Add(new LoggedReceipt(receipt, ReadTick(rest)));
             rest = rest[(sizeof(ulong) + receipt.EncodedBytes)..];
         }
 
-        return new(Read(bytes[12..]), Read(bytes[20..]), Read(bytes[28..]), receipts.ToImmutable());
+        return new(ReadTick(bytes[12..]), ReadTick(bytes[20..]), ReadTick(bytes[28..]), receipts.ToImmutable());
     }
 
-    private static Timestamp Read(ReadOnlySpan<byte> bytes) => new(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
+    private static Timestamp ReadTick(ReadOnlySpan<byte> bytes) => new(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
 
-    private static void Write(ArrayBufferWriter<byte> to, Timestamp tick)
+    private static void WriteTick(ArrayBufferWriter<byte> writer, Timestamp tick)
     {
-        BinaryPrimitives.WriteUInt64LittleEndian(to.GetSpan(sizeof(ulong)), tick.Value);
-        to.Advance(sizeof(ulong));
+        BinaryPrimitives.WriteUInt64LittleEndian(writer.GetSpan(sizeof(ulong)), tick.Value);
+        writer.Advance(sizeof(ulong));
     }
 }

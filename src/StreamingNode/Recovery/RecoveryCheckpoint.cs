@@ -10,10 +10,13 @@ using MiniMilvus.StreamingNode.Append;
 namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
-/// The state of a channel's owner after one durable log entry, at which no transaction is open (docs/formats/recovery-checkpoint.md).
+/// A snapshot of a channel owner's state as of a durable log entry. It is never taken inside a transaction. The format is described in
+/// docs/formats/recovery-checkpoint.md.
 /// </summary>
 /// <param name="Position">The last entry that the state includes.</param>
-/// <param name="Tick">The tick of that entry. Ticks are unique, so it ties the checkpoint to its log.</param>
+/// <param name="Tick">
+/// The tick of that entry. Ticks are unique, so recovery uses it to verify that the checkpoint belongs to this log.
+/// </param>
 /// <param name="AppendsCompleteAbove">Every append above this tick is in <paramref name="Appends"/>.</param>
 internal sealed record RecoveryCheckpoint(
     LogPosition Position,
@@ -30,27 +33,27 @@ internal sealed record RecoveryCheckpoint(
     public ReadOnlyMemory<byte> Encode()
     {
         using var stream = new MemoryStream();
-        using var to = new BinaryWriter(stream);
-        to.Write(Magic);
-        to.Write(Version);
-        Write(to, Position);
-        to.Write(Tick.Value);
-        WriteList(to, Shards, shard => Write(to, shard.Channel, shard.State));
-        to.Write(AppendsCompleteAbove.Value);
-        WriteList(to, Appends, append =>
+        using var writer = new BinaryWriter(stream);
+        writer.Write(Magic);
+        writer.Write(Version);
+        Write(writer, Position);
+        writer.Write(Tick.Value);
+        WriteList(writer, Shards, shard => Write(writer, shard.Channel, shard.State));
+        writer.Write(AppendsCompleteAbove.Value);
+        WriteList(writer, Appends, append =>
         {
-            to.Write(append.Id.Client);
-            to.Write(append.Id.Number);
-            to.Write(append.Result.Tick.Value);
-            Write(to, append.Result.Position);
-            WriteList(to, append.Result.Sealed, segment => to.Write(segment.Value));
+            writer.Write(append.Id.Client);
+            writer.Write(append.Id.Number);
+            writer.Write(append.Result.Tick.Value);
+            Write(writer, append.Result.Position);
+            WriteList(writer, append.Result.Sealed, segment => writer.Write(segment.Value));
         });
-        WriteList(to, Backlog, step =>
+        WriteList(writer, Backlog, step =>
         {
-            Write(to, step.End);
-            to.Write(step.Bytes);
+            Write(writer, step.End);
+            writer.Write(step.Bytes);
         });
-        to.Write(Crc32C.Of(stream.GetBuffer().AsSpan(0, (int)stream.Length)));
+        writer.Write(Crc32C.Of(stream.GetBuffer().AsSpan(0, (int)stream.Length)));
         return stream.GetBuffer().AsMemory(0, (int)stream.Length);
     }
 
@@ -63,73 +66,73 @@ internal sealed record RecoveryCheckpoint(
             throw MiniMilvusException.Corrupted($"expected a recovery checkpoint with a valid checksum, found {bytes.Length} other bytes");
         }
 
-        using var from = new BinaryReader(new MemoryStream(bytes[Magic.Length..].ToArray()));
-        var version = from.ReadInt32();
+        using var reader = new BinaryReader(new MemoryStream(bytes[Magic.Length..].ToArray()));
+        var version = reader.ReadInt32();
         if (version != Version)
         {
             throw MiniMilvusException.Corrupted($"expected a recovery checkpoint of version {Version}, found version {version}");
         }
 
         return new(
-            ReadPosition(from),
-            new Timestamp(from.ReadUInt64()),
-            ReadList(from, () => (new VChannel(from.ReadString()), ReadShard(from))),
-            new Timestamp(from.ReadUInt64()),
-            ReadList(from, () => (new AppendId(from.ReadInt64(), from.ReadInt64()), new AppendResult(
-                new Timestamp(from.ReadUInt64()), ReadPosition(from), ReadList(from, () => new SegmentId(from.ReadInt64()))))),
-            ReadList(from, () => (ReadPosition(from), from.ReadInt64())));
+            ReadPosition(reader),
+            new Timestamp(reader.ReadUInt64()),
+            ReadList(reader, () => (new VChannel(reader.ReadString()), ReadShard(reader))),
+            new Timestamp(reader.ReadUInt64()),
+            ReadList(reader, () => (new AppendId(reader.ReadInt64(), reader.ReadInt64()), new AppendResult(
+                new Timestamp(reader.ReadUInt64()), ReadPosition(reader), ReadList(reader, () => new SegmentId(reader.ReadInt64()))))),
+            ReadList(reader, () => (ReadPosition(reader), reader.ReadInt64())));
     }
 
-    private static void Write(BinaryWriter to, VChannel channel, ShardState shard)
+    private static void Write(BinaryWriter writer, VChannel channel, ShardState shard)
     {
-        to.Write(channel.Name);
-        to.Write(shard.Collection.Value);
-        to.Write(shard.SchemaVersion);
-        WriteList(to, [.. shard.DroppedPartitions.Order()], partition => to.Write(partition.Value));
-        WriteList(to, [.. shard.Growing], growing =>
+        writer.Write(channel.Name);
+        writer.Write(shard.Collection.Value);
+        writer.Write(shard.SchemaVersion);
+        WriteList(writer, [.. shard.DroppedPartitions.Order()], partition => writer.Write(partition.Value));
+        WriteList(writer, [.. shard.Growing], growing =>
         {
             var (partition, segment) = growing;
-            to.Write(partition.Value);
-            to.Write(segment.Id.Value);
-            to.Write(segment.Rows);
-            to.Write(segment.Bytes);
-            to.Write(segment.Keys.Inserted);
-            to.Write(segment.Keys.Deleted);
-            WriteList(to, [.. segment.Keys.Present], hash => to.Write(hash));
+            writer.Write(partition.Value);
+            writer.Write(segment.Id.Value);
+            writer.Write(segment.Rows);
+            writer.Write(segment.Bytes);
+            writer.Write(segment.Keys.Inserted);
+            writer.Write(segment.Keys.Deleted);
+            WriteList(writer, [.. segment.Keys.Present], hash => writer.Write(hash));
         });
     }
 
-    private static ShardState ReadShard(BinaryReader from) => new(new CollectionId(from.ReadInt64()), from.ReadInt32())
+    private static ShardState ReadShard(BinaryReader reader) => new(new CollectionId(reader.ReadInt64()), reader.ReadInt32())
     {
-        DroppedPartitions = [.. ReadList(from, () => new PartitionId(from.ReadInt64()))],
-        Growing = ReadList(from, () => KeyValuePair.Create(new PartitionId(from.ReadInt64()), ReadSegment(from)))
+        DroppedPartitions = [.. ReadList(reader, () => new PartitionId(reader.ReadInt64()))],
+        Growing = ReadList(reader, () => KeyValuePair.Create(new PartitionId(reader.ReadInt64()), ReadSegment(reader)))
             .ToImmutableSortedDictionary(),
     };
 
-    private static GrowingAssignment ReadSegment(BinaryReader from) => new(new SegmentId(from.ReadInt64()))
+    private static GrowingAssignment ReadSegment(BinaryReader reader) => new(new SegmentId(reader.ReadInt64()))
     {
-        Rows = from.ReadInt64(),
-        Bytes = from.ReadInt64(),
-        Keys = new KeySample(from.ReadInt64(), from.ReadInt64(), ReadList(from, from.ReadUInt32)),
+        Rows = reader.ReadInt64(),
+        Bytes = reader.ReadInt64(),
+        Keys = new KeySample(reader.ReadInt64(), reader.ReadInt64(), ReadList(reader, reader.ReadUInt32)),
     };
 
-    private static void Write(BinaryWriter to, LogPosition position)
+    private static void Write(BinaryWriter writer, LogPosition position)
     {
-        to.Write(position.Segment);
-        to.Write(position.Entry);
+        writer.Write(position.Segment);
+        writer.Write(position.Entry);
     }
 
-    private static LogPosition ReadPosition(BinaryReader from) => new(from.ReadInt64(), from.ReadInt64());
+    private static LogPosition ReadPosition(BinaryReader reader) => new(reader.ReadInt64(), reader.ReadInt64());
 
-    private static void WriteList<T>(BinaryWriter to, ImmutableArray<T> items, Action<T> write)
+    private static void WriteList<T>(BinaryWriter writer, ImmutableArray<T> items, Action<T> write)
     {
-        to.Write(items.Length);
+        writer.Write(items.Length);
         foreach (var item in items)
         {
             write(item);
         }
     }
 
-    private static ImmutableArray<T> ReadList<T>(BinaryReader from, Func<T> read) =>
-        [.. Enumerable.Range(0, from.ReadInt32()).Select(_ => read())];
+    private static ImmutableArray<T> ReadList<T>(BinaryReader reader, Func<T> read) =>
+        [.. Enumerable.Range(0, reader.ReadInt32()).Select(_ => read())];
 }

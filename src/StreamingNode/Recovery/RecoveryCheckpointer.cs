@@ -8,14 +8,18 @@ using MiniMilvus.StreamingNode.Append;
 namespace MiniMilvus.StreamingNode.Recovery;
 
 /// <summary>
-/// Writes an owner's recovery checkpoints, which bound the log that its successor replays (decision 20). The sequencer copies its state
-/// between two groups. The copy waits in line with the unacked appends, so it is saved only when every entry that it includes is durable.
+/// Writes a channel's recovery checkpoints, which limit how much of the log the next owner must replay (decision 20). The sequencer takes a
+/// snapshot of its state between two groups of requests. The snapshot is queued behind the unacknowledged appends, so it is saved only
+/// after every entry that it includes is durable.
 /// </summary>
 /// <param name="state">The owner's state, which its sequencer keeps up to date.</param>
 internal sealed class RecoveryCheckpointer(
     PChannel channel, ChannelRecovery state, RecoveryStore store, ReceiptArchive? receipts, StreamingNodeOptions options, TimeProvider time)
 {
-    /// <summary>In a bucket, replay costs a request per block, however small, so slow writers need checkpoints too.</summary>
+    /// <summary>
+    /// A checkpoint is also due after this many entries, once <see cref="Interval"/> has passed. Replay from object storage costs one
+    /// request per block, so many small writes are slow to replay even if their total size is small.
+    /// </summary>
     public const int EntriesMin = 128;
 
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
@@ -23,7 +27,7 @@ internal sealed class RecoveryCheckpointer(
     private long _bytes = state.Replayed.Bytes;
     private long _entries = state.Replayed.Entries;
     private long _capturedAt = time.GetTimestamp();
-    private (LogPosition Position, Timestamp Tick)? _last;
+    private (LogPosition Position, Timestamp Tick)? _lastWritten;
     private volatile bool _isSaving;
 
     /// <summary>Completes when the latest save has ended.</summary>
@@ -31,13 +35,13 @@ internal sealed class RecoveryCheckpointer(
 
     /// <summary>Counts a message that the sequencer has submitted to the log.</summary>
     public void Count(LogMessage message, int bytes) =>
-        (_bytes, _entries, _last) = (_bytes + bytes, _entries + 1, (message.Position, message.TimeTick));
+        (_bytes, _entries, _lastWritten) = (_bytes + bytes, _entries + 1, (message.Position, message.TimeTick));
 
     /// <summary>Called by the sequencer after each group. Returns null unless the group wrote to the log and a checkpoint is due.</summary>
     public UnackedCheckpoint? TryCapture(CancellationToken ct)
     {
-        var written = _last;
-        _last = null;
+        var written = _lastWritten;
+        _lastWritten = null;
         if (written is not var (position, tick) || _isSaving || !IsDue())
         {
             return null;
@@ -50,7 +54,8 @@ internal sealed class RecoveryCheckpointer(
 
         async Task SaveAsync()
         {
-            var backlog = state.Backlog.Steps(); // Before the ack tracker counts later entries.
+            // Read the backlog before yielding, because the ack tracker then adds entries that follow the checkpoint.
+            var backlog = state.Backlog.Steps();
             await Task.Yield();
             var results = ImmutableArray.CreateBuilder<(AppendId, AppendResult)>(appends.Length);
             foreach (var (id, _, outcome) in appends)

@@ -12,7 +12,9 @@ namespace MiniMilvus.StreamingNode.Recovery;
 /// </summary>
 internal sealed class RecoveryStore(IObjectStore objects, TimeProvider time, ILogger logger)
 {
-    /// <summary>A takeover on log stores must not wait for an unresponsive object store.</summary>
+    /// <summary>
+    /// Short, so that an unresponsive object store does not block the takeover of a log that is replicated on log store nodes.
+    /// </summary>
     private static readonly TimeSpan s_loadTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan s_saveTimeout = TimeSpan.FromSeconds(10);
@@ -43,7 +45,7 @@ internal sealed class RecoveryStore(IObjectStore objects, TimeProvider time, ILo
         {
             await (receipts?.SaveAsync(checkpoint.Tick, ct) ?? Task.CompletedTask);
             var (key, bytes) = (ObjectPaths.RecoveryCheckpoint(channel), new ReadOnlySequence<byte>(checkpoint.Encode()));
-            // A cancelled put is still awaited, so that it does not outlive its owner.
+            // Wait for the put even after cancellation, so that it is not still running after the channel's owner has stopped.
             await objects.PutAsync(key, bytes, PutCondition.Always, ct).AsTask().WaitAsync(s_saveTimeout, time, CancellationToken.None);
         }
         catch (Exception e) when (e is not OperationCanceledException)

@@ -22,14 +22,17 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
 {
     private const int FramesPerBatch = 256;
 
-    /// <summary>Eviction by age stops at the capacity divided by this.</summary>
+    /// <summary>Messages are evicted by age only while the buffer is more than 1/16 full.</summary>
     private const int AgeEvictionDivisor = 16;
 
-    /// <summary>Messages that every subscriber has taken are kept up to this size, for readers that reconnect.</summary>
-    private const long TakenBytesMax = 4L << 20;
+    /// <summary>
+    /// Messages that all subscribers have consumed are evicted once the buffer exceeds this size. Until then, they serve readers that
+    /// reconnect.
+    /// </summary>
+    private const long ConsumedBytesMax = 4L << 20;
 
-    /// <summary>Older messages may be evicted; late readers use the stored log.</summary>
-    private static readonly TimeSpan s_fresh = TimeSpan.FromSeconds(30);
+    /// <summary>Messages older than this may be evicted. A reader that still needs them reads the stored log.</summary>
+    private static readonly TimeSpan s_evictionAge = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     /// <summary>A queue that starts at <see cref="_head"/>. It is a list because subscribers need random access.</summary>
@@ -41,7 +44,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
     private Reservation _memory = new MemoryQuota(bytesMax).Charge();
     private LogPosition _start = start;
     private TimeTick _tick;
-    private Exception? _closed;
+    private Exception? _closeReason;
 
     public long Bytes => _memory.Bytes;
 
@@ -57,8 +60,11 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         }
     }
 
-    /// <summary>Charges the budget until <see cref="Close"/>. Called after recovery, which drops buffers without closing them.</summary>
-    public void CountIn(MemoryBudget budget) => _memory = budget.Charge(Bytes);
+    /// <summary>
+    /// Charges this buffer's memory to the budget until <see cref="Close"/>. Call it only after recovery: recovery may discard a buffer
+    /// without closing it, which would leak the reservation.
+    /// </summary>
+    public void ChargeTo(MemoryBudget budget) => _memory = budget.Charge(Bytes);
 
     /// <summary>The newest messages, at most <paramref name="count"/>, in log order.</summary>
     public IReadOnlyList<(LogMessage Message, long Bytes)> Last(int count)
@@ -80,14 +86,14 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
             // A confirmed message also acts as a tick: everything stamped before it is durable (W2, T1).
             _tick = new TimeTick(message.Term, message.TimeTick, message.Position.Next);
             Evict(bytesMax, Timestamp.Max);
-            if (Bytes > TakenBytesMax && SlowestIndex() is { } slowest)
+            if (Bytes > ConsumedBytesMax && SlowestCursorIndex() is { } slowest)
             {
-                Evict(TakenBytesMax, Timestamp.Max, slowest);
+                Evict(ConsumedBytesMax, Timestamp.Max, slowest);
             }
         }
     }
 
-    /// <summary>Sets the newest tick; every message at or below it has been published before (T1).</summary>
+    /// <summary>Publishes a tick. All messages at or below it must already have been published (T1).</summary>
     public void Publish(TimeTick tick)
     {
         lock (_lock)
@@ -98,7 +104,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
             }
 
             _tick = tick;
-            Evict(bytesMax / AgeEvictionDivisor, tick.Tick.Minus(s_fresh));
+            Evict(bytesMax / AgeEvictionDivisor, tick.Tick.Minus(s_evictionAge));
         }
     }
 
@@ -110,7 +116,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
     {
         lock (_lock)
         {
-            _closed ??= reason;
+            _closeReason ??= reason;
             _memory.Dispose();
         }
 
@@ -135,15 +141,18 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         }
     }
 
-    /// <summary>The next message of the slowest subscriber; null if there is no subscriber.</summary>
-    private long? SlowestIndex()
+    /// <summary>The index of the next message that the slowest subscriber will read, or null if there are no subscribers.</summary>
+    private long? SlowestCursorIndex()
     {
-        // This also removes subscriptions that were abandoned before their first frame.
+        // Remove cursors that point to evicted messages. This also cleans up subscriptions that were never enumerated.
         _cursors.RemoveAll(c => c.Index < _firstIndex);
         return _cursors.Min(c => (long?)c.Index);
     }
 
-    /// <summary>Evicts the oldest messages below both a timestamp and an index, until at most <paramref name="bytes"/> remain.</summary>
+    /// <summary>
+    /// Evicts the oldest messages until at most <paramref name="bytes"/> remain. Stops early at the first message whose tick reaches
+    /// <paramref name="before"/> or whose index reaches <paramref name="beforeIndex"/>. The newest message is always kept.
+    /// </summary>
     private void Evict(long bytes, Timestamp before, long beforeIndex = long.MaxValue)
     {
         while (Bytes > bytes && _messages.Count - _head > 1 && _messages[_head].Message.TimeTick < before && _firstIndex < beforeIndex)
@@ -172,7 +181,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
             {
                 var changed = _changed.Next;
                 frames.Clear();
-                Take(ref cursor.Index, ref delivered, frames);
+                ReadBatch(ref cursor.Index, ref delivered, frames);
                 foreach (var frame in frames)
                 {
                     yield return frame;
@@ -193,7 +202,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         }
     }
 
-    private void Take(ref long index, ref TimeTick delivered, List<TailFrame> frames)
+    private void ReadBatch(ref long index, ref TimeTick delivered, List<TailFrame> frames)
     {
         lock (_lock)
         {
@@ -203,9 +212,9 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
                     $"tail reader is {_firstIndex - index} messages behind the tail buffer; continue from the stored log");
             }
 
-            if (_closed is not null)
+            if (_closeReason is not null)
             {
-                throw MiniMilvusException.Unavailable("the channel's owner has changed", _closed);
+                throw MiniMilvusException.Unavailable("the channel's owner has changed", _closeReason);
             }
 
             for (var i = _head + (int)(index - _firstIndex); i < _messages.Count && frames.Count < FramesPerBatch; i++)
@@ -225,7 +234,9 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
 
     private sealed class Cursor
     {
-        /// <summary>The number of the subscriber's next message. Guarded by the buffer's lock.</summary>
+        /// <summary>
+        /// The index of the subscriber's next message, counted from the first message ever published. Guarded by the buffer's lock.
+        /// </summary>
         public long Index;
     }
 }
