@@ -180,7 +180,8 @@ public sealed class FileReadAheadTests
         const int Block = 200;
         const int Piece = 2000;
         var inner = new Scripted(400);
-        await using var ahead = new FileReadAhead(inner, new MemoryQuota(100 * Piece), new(Piece, Head: 100, Straight: 100, Large: 1000));
+        await using var ahead = new FileReadAhead(
+            inner, new MemoryQuota(100 * Piece), new(Piece, HeaderRead: 100, DirectMin: 100, SequentialDirectMin: 1000));
         var reads = new List<int>();
         for (var at = 0; at + Block + 8 <= inner.Content.Length; at += Block + 8)
         {

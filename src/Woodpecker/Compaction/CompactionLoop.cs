@@ -16,8 +16,8 @@ namespace MiniMilvus.Woodpecker.Compaction;
 // Every step is idempotent, so the next owner can resume after a crash at any point.
 
 /// <summary>
-/// Seals the completed segments of this process's logs, one at a time. It sleeps until a segment ends or a timer is due. Logs that were
-/// fenced here but failed to open are compacted too, because their log stores may be full.
+/// Seals the completed segments of this process's logs, one at a time. The loop sleeps until a segment ends or a timer is due. It also
+/// compacts logs that this process fenced but failed to open: their log stores may be full, and compaction frees space there.
 /// </summary>
 internal sealed class CompactionLoop : IAsyncDisposable
 {
@@ -29,10 +29,10 @@ internal sealed class CompactionLoop : IAsyncDisposable
     private readonly BackgroundTask _loop;
     private readonly Lock _lock = new();
     private readonly SortedDictionary<(string Log, long Segment), string> _damaged = [];
-    private readonly SortedDictionary<string, string> _failing = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _unopened = new(StringComparer.Ordinal);
-    private string? _stopped;
-    private (string Log, Task Ended)? _sealing;
+    private readonly SortedDictionary<string, string> _errorsByOperation = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _failedToOpen = new(StringComparer.Ordinal);
+    private string? _stopReason;
+    private (string Log, Task Ended)? _currentSeal;
 
     private CompactionLoop(
         Func<CompactionMetrics, ISegmentSealer> sealer, LogMetadata metadata, LocalLogs logs, WoodpeckerOptions options, TimeProvider time)
@@ -42,7 +42,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
         {
             lock (_lock)
             {
-                return (_damaged.Count, _schedule.SweepsPlanned, _stopped is not null);
+                return (_damaged.Count, _schedule.SweepsPlanned, _stopReason is not null);
             }
         });
         _sealer = sealer(_metrics);
@@ -61,18 +61,21 @@ internal sealed class CompactionLoop : IAsyncDisposable
             lock (_lock)
             {
                 return new(
-                    _metrics.Sealed, _metrics.Swept, _schedule.SweepsPlanned, _metrics.Failures, _failing.Values.FirstOrDefault(),
-                    [.. _damaged.Values], _stopped, _metrics.Requests);
+                    _metrics.Sealed, _metrics.Swept, _schedule.SweepsPlanned, _metrics.Failures, _errorsByOperation.Values.FirstOrDefault(),
+                    [.. _damaged.Values], _stopReason, _metrics.Requests);
             }
         }
     }
 
-    /// <summary>Clears the log's damage reports so that its segments are retried. Call it before compaction sees the new writer.</summary>
+    /// <summary>
+    /// Call this while opening a log, before its new writer becomes visible to compaction. Clears the log's corruption reports, so that the
+    /// affected segments are retried.
+    /// </summary>
     public void Opening(string log)
     {
         lock (_lock)
         {
-            _unopened.Remove(log);
+            _failedToOpen.Remove(log);
             foreach (var key in _damaged.Keys.Where(k => k.Log == log).ToList())
             {
                 _damaged.Remove(key);
@@ -92,18 +95,21 @@ internal sealed class CompactionLoop : IAsyncDisposable
     {
         lock (_lock)
         {
-            _unopened.Add(log);
+            _failedToOpen.Add(log);
         }
 
         Schedule(log);
     }
 
-    /// <summary>Waits for a running compaction of a deleted log to discard its output. The writer must have stopped.</summary>
+    /// <summary>
+    /// Call this when deleting a log, after its writer has stopped. If the log is being compacted, waits until that compaction has ended
+    /// and discarded its output.
+    /// </summary>
     public Task LeaveAsync(string log, CancellationToken ct)
     {
         lock (_lock)
         {
-            return _sealing?.Log == log ? _sealing.Value.Ended.WaitAsync(ct) : Task.CompletedTask;
+            return _currentSeal?.Log == log ? _currentSeal.Value.Ended.WaitAsync(ct) : Task.CompletedTask;
         }
     }
 
@@ -121,15 +127,15 @@ internal sealed class CompactionLoop : IAsyncDisposable
             while (true)
             {
                 var changed = _schedule.Changed;
-                foreach (var log in _schedule.TakeLogs())
+                foreach (var log in _schedule.TakeDueLogs())
                 {
                     await TrySealAsync(log, ct);
                 }
 
-                foreach (var sweep in _schedule.TakeSweeps())
+                foreach (var sweep in _schedule.TakeDueSweeps())
                 {
                     await TrySweepAsync(sweep, ct);
-                    _schedule.Tried(sweep);
+                    _schedule.FinishSweep(sweep);
                 }
 
                 await _schedule.WaitForWorkAsync(changed, ct);
@@ -144,7 +150,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
             // A bug: report it and stop compacting. The log stays intact whether or not its segments are sealed.
             lock (_lock)
             {
-                _stopped = $"compaction stopped: {e.Message}";
+                _stopReason = $"compaction stopped: {e.Message}";
             }
 
             _metrics.Failed();
@@ -158,9 +164,9 @@ internal sealed class CompactionLoop : IAsyncDisposable
             return;
         }
 
-        MiniMilvusException? failed = null;
+        MiniMilvusException? firstFailure = null;
         var segments = await _metadata.ListSegmentsAsync(log, ct);
-        var atStores = segments.Count(s => s.Record is { State: LogSegmentState.Completed, Replicas: not null });
+        var replicatedBacklog = segments.Count(s => s.Record is { State: LogSegmentState.Completed, Replicas: not null });
         foreach (var (segment, revision) in segments)
         {
             if (segment is { State: LogSegmentState.Sealed, IsSwept: false })
@@ -171,19 +177,21 @@ internal sealed class CompactionLoop : IAsyncDisposable
             {
                 try
                 {
-                    // The name is unique: the term identifies this writer, and the revision this incarnation of the log.
-                    await SealAsync(log, segment, term, $"{term.Value}-{revision}", isPaced: segment.Replicas is null || atStores == 1, ct);
+                    // The sealed copy gets a unique name: the term identifies this writer, and the metadata revision distinguishes
+                    // this log from a deleted log of the same name.
+                    await SealAsync(
+                        log, segment, term, $"{term.Value}-{revision}", isPaced: segment.Replicas is null || replicatedBacklog == 1, ct);
                 }
-                catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable && failed is null)
+                catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable && firstFailure is null)
                 {
-                    failed = e; // Continue past one failed segment. A second failure suggests that the store is down.
+                    firstFailure = e; // Continue past one failed segment. A second failure suggests that the store is down.
                 }
             }
         }
 
-        if (failed is not null)
+        if (firstFailure is not null)
         {
-            throw failed;
+            throw firstFailure;
         }
     }
 
@@ -193,21 +201,22 @@ internal sealed class CompactionLoop : IAsyncDisposable
         try
         {
             await _sealer.WriteAsync(log, segment, term, name, isPaced, ct);
-            term = await FindTermAsync(log, ct) ?? term; // A log that fails to open gets a new term every few seconds.
-            var sealedNow = await _metadata.SealSegmentAsync(log, term, segment.Number, name, ct);
-            if (sealedNow?.SealedAs == name)
+            term = await FindTermAsync(log, ct) ?? term; // Refresh the term: each attempt to open the log raises it.
+            var updated = await _metadata.SealSegmentAsync(log, term, segment.Number, name, ct);
+            if (updated?.SealedAs == name)
             {
                 _metrics.SegmentSealed();
                 _logs.Sealed(log, segment.Number);
             }
             else
             {
-                await _sealer.DropAsync(log, segment.Number, name, ct); // A truncation or another seal won; not a takeover (W8).
+                // The segment was truncated or sealed under another name first. This does not mean that we were fenced (W8).
+                await _sealer.DropAsync(log, segment.Number, name, ct);
             }
 
-            if (sealedNow is { State: LogSegmentState.Sealed, IsSwept: false })
+            if (updated is { State: LogSegmentState.Sealed, IsSwept: false })
             {
-                _schedule.PlanSweep(log, sealedNow);
+                _schedule.PlanSweep(log, updated);
             }
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.Fenced or ErrorKind.NotFound)
@@ -217,20 +226,21 @@ internal sealed class CompactionLoop : IAsyncDisposable
     }
 
     /// <summary>Cleans up after a failed seal. Corruption is ignored if the segment has since been truncated or sealed.</summary>
-    private async ValueTask AbortSealAsync(string log, LogSegmentRecord segment, string name, MiniMilvusException why, CancellationToken ct)
+    private async ValueTask AbortSealAsync(
+        string log, LogSegmentRecord segment, string name, MiniMilvusException error, CancellationToken ct)
     {
-        var now = (await _metadata.FindSegmentAsync(log, segment.Number, ct))?.Record;
-        if (now?.State != LogSegmentState.Completed && now?.SealedAs != name)
+        var current = (await _metadata.FindSegmentAsync(log, segment.Number, ct))?.Record;
+        if (current?.State != LogSegmentState.Completed && current?.SealedAs != name)
         {
-            // The record has changed, so even a delayed compare-and-set of ours can no longer succeed.
+            // Our copy is safe to delete: the segment is no longer Completed, so even a delayed compare-and-set cannot publish it.
             await _sealer.DropAsync(log, segment.Number, name, ct);
         }
 
-        if (why.Kind == ErrorKind.Corrupted && now?.State == LogSegmentState.Completed)
+        if (error.Kind == ErrorKind.Corrupted && current?.State == LogSegmentState.Completed)
         {
             lock (_lock)
             {
-                _damaged[(log, segment.Number)] = why.Message;
+                _damaged[(log, segment.Number)] = error.Message;
             }
 
             _metrics.Failed();
@@ -260,53 +270,53 @@ internal sealed class CompactionLoop : IAsyncDisposable
         _logs.Swept(log, segment);
     }
 
-    /// <summary>Retries transient failures with backoff.</summary>
+    /// <summary>Seals the log's completed segments. After a failure, schedules a retry with backoff.</summary>
     private async ValueTask TrySealAsync(string log, CancellationToken ct)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Sealing((log, ended.Task));
+        SetCurrentSeal((log, ended.Task));
         try
         {
-            if (await TryAsync($"compaction of log '{log}'", () => SealAsync(log, ct), ct))
+            if (await TryRunAsync($"compaction of log '{log}'", () => SealAsync(log, ct), ct))
             {
-                _schedule.Succeeded(log);
+                _schedule.ResetBackoff(log);
             }
             else
             {
-                _schedule.TryAgain(log);
+                _schedule.ScheduleRetry(log);
             }
         }
         finally
         {
-            Sealing(null);
+            SetCurrentSeal(null);
             ended.SetResult();
         }
     }
 
-    private void Sealing((string Log, Task Ended)? now)
+    private void SetCurrentSeal((string Log, Task Ended)? current)
     {
         lock (_lock)
         {
-            _sealing = now;
+            _currentSeal = current;
         }
     }
 
     private async ValueTask TrySweepAsync(PlannedSweep sweep, CancellationToken ct)
     {
-        if (!await TryAsync($"sweep of log segment {sweep.Log}/{sweep.Segment}", () => SweepAsync(sweep, ct), ct))
+        if (!await TryRunAsync($"sweep of log segment {sweep.Log}/{sweep.Segment}", () => SweepAsync(sweep, ct), ct))
         {
             _schedule.Reschedule(sweep);
         }
     }
 
-    private async ValueTask<bool> TryAsync(string what, Func<ValueTask> step, CancellationToken ct)
+    private async ValueTask<bool> TryRunAsync(string operation, Func<ValueTask> step, CancellationToken ct)
     {
         try
         {
             await step();
             lock (_lock)
             {
-                _failing.Remove(what);
+                _errorsByOperation.Remove(operation);
             }
 
             return true;
@@ -317,7 +327,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
             _metrics.Failed();
             lock (_lock)
             {
-                _failing[what] = $"{what}: {e.Message}";
+                _errorsByOperation[operation] = $"{operation}: {e.Message}";
             }
 
             return false;
@@ -334,7 +344,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
 
         lock (_lock)
         {
-            if (!_unopened.Contains(log))
+            if (!_failedToOpen.Contains(log))
             {
                 return null;
             }

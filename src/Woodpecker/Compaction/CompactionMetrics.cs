@@ -69,7 +69,7 @@ internal sealed class CompactionMetrics : IDisposable
         _failures.Add(1);
     }
 
-    public void Requested(string operation, ObjectRequestTotals cost)
+    public void RecordRequest(string operation, ObjectRequestTotals cost)
     {
         lock (_lock)
         {
@@ -79,7 +79,7 @@ internal sealed class CompactionMetrics : IDisposable
         _requests.Add(cost.Requests, new KeyValuePair<string, object?>("op", operation));
     }
 
-    public void Carried(string operation, ObjectRequestTotals cost)
+    public void RecordBytes(string operation, ObjectRequestTotals cost)
     {
         lock (_lock)
         {

@@ -4,9 +4,9 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>A scheduled deletion of a sealed segment's original blocks.</summary>
-/// <param name="Grace">The grace period for remote readers.</param>
-/// <param name="IsTaken">The sweep is running; it still counts as pending.</param>
-internal sealed record PlannedSweep(string Log, long Segment, long Since, TimeSpan Delay, TimeSpan Grace, bool IsTaken = false);
+/// <param name="Grace">How long the blocks are kept after sealing, for readers in other processes.</param>
+/// <param name="IsRunning">The sweep is running; it still counts as pending.</param>
+internal sealed record PlannedSweep(string Log, long Segment, long ScheduledAt, TimeSpan Delay, TimeSpan Grace, bool IsRunning = false);
 
 /// <summary>The compaction loop's work queue: changed logs, retries, and sweeps that wait for their grace period.</summary>
 internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider time)
@@ -57,16 +57,16 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         var delay = sweep.Grace > options.CompactionRetryDelay ? sweep.Grace : options.CompactionRetryDelay;
         lock (_lock)
         {
-            _sweeps[(sweep.Log, sweep.Segment)] = sweep with { Since = time.GetTimestamp(), Delay = delay, IsTaken = false };
+            _sweeps[(sweep.Log, sweep.Segment)] = sweep with { ScheduledAt = time.GetTimestamp(), Delay = delay, IsRunning = false };
         }
     }
 
     /// <summary>Removes an attempted sweep unless it was rescheduled.</summary>
-    public void Tried(PlannedSweep sweep)
+    public void FinishSweep(PlannedSweep sweep)
     {
         lock (_lock)
         {
-            if (_sweeps.TryGetValue((sweep.Log, sweep.Segment), out var now) && now.IsTaken)
+            if (_sweeps.TryGetValue((sweep.Log, sweep.Segment), out var current) && current.IsRunning)
             {
                 _sweeps.Remove((sweep.Log, sweep.Segment));
             }
@@ -74,16 +74,16 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
     }
 
     /// <summary>Schedules a retry with exponential backoff.</summary>
-    public void TryAgain(string log)
+    public void ScheduleRetry(string log)
     {
         lock (_lock)
         {
             var delay = _retries.TryGetValue(log, out var last) ? last.Delay * 2 : options.CompactionRetryDelay;
-            _retries[log] = new Retry(time.GetTimestamp(), delay < RetryDelayMax ? delay : RetryDelayMax, IsTaken: false);
+            _retries[log] = new Retry(time.GetTimestamp(), delay < RetryDelayMax ? delay : RetryDelayMax, IsRunning: false);
         }
     }
 
-    public void Succeeded(string log)
+    public void ResetBackoff(string log)
     {
         lock (_lock)
         {
@@ -91,15 +91,15 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    public List<string> TakeLogs()
+    public List<string> TakeDueLogs()
     {
         lock (_lock)
         {
-            var due = _retries.Where(r => !r.Value.IsTaken && time.GetElapsedTime(r.Value.Since) >= r.Value.Delay).Select(r => r.Key)
-                .Union(_scheduled).Order(StringComparer.Ordinal).ToList();
+            var due = _retries.Where(r => !r.Value.IsRunning && time.GetElapsedTime(r.Value.ScheduledAt) >= r.Value.Delay)
+                .Select(r => r.Key).Union(_scheduled).Order(StringComparer.Ordinal).ToList();
             foreach (var log in due.Where(_retries.ContainsKey))
             {
-                _retries[log] = _retries[log] with { IsTaken = true };
+                _retries[log] = _retries[log] with { IsRunning = true };
             }
 
             _scheduled.Clear();
@@ -107,13 +107,13 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         }
     }
 
-    public List<PlannedSweep> TakeSweeps()
+    public List<PlannedSweep> TakeDueSweeps()
     {
         lock (_lock)
         {
-            var due = _sweeps.Values.Where(s => !s.IsTaken && time.GetElapsedTime(s.Since) >= s.Delay)
+            var due = _sweeps.Values.Where(s => !s.IsRunning && time.GetElapsedTime(s.ScheduledAt) >= s.Delay)
                 .OrderBy(s => s.Log, StringComparer.Ordinal).ThenBy(s => s.Segment).ToList();
-            due.ForEach(s => _sweeps[(s.Log, s.Segment)] = s with { IsTaken = true });
+            due.ForEach(s => _sweeps[(s.Log, s.Segment)] = s with { IsRunning = true });
             return due;
         }
     }
@@ -121,7 +121,7 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
     /// <summary>Waits until <paramref name="changed"/> completes or a retry or sweep is due.</summary>
     public async Task WaitForWorkAsync(Task changed, CancellationToken ct)
     {
-        if (Next() is not { } next)
+        if (TimeUntilNextDue() is not { } next)
         {
             await changed.WaitAsync(ct);
             return;
@@ -139,16 +139,16 @@ internal sealed class CompactionSchedule(WoodpeckerOptions options, TimeProvider
         ct.ThrowIfCancellationRequested();
     }
 
-    private TimeSpan? Next()
+    private TimeSpan? TimeUntilNextDue()
     {
         lock (_lock)
         {
-            return _sweeps.Values.Where(s => !s.IsTaken).Select(s => s.Delay - time.GetElapsedTime(s.Since))
-                .Concat(_retries.Values.Where(r => !r.IsTaken).Select(r => r.Delay - time.GetElapsedTime(r.Since)))
+            return _sweeps.Values.Where(s => !s.IsRunning).Select(s => s.Delay - time.GetElapsedTime(s.ScheduledAt))
+                .Concat(_retries.Values.Where(r => !r.IsRunning).Select(r => r.Delay - time.GetElapsedTime(r.ScheduledAt)))
                 .Cast<TimeSpan?>().Min();
         }
     }
 
-    /// <param name="IsTaken">The retry is running. Its delay is kept for the next backoff.</param>
-    private sealed record Retry(long Since, TimeSpan Delay, bool IsTaken);
+    /// <param name="IsRunning">The retry is running. Its delay is kept for the next backoff.</param>
+    private sealed record Retry(long ScheduledAt, TimeSpan Delay, bool IsRunning);
 }

@@ -10,8 +10,8 @@ internal interface ISegmentSealer
     bool Seals(LogSegmentRecord segment) => true;
 
     /// <summary>
-    /// Durably writes a sealed copy of the whole segment under a unique name, index last (W7). Idempotent. Throws Unavailable, or Corrupted
-    /// if a block is missing or invalid.
+    /// Durably writes a compacted (sealed) copy of the whole segment under a unique name. The copy's index is written last (W7).
+    /// Idempotent. Throws Unavailable if a store fails, or Corrupted if a block is missing or invalid.
     /// </summary>
     /// <param name="isPaced">Whether the compaction rate limit applies.</param>
     ValueTask WriteAsync(string log, LogSegmentRecord completed, Term epoch, string name, bool isPaced, CancellationToken ct);

@@ -7,8 +7,9 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>
-/// The location of a merged block. <paramref name="Place"/> is its offset in the concatenation of all parts, which the header checksum
-/// covers.
+/// The location of a merged block. A sealed segment is stored as several objects, called parts. <paramref name="Offset"/> is relative to
+/// the block's part. <paramref name="Place"/> is the offset from the start of the first part, as if all parts were concatenated; it is an
+/// input to the checksum of the block's header.
 /// </summary>
 internal readonly record struct SealedBlock(long FirstEntry, long EndEntry, int Part, int Offset, int Bytes, uint PayloadCrc, long Place);
 
@@ -20,7 +21,7 @@ internal sealed class SealedIndex
 {
     public const byte Version = 1;
     private const int HeaderBytes = 64;
-    private const int BlockBytes = 24;
+    private const int IndexEntryBytes = 24;
     private const int ChecksumBytes = 4;
 
     public SealedIndex(long segment, long epoch, IReadOnlyList<SealedBlock> blocks)
@@ -62,7 +63,7 @@ internal sealed class SealedIndex
 
     public byte[] Encode(string log)
     {
-        var bytes = new byte[HeaderBytes + (BlockBytes * Blocks.Count) + ChecksumBytes];
+        var bytes = new byte[HeaderBytes + (IndexEntryBytes * Blocks.Count) + ChecksumBytes];
         Magic.CopyTo(bytes);
         bytes[7] = Version;
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(8), Segment);
@@ -73,7 +74,7 @@ internal sealed class SealedIndex
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(44), Blocks.Count);
         for (var i = 0; i < Blocks.Count; i++)
         {
-            var to = bytes.AsSpan(HeaderBytes + (i * BlockBytes));
+            var to = bytes.AsSpan(HeaderBytes + (i * IndexEntryBytes));
             BinaryPrimitives.WriteInt64LittleEndian(to, Blocks[i].FirstEntry);
             BinaryPrimitives.WriteInt32LittleEndian(to[8..], Blocks[i].Part);
             BinaryPrimitives.WriteInt32LittleEndian(to[12..], Blocks[i].Offset);
@@ -86,30 +87,31 @@ internal sealed class SealedIndex
         return bytes;
     }
 
-    /// <summary>Throws Corrupted, naming <paramref name="where"/>, if the index is invalid.</summary>
+    /// <summary>Throws Corrupted if the index is invalid. The error message starts with <paramref name="where"/>.</summary>
     public static SealedIndex Decode(ReadOnlySpan<byte> bytes, string log, long segment, string where)
     {
         Require(bytes.Length >= HeaderBytes + ChecksumBytes && bytes.StartsWith(Magic), where, "a sealed segment index",
             $"{bytes.Length} invalid bytes");
         Require(bytes[7] == Version, where, $"version {Version}", $"version {bytes[7]}");
-        var sum = BinaryPrimitives.ReadUInt32LittleEndian(bytes[^ChecksumBytes..]);
-        Require(sum == Crc(bytes[..^ChecksumBytes], log), where, "bytes that match their checksum", $"others (checksum {sum:x8})");
+        var crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[^ChecksumBytes..]);
+        Require(crc == Crc(bytes[..^ChecksumBytes], log), where, "bytes that match their checksum", $"others (checksum {crc:x8})");
         var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[44..]);
-        Require(count >= 0 && HeaderBytes + ((long)count * BlockBytes) + ChecksumBytes == bytes.Length, where, $"{count} blocks",
+        Require(count >= 0 && HeaderBytes + ((long)count * IndexEntryBytes) + ChecksumBytes == bytes.Length, where, $"{count} blocks",
             $"{bytes.Length} bytes");
         var entries = BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]);
         var blocks = new SealedBlock[count];
         var (place, part, offset) = (0L, 0, 0);
         for (var i = 0; i < count; i++)
         {
-            var from = bytes[(HeaderBytes + (i * BlockBytes))..];
+            var from = bytes[(HeaderBytes + (i * IndexEntryBytes))..];
             var first = BinaryPrimitives.ReadInt64LittleEndian(from);
-            var end = i + 1 < count ? BinaryPrimitives.ReadInt64LittleEndian(from[BlockBytes..]) : entries;
+            var end = i + 1 < count ? BinaryPrimitives.ReadInt64LittleEndian(from[IndexEntryBytes..]) : entries;
             var next =
                 (Part: BinaryPrimitives.ReadInt32LittleEndian(from[8..]), Offset: BinaryPrimitives.ReadInt32LittleEndian(from[12..]));
             var size = BinaryPrimitives.ReadInt32LittleEndian(from[16..]);
-            var follows = next == (part, offset) || (i > 0 && next == (part + 1, 0));
-            Require(follows && size > BlockHeader.Bytes && size <= int.MaxValue - next.Offset && first < end && (i > 0 || first == 0),
+            var isContiguous = next == (part, offset) || (i > 0 && next == (part + 1, 0));
+            Require(
+                isContiguous && size > BlockHeader.Bytes && size <= int.MaxValue - next.Offset && first < end && (i > 0 || first == 0),
                 where, $"block {i} to follow the one before it", $"entries {first} to {end} in {size} bytes at {next}");
             blocks[i] = new SealedBlock(
                 first, end, next.Part, next.Offset, size, BinaryPrimitives.ReadUInt32LittleEndian(from[20..]), place);
@@ -126,9 +128,9 @@ internal sealed class SealedIndex
         return index;
     }
 
-    private static void Require(bool holds, string where, string expected, string found)
+    private static void Require(bool condition, string where, string expected, string found)
     {
-        if (!holds)
+        if (!condition)
         {
             throw MiniMilvusException.Corrupted($"{where}: expected {expected}, found {found}");
         }

@@ -4,7 +4,7 @@ using MiniMilvus.Woodpecker.Blocks;
 
 namespace MiniMilvus.Woodpecker.Compaction;
 
-/// <summary>A finished part, ready for upload.</summary>
+/// <summary>One of the objects that store a sealed segment, ready for upload.</summary>
 internal readonly record struct SealedPart(int Number, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>
@@ -15,78 +15,81 @@ internal sealed class SealedParts(string log, LogPosition end, int blockBytes, i
 {
     private readonly List<SealedBlock> _blocks = [];
     private byte[] _part = [];
-    private int _number;
-    private int _length;
-    private long _place;
-    private (BlockHeader Header, int Offset)? _open;
+    private int _partNumber;
+    private int _partLength;
+    private long _segmentOffset;
+    private (BlockHeader Header, int Offset)? _openBlock;
 
     public IReadOnlyList<SealedBlock> Blocks => _blocks;
 
-    /// <summary>Adds a block. If it starts a new part, returns the finished one.</summary>
+    /// <summary>Adds a block. If it does not fit in the current part, starts a new part and returns the finished one.</summary>
     public SealedPart? Add(DecodedBlock block)
     {
-        SealedPart? full = null;
+        SealedPart? finishedPart = null;
         var payload = block.Payload.Span;
-        if (_open is { } open
-            && (open.Header.Epoch != block.Header.Epoch || (long)_length - open.Offset + payload.Length > blockBytes || (long)_length
-                + payload.Length > partBytes))
+        if (_openBlock is { } open
+            && (open.Header.Epoch != block.Header.Epoch || (long)_partLength - open.Offset + payload.Length > blockBytes
+                || (long)_partLength + payload.Length > partBytes))
         {
             CloseBlock(open);
         }
 
-        if (_open is null && _length > 0 && (long)_length + BlockHeader.Bytes + payload.Length > partBytes)
+        if (_openBlock is null && _partLength > 0 && (long)_partLength + BlockHeader.Bytes + payload.Length > partBytes)
         {
-            full = TakePart();
+            finishedPart = TakePart();
         }
 
-        if (_open is null)
+        if (_openBlock is null)
         {
-            _open = (block.Header, _length);
-            Grow(BlockHeader.Bytes);
-            _length += BlockHeader.Bytes;
+            _openBlock = (block.Header, _partLength);
+            EnsureFreeSpace(BlockHeader.Bytes);
+            _partLength += BlockHeader.Bytes;
         }
 
-        Grow(payload.Length);
-        payload.CopyTo(_part.AsSpan(_length));
-        _length += payload.Length;
-        _open = (_open.Value.Header with { EntryCount = (int)(block.Header.EndEntry - _open.Value.Header.FirstEntry) }, _open.Value.Offset);
-        return full;
+        EnsureFreeSpace(payload.Length);
+        payload.CopyTo(_part.AsSpan(_partLength));
+        _partLength += payload.Length;
+        _openBlock = (
+            _openBlock.Value.Header with { EntryCount = (int)(block.Header.EndEntry - _openBlock.Value.Header.FirstEntry) },
+            _openBlock.Value.Offset);
+        return finishedPart;
     }
 
     /// <summary>The last part, which may be short; null when there is none.</summary>
     public SealedPart? Finish()
     {
-        if (_open is { } open)
+        if (_openBlock is { } open)
         {
             CloseBlock(open);
         }
 
-        return _length > 0 ? TakePart() : null;
+        return _partLength > 0 ? TakePart() : null;
     }
 
     private void CloseBlock((BlockHeader Header, int Offset) open)
     {
-        var bytes = _part.AsSpan(open.Offset, _length - open.Offset);
+        var bytes = _part.AsSpan(open.Offset, _partLength - open.Offset);
         var payload = bytes[BlockHeader.Bytes..];
         var header = open.Header with { PayloadBytes = payload.Length, Confirmed = end, PayloadCrc = Crc32C.Of(payload) };
-        header.WriteTo(bytes, log, _place);
-        _blocks.Add(new SealedBlock(header.FirstEntry, header.EndEntry, _number, open.Offset, bytes.Length, header.PayloadCrc, _place));
-        _place += bytes.Length;
-        _open = null;
+        header.WriteTo(bytes, log, _segmentOffset);
+        _blocks.Add(
+            new SealedBlock(header.FirstEntry, header.EndEntry, _partNumber, open.Offset, bytes.Length, header.PayloadCrc, _segmentOffset));
+        _segmentOffset += bytes.Length;
+        _openBlock = null;
     }
 
     private SealedPart TakePart()
     {
-        var part = new SealedPart(_number++, _part.AsMemory(0, _length));
-        (_part, _length) = ([], 0);
+        var part = new SealedPart(_partNumber++, _part.AsMemory(0, _partLength));
+        (_part, _partLength) = ([], 0);
         return part;
     }
 
-    private void Grow(int more)
+    private void EnsureFreeSpace(int extraBytes)
     {
-        if (_part.Length - _length < more)
+        if (_part.Length - _partLength < extraBytes)
         {
-            Array.Resize(ref _part, Math.Max(_length + more, (int)Math.Min(2L * _part.Length, partBytes)));
+            Array.Resize(ref _part, Math.Max(_partLength + extraBytes, (int)Math.Min(2L * _part.Length, partBytes)));
         }
     }
 }

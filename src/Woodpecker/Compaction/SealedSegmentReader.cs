@@ -8,26 +8,26 @@ namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>
 /// Reads a sealed segment. The index gives the exact byte ranges, so they are fetched concurrently without wasted requests. The segment is
-/// immutable, so missing or invalid data is corruption, never "not yet" (W10).
+/// immutable, so missing or invalid data always means corruption, not a write still in progress (W10).
 /// </summary>
 internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
 {
     private readonly BlockObjects _objects;
     private readonly string _log;
-    private readonly string _copy;
+    private readonly string _copyName;
     private readonly SealedIndex _index;
     private readonly List<(int First, int Count, int Bytes)> _ranges = [];
-    private readonly int[] _rangeOf;
+    private readonly int[] _rangeOfBlock;
     private readonly BlockPrefetch _prefetch;
-    private ReadOnlyMemory<byte> _bytes;
-    private int _range = -1;
-    private int? _block;
+    private ReadOnlyMemory<byte> _rangeData;
+    private int _loadedRange = -1;
+    private int? _nextBlock;
 
     public SealedSegmentReader(BlockObjects objects, string log, string copy, SealedIndex index, int rangeBytes,
         Func<IPrefetchSource, long, BlockPrefetch> prefetch)
     {
-        (_objects, _log, _copy, _index) = (objects, log, copy, index);
-        _rangeOf = new int[index.Blocks.Count];
+        (_objects, _log, _copyName, _index) = (objects, log, copy, index);
+        _rangeOfBlock = new int[index.Blocks.Count];
         for (var i = 0; i < index.Blocks.Count; i++)
         {
             var block = index.Blocks[i];
@@ -40,7 +40,7 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
                 _ranges.Add((i, 1, block.Bytes));
             }
 
-            _rangeOf[i] = _ranges.Count - 1;
+            _rangeOfBlock[i] = _ranges.Count - 1;
         }
 
         _prefetch = prefetch(this, _ranges.Count);
@@ -48,9 +48,9 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
 
     public async ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct)
     {
-        var number = Math.Max(_block ?? 0, _index.Find(fromEntry));
-        _block = number;
-        var where = Where(number);
+        var number = Math.Max(_nextBlock ?? 0, _index.Find(fromEntry));
+        _nextBlock = number;
+        var where = DescribeLocation(number);
         if (number == _index.Blocks.Count)
         {
             return new(
@@ -58,19 +58,19 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
                     _index.Segment, _index.Entries, _index.Epoch, new LogPosition(_index.Segment, _index.Entries)), null, where);
         }
 
-        if (_rangeOf[number] != _range)
+        if (_rangeOfBlock[number] != _loadedRange)
         {
-            _bytes = await _prefetch.ReadAsync(_rangeOf[number], ct) ?? default;
-            _range = _rangeOf[number];
+            _rangeData = await _prefetch.ReadAsync(_rangeOfBlock[number], ct) ?? default;
+            _loadedRange = _rangeOfBlock[number];
         }
 
-        if (TryDecode(_index, _log, number, _bytes, _ranges[_range].First) is not { } block)
+        if (TryDecode(_index, _log, number, _rangeData, _ranges[_loadedRange].First) is not { } block)
         {
-            _range = -1; // Fetch the range again on the next read.
+            _loadedRange = -1; // Fetch the range again on the next read.
             return new(BlockReadKind.Bad, default, null, where);
         }
 
-        _block = number + 1;
+        _nextBlock = number + 1;
         return new(BlockReadKind.Block, block.Header, block, where);
     }
 
@@ -79,12 +79,12 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
     public ValueTask DisposeAsync() => _prefetch.DisposeAsync();
 
     /// <summary>
-    /// Decodes a block from a range that starts at block <paramref name="firstInBytes"/>. Returns null if it does not match the index.
+    /// Decodes a block from a range that starts at block <paramref name="firstBlock"/>. Returns null if it does not match the index.
     /// </summary>
-    public static DecodedBlock? TryDecode(SealedIndex index, string log, int number, ReadOnlyMemory<byte> bytes, int firstInBytes)
+    public static DecodedBlock? TryDecode(SealedIndex index, string log, int number, ReadOnlyMemory<byte> bytes, int firstBlock)
     {
         var expected = index.Blocks[number];
-        var offset = expected.Offset - index.Blocks[firstInBytes].Offset;
+        var offset = expected.Offset - index.Blocks[firstBlock].Offset;
         if (bytes.Length < offset + expected.Bytes)
         {
             return null;
@@ -104,7 +104,7 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
     {
         if (unit >= _ranges.Count)
         {
-            return default; // A probe past the end needs no request.
+            return default; // The range is past the end of the segment, so report it as absent without a request.
         }
 
         var (key, offset, bytes) = RangeOf(unit);
@@ -121,20 +121,20 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
     {
         var range = _ranges[(int)unit];
         var first = _index.Blocks[range.First];
-        return (LogObjectKeys.SealedPart(_log, _index.Segment, _copy, first.Part), first.Offset, range.Bytes);
+        return (LogObjectKeys.SealedPart(_log, _index.Segment, _copyName, first.Part), first.Offset, range.Bytes);
     }
 
-    private string Where(int number)
+    private string DescribeLocation(int number)
     {
         if (number == _index.Blocks.Count)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"log '{_log}', segment {_index.Segment}, its sealed form '{_copy}'");
+            return string.Create(CultureInfo.InvariantCulture, $"log '{_log}', segment {_index.Segment}, its sealed form '{_copyName}'");
         }
 
         var block = _index.Blocks[number];
         return string.Create(
             CultureInfo.InvariantCulture,
             $"log '{_log}', segment {_index.Segment}, block {number}, "
-                + $"offset {block.Offset} of part {block.Part} of its sealed form '{_copy}'");
+                + $"offset {block.Offset} of part {block.Part} of its sealed form '{_copyName}'");
     }
 }

@@ -16,7 +16,7 @@ namespace MiniMilvus.Woodpecker.Compaction;
 internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions options, TimeProvider time,
     Func<BlockObjects, string, LogSegmentRecord, ISegmentReader> openBlocks) : ISegmentSealer
 {
-    /// <summary>The size of a merged block, which a reader must fetch and verify to read one entry.</summary>
+    /// <summary>The target size of a merged block. To read one entry, a reader must fetch and verify its whole block.</summary>
     private const int BlockBytes = 1024 * 1024;
     private readonly BlockObjects _objects = new(store, options, time);
 
@@ -81,7 +81,9 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
 
             puts.Enqueue(_objects.PutAsync(
                 LogObjectKeys.SealedPart(log, completed.Number, name, part.Number), new ReadOnlySequence<byte>(part.Bytes), ct).AsTask());
-            await (isPaced ? PaceAsync(2L * part.Bytes.Length, ct) : Task.CompletedTask);
+
+            // Each byte counts twice toward the rate limit: it is downloaded and then uploaded.
+            await (isPaced ? ThrottleAsync(2L * part.Bytes.Length, ct) : Task.CompletedTask);
         }
     }
 
@@ -112,7 +114,7 @@ internal sealed class SegmentCompactor(IObjectStore store, WoodpeckerOptions opt
     }
 
     /// <summary>Sleeps to enforce the compaction rate limit.</summary>
-    private Task PaceAsync(long bytes, CancellationToken ct) =>
+    private Task ThrottleAsync(long bytes, CancellationToken ct) =>
         options.CompactionBytesPerSecondMax > 0
             ? Task.Delay(TimeSpan.FromSeconds((double)bytes / options.CompactionBytesPerSecondMax), time, ct)
             : Task.CompletedTask;

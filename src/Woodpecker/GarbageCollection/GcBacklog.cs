@@ -1,17 +1,20 @@
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
-/// <summary>Tracks the uncollected segments of the logs that this process owns or truncates, and when each log is due.</summary>
+/// <summary>
+/// Tracks, for each log that this process owns or truncates, the truncated segments that have not been deleted yet and the time of the next
+/// garbage collection pass.
+/// </summary>
 internal sealed class GcBacklog(TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, State> _logs = new(StringComparer.Ordinal);
 
     /// <summary>Sums over all logs.</summary>
-    /// <param name="Oldest">The age of the oldest pending truncation, or zero.</param>
+    /// <param name="Oldest">The longest time that a truncated segment has been waiting for deletion; zero if there is none.</param>
     /// <param name="Failed">Logs whose last pass failed.</param>
     public readonly record struct Totals(long Segments, long Bytes, TimeSpan Oldest, int Failed);
 
-    /// <summary>Makes the log due immediately.</summary>
+    /// <summary>Requests an immediate pass over the log.</summary>
     public void Schedule(string log)
     {
         lock (_lock)
@@ -34,18 +37,21 @@ internal sealed class GcBacklog(TimeProvider time)
     }
 
     /// <summary>One garbage collection pass over a log.</summary>
-    /// <param name="In">The time until the pass is due; zero or negative if it is due now.</param>
-    /// <param name="ScheduleCount">Detects whether the log is scheduled again during the pass.</param>
-    /// <param name="Known">Segment sizes cached from earlier passes.</param>
-    /// <param name="Sweeps">Whether to scan for orphans: on the first pass, and after a pass that deleted something.</param>
-    public sealed record Visit(string Log, TimeSpan In, long ScheduleCount, IReadOnlyDictionary<long, long> Known, bool Sweeps);
+    /// <param name="DueIn">The time until the pass is due; zero or negative if it is due now.</param>
+    /// <param name="ScheduleCount">How often the log had been scheduled before the pass, to detect new requests during it.</param>
+    /// <param name="CachedSizes">Segment sizes cached from earlier passes.</param>
+    /// <param name="ScansForOrphans">
+    /// Whether to look for segment data that has no metadata record. True for the first pass and after a pass that deleted data.
+    /// </param>
+    public sealed record Pass(
+        string Log, TimeSpan DueIn, long ScheduleCount, IReadOnlyDictionary<long, long> CachedSizes, bool ScansForOrphans);
 
     /// <summary>The pass that is due first, or null if there is none.</summary>
-    public Visit? Next()
+    public Pass? NextPass()
     {
         lock (_lock)
         {
-            Visit? next = null;
+            Pass? next = null;
             var (soonest, now) = (long.MaxValue, time.GetTimestamp());
             foreach (var (log, state) in _logs)
             {
@@ -53,7 +59,7 @@ internal sealed class GcBacklog(TimeProvider time)
                 {
                     soonest = state.DueAt;
                     next = new(log, time.GetElapsedTime(now, soonest), state.ScheduleCount,
-                        state.Kept.ToDictionary(k => k.Number, k => k.Bytes), state.Sweeps);
+                        state.Retained.ToDictionary(k => k.Number, k => k.Bytes), state.ScansForOrphans);
                 }
             }
 
@@ -61,35 +67,36 @@ internal sealed class GcBacklog(TimeProvider time)
         }
     }
 
-    /// <summary>Records a finished pass. A log that was scheduled again in the meantime stays due.</summary>
-    public void Visited(Visit visit, GcResult result)
+    /// <summary>Records a successful pass. If the log was scheduled again during the pass, the next pass is due immediately.</summary>
+    public void RecordSuccess(Pass pass, GcResult result)
     {
         lock (_lock)
         {
-            if (!_logs.TryGetValue(visit.Log, out var state))
+            if (!_logs.TryGetValue(pass.Log, out var state))
             {
                 return;
             }
 
-            (state.Kept, state.Failure, state.Failures, state.Sweeps) = (result.Left, null, 0, result.IsProductive);
-            if (state.ScheduleCount != visit.ScheduleCount)
+            (state.Retained, state.LastError, state.FailureCount, state.ScansForOrphans) =
+                (result.Remaining, null, 0, result.HasDeletedData);
+            if (state.ScheduleCount != pass.ScheduleCount)
             {
                 return;
             }
 
             if (result.DueIn is { } due)
             {
-                state.DueAt = After(due);
+                state.DueAt = TimestampAfter(due);
             }
             else
             {
-                _logs.Remove(visit.Log);
+                _logs.Remove(pass.Log);
             }
         }
     }
 
-    /// <summary>Schedules a retry with capped exponential backoff. Returns true for the first of consecutive failures.</summary>
-    public bool Failed(string log, Exception why, TimeSpan retry)
+    /// <summary>Schedules a retry with capped exponential backoff. Returns true if this is the first failure in a row.</summary>
+    public bool RecordFailure(string log, Exception error, TimeSpan baseDelay)
     {
         lock (_lock)
         {
@@ -98,9 +105,9 @@ internal sealed class GcBacklog(TimeProvider time)
                 return false;
             }
 
-            state.Failure = why;
-            state.DueAt = After(retry * (1 << Math.Min(state.Failures, 5)));
-            return state.Failures++ == 0;
+            state.LastError = error;
+            state.DueAt = TimestampAfter(baseDelay * (1 << Math.Min(state.FailureCount, 5)));
+            return state.FailureCount++ == 0;
         }
     }
 
@@ -108,14 +115,14 @@ internal sealed class GcBacklog(TimeProvider time)
     {
         lock (_lock)
         {
-            var kept = _logs.Values.SelectMany(s => s.Kept).ToList();
-            var oldest = kept.Count == 0 ? TimeSpan.Zero : time.GetUtcNow() - kept.Min(k => k.TruncatedAt);
-            return new(kept.Count, kept.Sum(k => k.Bytes), oldest > TimeSpan.Zero ? oldest : TimeSpan.Zero,
-                _logs.Values.Count(s => s.Failure is not null));
+            var retained = _logs.Values.SelectMany(s => s.Retained).ToList();
+            var oldest = retained.Count == 0 ? TimeSpan.Zero : time.GetUtcNow() - retained.Min(k => k.TruncatedAt);
+            return new(retained.Count, retained.Sum(k => k.Bytes), oldest > TimeSpan.Zero ? oldest : TimeSpan.Zero,
+                _logs.Values.Count(s => s.LastError is not null));
         }
     }
 
-    private long After(TimeSpan wait) => time.GetTimestamp() + (long)Math.Ceiling(wait.TotalSeconds * time.TimestampFrequency);
+    private long TimestampAfter(TimeSpan wait) => time.GetTimestamp() + (long)Math.Ceiling(wait.TotalSeconds * time.TimestampFrequency);
 
     private sealed class State
     {
@@ -123,12 +130,12 @@ internal sealed class GcBacklog(TimeProvider time)
 
         public long ScheduleCount { get; set; }
 
-        public bool Sweeps { get; set; } = true;
+        public bool ScansForOrphans { get; set; } = true;
 
-        public IReadOnlyList<KeptSegment> Kept { get; set; } = [];
+        public IReadOnlyList<RetainedSegment> Retained { get; set; } = [];
 
-        public Exception? Failure { get; set; }
+        public Exception? LastError { get; set; }
 
-        public int Failures { get; set; }
+        public int FailureCount { get; set; }
     }
 }

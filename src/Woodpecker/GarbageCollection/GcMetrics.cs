@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
-/// <summary>The collector's backlog and work, for <c>/metrics</c>.</summary>
+/// <summary>The log garbage collector's backlog and progress, for <c>/metrics</c>.</summary>
 internal sealed class GcMetrics : IDisposable
 {
     private readonly Meter _meter = new("MiniMilvus.Woodpecker");

@@ -55,7 +55,7 @@ internal sealed class GcScheduler : IAsyncDisposable
     public async ValueTask CollectAsync(string log, CancellationToken ct)
     {
         while (await RunPassAsync(
-            new(log, TimeSpan.Zero, -1, ImmutableDictionary<long, long>.Empty, Sweeps: true), ct) is { DueIn: { } due }
+            new(log, TimeSpan.Zero, -1, ImmutableDictionary<long, long>.Empty, ScansForOrphans: true), ct) is { DueIn: { } due }
             && due <= TimeSpan.Zero)
         {
             await Task.Delay(_options.CollectionPause, _time, ct);
@@ -76,13 +76,13 @@ internal sealed class GcScheduler : IAsyncDisposable
             while (true)
             {
                 var changed = _changed.Next;
-                if (_backlog.Next() is not { } next)
+                if (_backlog.NextPass() is not { } next)
                 {
                     await changed.WaitAsync(ct);
                 }
-                else if (next.In > TimeSpan.Zero)
+                else if (next.DueIn > TimeSpan.Zero)
                 {
-                    await WaitAsync(next.In, changed, ct);
+                    await WaitAsync(next.DueIn, changed, ct);
                 }
                 else
                 {
@@ -97,13 +97,13 @@ internal sealed class GcScheduler : IAsyncDisposable
         }
     }
 
-    private async Task WaitAsync(TimeSpan atMost, Task changed, CancellationToken ct)
+    private async Task WaitAsync(TimeSpan delay, Task changed, CancellationToken ct)
     {
         // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
-        atMost = atMost < WaitMax ? TimeSpan.FromMilliseconds(Math.Ceiling(atMost.TotalMilliseconds)) : WaitMax;
-        using var waited = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await Task.WhenAny(Task.Delay(atMost, _time, waited.Token), changed);
-        waited.Cancel();
+        delay = delay < WaitMax ? TimeSpan.FromMilliseconds(Math.Ceiling(delay.TotalMilliseconds)) : WaitMax;
+        using var cancelTimer = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        await Task.WhenAny(Task.Delay(delay, _time, cancelTimer.Token), changed);
+        cancelTimer.Cancel();
         ct.ThrowIfCancellationRequested();
     }
 
@@ -126,7 +126,7 @@ internal sealed class GcScheduler : IAsyncDisposable
                 Log.DeletedNotListed(_logger, e);
                 if (e.Kind == ErrorKind.Corrupted)
                 {
-                    return; // Users of the corrupt record report it. The next start scans again.
+                    return; // Retrying cannot fix a corrupt record. The scan runs again when the process restarts.
                 }
             }
 
@@ -134,20 +134,20 @@ internal sealed class GcScheduler : IAsyncDisposable
         }
     }
 
-    private async Task TryRunPassAsync(GcBacklog.Visit visit, CancellationToken ct)
+    private async Task TryRunPassAsync(GcBacklog.Pass pass, CancellationToken ct)
     {
-        var log = visit.Log;
-        using var limit = new CancellationTokenSource(_options.CollectionTimeMax, _time);
-        using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        var log = pass.Log;
+        using var timeout = new CancellationTokenSource(_options.CollectionTimeMax, _time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            await RunPassAsync(visit, bounded.Token);
+            await RunPassAsync(pass, linked.Token);
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
             // Any failure leaves the data in place, which is safe. The metrics show the backlog's age and the failed logs.
             _metrics.Failed();
-            if (_backlog.Failed(log, e, _options.CollectionRetryInterval))
+            if (_backlog.RecordFailure(log, e, _options.CollectionRetryInterval))
             {
                 Log.CollectionFailed(_logger, log, e);
             }
@@ -155,10 +155,10 @@ internal sealed class GcScheduler : IAsyncDisposable
     }
 
     /// <summary>Returns null if the log no longer exists.</summary>
-    private async Task<GcResult?> RunPassAsync(GcBacklog.Visit visit, CancellationToken ct)
+    private async Task<GcResult?> RunPassAsync(GcBacklog.Pass pass, CancellationToken ct)
     {
-        var log = visit.Log;
-        using var turn = await _logs.EnterAsync(log, ct); // Excludes a concurrent local open, truncation or deletion.
+        var log = pass.Log;
+        using var logLock = await _logs.EnterAsync(log, ct); // Keeps this process from opening, truncating or deleting the log.
         if (await _metadata.FindLogAsync(log, ct) is not { } found)
         {
             _backlog.Forget(log);
@@ -174,12 +174,12 @@ internal sealed class GcScheduler : IAsyncDisposable
             return null;
         }
 
-        var result = await _garbageCollector.CollectAsync(log, visit.Known, visit.Sweeps, ct);
-        _backlog.Visited(visit, result);
-        if (result.IsProductive)
+        var result = await _garbageCollector.CollectAsync(log, pass.CachedSizes, pass.ScansForOrphans, ct);
+        _backlog.RecordSuccess(pass, result);
+        if (result.HasDeletedData)
         {
             _metrics.Collected(result);
-            Log.Collected(_logger, log, result.Collected, result.Bytes, result.Left.Count);
+            Log.Collected(_logger, log, result.Collected, result.Bytes, result.Remaining.Count);
         }
 
         return result;

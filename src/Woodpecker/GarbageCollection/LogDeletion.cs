@@ -4,8 +4,9 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
 /// <summary>
-/// Removes a log that is marked as deleted. It is run by the delete, by a create of the same name, or by the garbage collector after a
-/// crash. Data goes first, then segment records, then the log record, so it can restart after any step. Retention and readers are ignored.
+/// Removes a log that is marked as deleted, regardless of retention time and readers. This runs when a log is deleted, when a log of the
+/// same name is created, and during garbage collection after a crash. It deletes the data, then the segment records, then the log record,
+/// so an interrupted deletion can always be resumed.
 /// </summary>
 internal sealed class LogDeletion(ILogBackend backend, LogMetadata metadata)
 {

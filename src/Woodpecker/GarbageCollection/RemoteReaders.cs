@@ -9,16 +9,18 @@ namespace MiniMilvus.Woodpecker.GarbageCollection;
 internal sealed class RemoteReaders(LogMetadata metadata, WoodpeckerOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, Dictionary<string, (long ModRevision, long SeenAt)>> _seen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Dictionary<string, (long ModRevision, long SeenAt)>> _leasesByLog = new(StringComparer.Ordinal);
 
-    /// <summary>Returns the oldest segment under a live lease, and removes expired leases.</summary>
+    /// <summary>
+    /// Removes expired leases and returns the oldest segment that a reader still needs, or <c>long.MaxValue</c> if there are no readers.
+    /// </summary>
     public async ValueTask<long> OldestAsync(string log, CancellationToken ct)
     {
         var oldest = long.MaxValue;
         var (live, listed) = (new Dictionary<string, (long, long)>(StringComparer.Ordinal), await metadata.ListReadersAsync(log, ct));
         foreach (var reader in listed)
         {
-            var seenAt = SeenBefore(log, reader) ?? time.GetTimestamp();
+            var seenAt = FindFirstSeenTimestamp(log, reader) ?? time.GetTimestamp();
             if (time.GetElapsedTime(seenAt) >= options.ReaderLeaseTime)
             {
                 await metadata.RemoveReaderAsync(reader, ct);
@@ -31,21 +33,21 @@ internal sealed class RemoteReaders(LogMetadata metadata, WoodpeckerOptions opti
 
         lock (_lock)
         {
-            _seen.Remove(log);
+            _leasesByLog.Remove(log);
             if (live.Count > 0)
             {
-                _seen[log] = live;
+                _leasesByLog[log] = live;
             }
         }
 
         return oldest;
     }
 
-    private long? SeenBefore(string log, ListedReader reader)
+    private long? FindFirstSeenTimestamp(string log, ListedReader reader)
     {
         lock (_lock)
         {
-            return _seen.TryGetValue(log, out var seen) && seen.TryGetValue(reader.Key, out var last)
+            return _leasesByLog.TryGetValue(log, out var seen) && seen.TryGetValue(reader.Key, out var last)
                 && last.ModRevision == reader.ModRevision
                 ? last.SeenAt
                 : null;

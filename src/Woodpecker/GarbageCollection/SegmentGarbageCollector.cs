@@ -5,16 +5,18 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.GarbageCollection;
 
-/// <summary>A truncated segment that is still kept.</summary>
-internal readonly record struct KeptSegment(long Number, DateTimeOffset TruncatedAt, long Bytes);
+/// <summary>A truncated segment that has not been deleted yet.</summary>
+internal readonly record struct RetainedSegment(long Number, DateTimeOffset TruncatedAt, long Bytes);
 
-/// <param name="Left">Truncated segments that stay for now, oldest first.</param>
+/// <summary>The result of one garbage collection pass over a log.</summary>
+/// <param name="Remaining">Truncated segments that have not been deleted yet, oldest first.</param>
 /// <param name="DueIn">The delay until the next pass; null if no work remains.</param>
 /// <param name="Collected">The truncated segment that was deleted.</param>
 /// <param name="Bytes">The size of the deleted segment or orphan.</param>
-internal sealed record GcResult(IReadOnlyList<KeptSegment> Left, TimeSpan? DueIn, long? Collected, long Bytes, bool IsOrphan)
+/// <param name="IsOrphan">Whether the pass deleted an orphan: segment data that has no metadata record.</param>
+internal sealed record GcResult(IReadOnlyList<RetainedSegment> Remaining, TimeSpan? DueIn, long? Collected, long Bytes, bool IsOrphan)
 {
-    public bool IsProductive => Collected is not null || IsOrphan;
+    public bool HasDeletedData => Collected is not null || IsOrphan;
 }
 
 // Truncation only updates the metadata. A segment is deleted later, once it is entirely below the truncation point, below every live
@@ -33,7 +35,8 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
     private readonly TruncationAges _ages = new(time);
 
     /// <summary>
-    /// Marks the segments that are entirely below the truncation point, except the newest, which preserves the numbering.
+    /// Marks the segments that are entirely below the truncation point as truncated. The newest segment is never marked, because its record
+    /// determines the next segment number.
     /// </summary>
     public async ValueTask<ImmutableArray<LogSegmentRecord>> MarkAsync(
         string log, LogPosition truncated, ImmutableArray<Versioned<LogSegmentRecord>> segments, CancellationToken ct)
@@ -58,19 +61,20 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         return marked.ToImmutable();
     }
 
-    /// <summary>Deletes at most one orphan or truncated segment. The caller must hold the log's gate.</summary>
-    /// <param name="known">Segment sizes cached from earlier passes.</param>
-    /// <param name="sweeps">Whether to scan for orphans too.</param>
-    public async ValueTask<GcResult> CollectAsync(string log, IReadOnlyDictionary<long, long> known, bool sweeps, CancellationToken ct)
+    /// <summary>Deletes at most one orphan or truncated segment. The caller must hold the log's lock.</summary>
+    /// <param name="cachedSizes">Segment sizes cached from earlier passes.</param>
+    /// <param name="scansForOrphans">Whether to scan for orphans too.</param>
+    public async ValueTask<GcResult> CollectAsync(
+        string log, IReadOnlyDictionary<long, long> cachedSizes, bool scansForOrphans, CancellationToken ct)
     {
         var truncated = (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil;
         var segments = await metadata.ListSegmentsAsync(log, ct);
         var marked = await MarkAsync(log, truncated, segments, ct);
-        if (sweeps && await FindOrphanAsync(log, truncated, segments, ct) is { } orphan)
+        if (scansForOrphans && await FindOrphanAsync(log, truncated, segments, ct) is { } orphan)
         {
-            var lost = await backend.MeasureSegmentAsync(log, orphan, ct);
+            var orphanBytes = await backend.MeasureSegmentAsync(log, orphan, ct);
             await backend.DeleteSegmentAsync(log, orphan, ct);
-            return new(await KeptAsync(log, marked, known, ct), TimeSpan.Zero, null, lost, IsOrphan: true);
+            return new(await ListRetainedAsync(log, marked, cachedSizes, ct), TimeSpan.Zero, null, orphanBytes, IsOrphan: true);
         }
 
         if (marked.IsEmpty)
@@ -79,26 +83,29 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
             return new([], null, null, 0, false);
         }
 
-        // Check readers after reading the truncation point: a reader missed here has seen a point at least as high.
+        // Check the readers only after reading the truncation point. A reader that registers too late for this check sees the same
+        // truncation point or a later one, so it does not need the segment.
         var oldest = marked[0];
         var dueIn = options.RetentionTime - _ages.OfOldest(log, marked);
         if (dueIn > TimeSpan.Zero || await oldestReader(log, ct) <= oldest.Number)
         {
             return new(
-                await KeptAsync(log, marked, known, ct), dueIn > TimeSpan.Zero ? dueIn : options.CollectionRetryInterval, null, 0, false);
+                await ListRetainedAsync(log, marked, cachedSizes, ct),
+                dueIn > TimeSpan.Zero ? dueIn : options.CollectionRetryInterval, null, 0, false);
         }
 
-        var bytes = known.TryGetValue(oldest.Number, out var measured)
+        var bytes = cachedSizes.TryGetValue(oldest.Number, out var measured)
             ? measured
             : await backend.MeasureSegmentAsync(log, oldest.Number, ct);
         await backend.DeleteSegmentAsync(log, oldest.Number, ct);
         await metadata.RemoveTruncatedAsync(log, oldest.Number, ct);
-        return new(await KeptAsync(log, marked.RemoveAt(0), known, ct), TimeSpan.Zero, oldest.Number, bytes, false);
+        return new(await ListRetainedAsync(log, marked.RemoveAt(0), cachedSizes, ct), TimeSpan.Zero, oldest.Number, bytes, false);
     }
 
     /// <summary>
-    /// Finds data that is provably garbage: records are listed before data, only collection removes them, and segment numbers are never
-    /// reused. A missing record above the truncation point means lost metadata, so that data is kept (W11).
+    /// Finds segment data below both the truncation point and the oldest metadata record. Such data is safe to delete: the records were
+    /// listed before the data, only garbage collection removes records, and segment numbers are never reused. Above the truncation point, a
+    /// missing record means that metadata was lost, so the data is kept (W11).
     /// </summary>
     private async ValueTask<long?> FindOrphanAsync(
         string log, LogPosition truncated, ImmutableArray<Versioned<LogSegmentRecord>> segments, CancellationToken ct)
@@ -107,17 +114,19 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         return below == 0 ? null : (await backend.ListSegmentsAsync(log, below, ct)).Cast<long?>().FirstOrDefault();
     }
 
-    private async ValueTask<IReadOnlyList<KeptSegment>> KeptAsync(
-        string log, ImmutableArray<LogSegmentRecord> marked, IReadOnlyDictionary<long, long> known, CancellationToken ct)
+    private async ValueTask<IReadOnlyList<RetainedSegment>> ListRetainedAsync(
+        string log, ImmutableArray<LogSegmentRecord> marked, IReadOnlyDictionary<long, long> cachedSizes, CancellationToken ct)
     {
-        var kept = new List<KeptSegment>(marked.Length);
+        var retained = new List<RetainedSegment>(marked.Length);
         foreach (var segment in marked)
         {
-            kept.Add(
+            retained.Add(
                 new(segment.Number, segment.TruncatedAt!.Value,
-                    known.TryGetValue(segment.Number, out var bytes) ? bytes : await backend.MeasureSegmentAsync(log, segment.Number, ct)));
+                    cachedSizes.TryGetValue(segment.Number, out var bytes)
+                        ? bytes
+                        : await backend.MeasureSegmentAsync(log, segment.Number, ct)));
         }
 
-        return kept;
+        return retained;
     }
 }

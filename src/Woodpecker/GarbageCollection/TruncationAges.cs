@@ -9,19 +9,19 @@ namespace MiniMilvus.Woodpecker.GarbageCollection;
 internal sealed class TruncationAges(TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, Dictionary<Mark, Observation>> _seen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Dictionary<Truncation, Observation>> _observations = new(StringComparer.Ordinal);
 
-    /// <summary>The age of the lowest-numbered segment.</summary>
+    /// <summary>The time since the lowest-numbered segment was truncated.</summary>
     /// <param name="marked">All truncated segments of the log. Any others are dropped from the cache.</param>
     public TimeSpan OfOldest(string log, IReadOnlyCollection<LogSegmentRecord> marked)
     {
         lock (_lock)
         {
-            var before = _seen.GetValueOrDefault(log);
-            var now = _seen[log] = marked.Select(m => new Mark(m.Number, m.TruncatedAt!.Value)).ToDictionary(
-                mark => mark, mark => before is not null && before.TryGetValue(mark, out var seen) ? seen : Observe(mark));
-            var oldest = now.MinBy(s => s.Key.Segment).Value;
-            return oldest.Age + time.GetElapsedTime(oldest.At);
+            var previous = _observations.GetValueOrDefault(log);
+            var current = _observations[log] = marked.Select(m => new Truncation(m.Number, m.TruncatedAt!.Value)).ToDictionary(
+                mark => mark, mark => previous is not null && previous.TryGetValue(mark, out var seen) ? seen : Observe(mark));
+            var oldest = current.MinBy(s => s.Key.Segment).Value;
+            return oldest.Age + time.GetElapsedTime(oldest.Timestamp);
         }
     }
 
@@ -29,17 +29,17 @@ internal sealed class TruncationAges(TimeProvider time)
     {
         lock (_lock)
         {
-            _seen.Remove(log);
+            _observations.Remove(log);
         }
     }
 
-    private Observation Observe(Mark mark)
+    private Observation Observe(Truncation mark)
     {
         var age = time.GetUtcNow() - mark.TruncatedAt;
         return new Observation(age > TimeSpan.Zero ? age : TimeSpan.Zero, time.GetTimestamp());
     }
 
-    private readonly record struct Mark(long Segment, DateTimeOffset TruncatedAt);
+    private readonly record struct Truncation(long Segment, DateTimeOffset TruncatedAt);
 
-    private readonly record struct Observation(TimeSpan Age, long At);
+    private readonly record struct Observation(TimeSpan Age, long Timestamp);
 }

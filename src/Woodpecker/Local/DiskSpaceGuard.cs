@@ -9,44 +9,45 @@ namespace MiniMilvus.Woodpecker.Local;
 internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private volatile Sample? _last;
+    private volatile Sample? _lastSample;
 
     /// <summary>Read on every append, so it takes no lock while the cached value is fresh.</summary>
     public DiskHeadroom Headroom
     {
         get
         {
-            if (FindFresh() is { } fresh)
+            if (FindFreshSample() is { } fresh)
             {
                 return fresh.Headroom;
             }
 
             lock (_lock)
             {
-                if (FindFresh() is { } meanwhile)
+                if (FindFreshSample() is { } refreshed)
                 {
-                    return meanwhile.Headroom;
+                    return refreshed.Headroom;
                 }
 
-                var at = time.GetTimestamp();
-                _last = new Sample(Probe(), at);
-                return _last.Headroom;
+                var timestamp = time.GetTimestamp();
+                _lastSample = new Sample(Probe(), timestamp);
+                return _lastSample.Headroom;
             }
         }
     }
 
-    private Sample? FindFresh() => _last is { } last && time.GetElapsedTime(last.At) < options.DiskSpaceLookInterval ? last : null;
+    private Sample? FindFreshSample() =>
+        _lastSample is { } last && time.GetElapsedTime(last.Timestamp) < options.DiskSpaceLookInterval ? last : null;
 
     private DiskHeadroom Probe()
     {
         try
         {
             var (free, total) = disk.Space();
-            var refusal = options.RefusesWith(free, total)
+            var rejection = options.RefusesWith(free, total)
                 ? $"the log's disk is nearly full: expected at least {options.DiskFreeBytesMin} bytes free and at most "
                     + $"{options.DiskUsedFractionMax:P0} used, found {free} of {total} free; retry when space is available"
                 : null;
-            return new DiskHeadroom(options.DiskPressure(free, total), refusal);
+            return new DiskHeadroom(options.DiskPressure(free, total), rejection);
         }
         catch (IOException e)
         {
@@ -54,5 +55,5 @@ internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, Time
         }
     }
 
-    private sealed record Sample(DiskHeadroom Headroom, long At);
+    private sealed record Sample(DiskHeadroom Headroom, long Timestamp);
 }

@@ -8,9 +8,10 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>
-/// The fence of a local log: a file that holds the epoch that opened the log last. A writer reads it after each flush; if it finds its own
-/// epoch, no recovery has begun to scan the log's end. Otherwise the writer consults the metadata, which is authoritative: a stalled opener
-/// may have written a lower epoch here, which must neither count as the writer's own nor depose it.
+/// Fences the writers of a local log. Each process that opens the log writes its epoch to this file before it starts recovery. A writer
+/// reads the file after each flush: if it finds its own epoch, no newer writer has started recovery. Otherwise it checks the metadata,
+/// which is authoritative. A different epoch alone does not prove that the writer was fenced, because a process that stalled while opening
+/// the log may have overwritten the file with an older epoch.
 /// </summary>
 internal sealed class EpochFile : IEpochGuard
 {
@@ -74,8 +75,8 @@ internal sealed class EpochFile : IEpochGuard
             }
 
             // On a remote file system, an open file may return stale data.
-            await using var now = await _disk.OpenAsync(_path, DiskOpenMode.Read, ct);
-            return Decode(_buffer.AsSpan(0, await now.ReadAtAsync(0, _buffer, ct)));
+            await using var reopened = await _disk.OpenAsync(_path, DiskOpenMode.Read, ct);
+            return Decode(_buffer.AsSpan(0, await reopened.ReadAtAsync(0, _buffer, ct)));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -14,7 +14,8 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
     private readonly SpareSegments _spares = new(disk, options.SpareSegments);
 
     /// <summary>
-    /// One group is written while another is flushed. Concurrent flushes gain nothing on a disk, and later entries share the next flush.
+    /// One group of entries is written while the previous group is flushed. More would not help: concurrent flushes are no faster on a
+    /// disk, and entries that arrive in the meantime share the next flush.
     /// </summary>
     public int GroupsInFlightMax => 2;
 
@@ -27,30 +28,30 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
     public DiskHeadroom Headroom => _space.Headroom;
 
     public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct) =>
-        GuardAsync<IEpochGuard>($"fence of log '{log}'", async () =>
+        WrapIoAsync<IEpochGuard>($"fence of log '{log}'", async () =>
         {
             await disk.CreateFolderAsync(LocalPaths.Folder(log), ct);
             return await EpochFile.WriteAsync(disk, metadata, log, raised.First, new Term(raised.Epoch), ct);
         });
 
     public ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
-        GuardAsync($"recovery of log segment {log}/{segment.Number}", async () =>
+        WrapIoAsync($"recovery of log segment {log}/{segment.Number}", async () =>
             await LocalRecovery.RecoverAsync(disk, log, segment, (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil, options, ct));
 
     public async ValueTask EndSegmentAsync(string log, LogSegmentRecord segment, Term epoch, CancellationToken ct) =>
-        await GuardAsync($"end of log segment {log}/{segment.Number}", async () =>
+        await WrapIoAsync($"end of log segment {log}/{segment.Number}", async () =>
         {
             await LocalRecovery.EndAsync(disk, log, segment, epoch, options, ct);
             return true;
         });
 
     public ValueTask<ISegmentWriter> CreateSegmentAsync(string log, long segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
-        GuardAsync<ISegmentWriter>(
+        WrapIoAsync<ISegmentWriter>(
             $"create of log segment {log}/{segment}", async () =>
                 await LocalSegmentWriter.CreateAsync(disk, log, segment, epoch, options, await _spares.TryTakeAsync(log, segment, ct), ct));
 
     public ValueTask<ISegmentReader?> OpenSegmentAsync(string log, LogSegmentRecord segment, CancellationToken ct) =>
-        GuardAsync<ISegmentReader?>($"open of log segment {log}/{segment.Number}", async () =>
+        WrapIoAsync<ISegmentReader?>($"open of log segment {log}/{segment.Number}", async () =>
         {
             try
             {
@@ -64,10 +65,10 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
         });
 
     public ValueTask<bool> SegmentExistsAsync(string log, long segment, CancellationToken ct) =>
-        GuardAsync($"lookup of log segment {log}/{segment}", () => disk.ExistsAsync(LocalPaths.Segment(log, segment), ct));
+        WrapIoAsync($"lookup of log segment {log}/{segment}", () => disk.ExistsAsync(LocalPaths.Segment(log, segment), ct));
 
     public async ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct) =>
-        await GuardAsync($"delete of log segment {log}/{segment}", async () =>
+        await WrapIoAsync($"delete of log segment {log}/{segment}", async () =>
         {
             await disk.DeleteFileAsync(LocalPaths.Segment(log, segment), ct);
             await disk.FlushDirectoryAsync(LocalPaths.Folder(log), ct);
@@ -75,7 +76,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
         });
 
     public ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct) =>
-        GuardAsync($"inspection of log segment {log}/{segment}", async () =>
+        WrapIoAsync($"inspection of log segment {log}/{segment}", async () =>
         {
             try
             {
@@ -89,20 +90,22 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
         });
 
     public ValueTask<IReadOnlyList<long>> ListSegmentsAsync(string log, long below, CancellationToken ct) =>
-        GuardAsync<IReadOnlyList<long>>(
+        WrapIoAsync<IReadOnlyList<long>>(
             $"list of log '{log}'", async () => [
                 .. (await disk.ListFilesAsync(LocalPaths.Folder(log), ct)).Select(LocalPaths.ParseSegment).OfType<long>()
                     .Where(n => n < below).Order()]);
 
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct) =>
-        await GuardAsync($"delete of log '{log.Name}'", async () =>
+        await WrapIoAsync($"delete of log '{log.Name}'", async () =>
         {
             var folder = LocalPaths.Folder(log.Name);
+
+            // Files numbered log.End or higher belong to a newer log of the same name.
             var files = (await disk.ListFilesAsync(folder, ct))
                 .Where(file => !((LocalPaths.ParseSegment(file) ?? LocalPaths.ParseEpoch(file)) >= log.End)).ToList();
             if (files.Count > 0)
             {
-                // A writer that still has the file open reads this, asks the metadata, and learns that its log is gone.
+                // Fence any running writer first: it sees the changed epoch, checks the metadata, and learns that its log was deleted.
                 await using (await EpochFile.WriteAsync(disk, metadata, log.Name, log.First, new Term(long.MaxValue), ct))
                 {
                 }
@@ -134,7 +137,8 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
 
     public ValueTask DisposeAsync() => default;
 
-    private static async ValueTask<T> GuardAsync<T>(string what, Func<ValueTask<T>> call)
+    /// <summary>Runs a disk operation and converts I/O errors to Unavailable.</summary>
+    private static async ValueTask<T> WrapIoAsync<T>(string operation, Func<ValueTask<T>> call)
     {
         try
         {
@@ -142,7 +146,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
         }
         catch (IOException e)
         {
-            throw DiskErrors.ToUnavailable(e, what);
+            throw DiskErrors.ToUnavailable(e, operation);
         }
     }
 }

@@ -14,10 +14,10 @@ namespace MiniMilvus.Woodpecker.Local;
 //   [entries 0-4] [invalid] [entries 8-9, confirmed below 8]    corruption: entries 5-7 were acked
 
 /// <summary>
-/// Decides how much of an unfinished segment's file to keep: the longest prefix of valid blocks. The first invalid block is a torn tail and
-/// is discarded, unless there is evidence that it was confirmed, in which case it is corruption (W16). Data that no block records as
-/// confirmed is rewritten before it is flushed, because a failed flush may have left it in memory but not on disk. The file is not cut
-/// until the end is decided in the metadata (W4): an older recovery that was paused may have seen a different end.
+/// Recovers the file of an unfinished segment by keeping its longest prefix of valid blocks. The first invalid block is discarded as a torn
+/// tail, unless its entries are known to have been confirmed, which means corruption (W16). Blocks not known to be confirmed are rewritten
+/// and then flushed, because a failed flush may have left them in the page cache but not on disk. The file is truncated only after the
+/// segment's end is recorded in the metadata (W4), because an older, stalled recovery may have found a different end.
 /// </summary>
 internal static class LocalRecovery
 {
@@ -40,21 +40,21 @@ internal static class LocalRecovery
         var path = LocalPaths.Segment(log, segment.Number);
         if (!await disk.ExistsAsync(path, ct))
         {
-            return 0; // The order is metadata record, file, first ack, so nothing was acked.
+            return 0; // The file is created before the first ack, so nothing was acked.
         }
 
         var file = await disk.OpenAsync(path, DiskOpenMode.ReadWrite, ct);
         await using var reader = new LocalSegmentReader(
             file, log, segment.Number, options.ReadBytes, new MemoryQuota(options.ReadAheadBytesMax));
         var hasHeader = await reader.HasHeaderAsync(ct);
-        var unproven = isReplica ? 0 : reader.Offset;
-        var offsets = new Queue<(long EndEntry, long EndOffset)>();
+        var rewriteFrom = isReplica ? 0 : reader.Offset;
+        var unconfirmedBlocks = new Queue<(long EndEntry, long EndOffset)>();
         while (hasHeader)
         {
             var read = await reader.NextAsync(0, ct);
             if (read.Kind == BlockReadKind.Footer)
             {
-                unproven = isReplica ? reader.Offset : unproven; // A footer is written only after all earlier data is flushed.
+                rewriteFrom = isReplica ? reader.Offset : rewriteFrom; // A footer proves that all earlier data was flushed.
                 break;
             }
 
@@ -69,30 +69,32 @@ internal static class LocalRecovery
                 continue;
             }
 
-            offsets.Enqueue((read.Header.EndEntry, reader.Offset));
-            while (offsets.TryPeek(out var first) && new LogPosition(segment.Number, first.EndEntry) <= read.Header.Confirmed)
+            unconfirmedBlocks.Enqueue((read.Header.EndEntry, reader.Offset));
+            while (unconfirmedBlocks.TryPeek(out var first)
+                && new LogPosition(segment.Number, first.EndEntry) <= read.Header.Confirmed)
             {
-                unproven = offsets.Dequeue().EndOffset;
+                rewriteFrom = unconfirmedBlocks.Dequeue().EndOffset;
             }
         }
 
         if (!hasHeader)
         {
             await RequireTornTailAsync(reader, segment.Number, ct);
-            // An older writer may have created the file in the meantime, header first. Its writes will never be acked.
+            // Blocks without a file header mean corruption. Check the header again first: a fenced writer may have just written both
+            // the header and the blocks, which will never be acked.
             return await reader.HasEntriesAheadAsync(ct) && !await reader.HasHeaderAsync(ct)
                 ? throw MiniMilvusException.Corrupted($"{reader.Where()}: the header of the file is corrupt, "
                     + "though it was durable before the blocks after it were written")
                 : 0;
         }
 
-        await RewriteAsync(file, unproven, reader.Offset, options.ReadBytes, ct);
+        await RewriteAsync(file, rewriteFrom, reader.Offset, options.ReadBytes, ct);
         await file.FlushAsync(ct);
         await disk.FlushDirectoryAsync(LocalPaths.Folder(log), ct);
         return reader.NextEntry;
     }
 
-    /// <summary>Cuts the file at the end decided in the metadata and writes the footer there, unless that has already been done.</summary>
+    /// <summary>Truncates the file at the end recorded in the metadata and writes the footer there. Idempotent.</summary>
     public static async ValueTask EndAsync(
         IDisk disk, string log, LogSegmentRecord segment, Term epoch, WoodpeckerOptions options, CancellationToken ct)
     {
@@ -105,7 +107,7 @@ internal static class LocalRecovery
         var file = await disk.OpenAsync(path, DiskOpenMode.ReadWrite, ct);
         await using var reader = new LocalSegmentReader(
             file, log, segment.Number, options.ReadBytes, new MemoryQuota(options.ReadAheadBytesMax));
-        if (!await reader.IsOfAsync(new Term(segment.Epoch), ct) || await reader.EndsWithFooterAsync(segment.End, ct))
+        if (!await reader.WasCreatedInEpochAsync(new Term(segment.Epoch), ct) || await reader.EndsWithFooterAsync(segment.End, ct))
         {
             return;
         }
@@ -114,7 +116,7 @@ internal static class LocalRecovery
         {
             if ((await reader.NextAsync(long.MaxValue, ct)).Kind != BlockReadKind.Skipped)
             {
-                return; // Damaged since recovery: readers get an error, and the log continues.
+                return; // The file was damaged after recovery. Its readers will get an error, but the log can still open.
             }
         }
 
@@ -123,12 +125,14 @@ internal static class LocalRecovery
         var (length, end) = (file.Length, reader.Offset + footer.Length);
         try
         {
-            await file.SetLengthAsync(Math.Min(length, end), ct); // Keeps the footer's space, which a full disk would not give back.
+            // Keep the space for the footer allocated: on a full disk, it might be impossible to allocate again.
+            await file.SetLengthAsync(Math.Min(length, end), ct);
             await file.WriteAtAsync(reader.Offset, footer, ct);
         }
         catch (IOException e) when (DiskErrors.IsNoSpace(e) && length < end)
         {
-            await file.SetLengthAsync(reader.Offset, ct); // The log must open. Readers take the end from the metadata.
+            // Omit the footer, so that the log can open on a full disk. Readers get the segment's end from the metadata.
+            await file.SetLengthAsync(reader.Offset, ct);
         }
 
         await file.FlushAsync(ct);

@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.Local;
 /// <summary>Reads a segment's file block by block, through one buffer. Used by readers and by recovery alike.</summary>
 internal sealed class LocalSegmentReader(IDiskFile file, string log, long segment, int readBytes, MemoryQuota budget) : ISegmentReader
 {
-    private readonly FileReadAhead _ahead = new(file, budget, FileReadAhead.Sizes.Of(Math.Max(readBytes, 2 * BlockHeader.Bytes)));
+    private readonly FileReadAhead _readAhead = new(file, budget, FileReadAhead.Sizes.Of(Math.Max(readBytes, 2 * BlockHeader.Bytes)));
     private readonly byte[] _header = new byte[BlockHeader.Bytes];
     private long? _epoch;
     private bool _isBlockNumberKnown = true;
@@ -39,7 +39,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     }
 
     /// <summary>Whether the file was created in the given epoch, rather than by a newer log of the same name.</summary>
-    public async ValueTask<bool> IsOfAsync(Term epoch, CancellationToken ct)
+    public async ValueTask<bool> WasCreatedInEpochAsync(Term epoch, CancellationToken ct)
     {
         var bytes = new byte[SegmentHeader.Bytes];
         return await file.ReadAtAsync(0, bytes, ct) == bytes.Length
@@ -85,18 +85,18 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
         {
             // The read-ahead buffer may be stale.
-            await _ahead.ForgetAsync();
+            await _readAhead.ForgetAsync();
             read = await ReadBlockAsync(fromEntry, ct);
             if (read.Kind is BlockReadKind.NotYet or BlockReadKind.Bad)
             {
-                await _ahead.ForgetAsync();
+                await _readAhead.ForgetAsync();
             }
         }
 
         return read;
     }
 
-    public void ReleaseReadAhead() => _ahead.ReleaseReadAhead();
+    public void ReleaseReadAhead() => _readAhead.ReleaseReadAhead();
 
     public async ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct)
     {
@@ -126,7 +126,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     private async ValueTask<(long Offset, BlockHeader Header)?> FindHeaderAsync(
         long from, Func<BlockHeader, bool> matches, CancellationToken ct)
     {
-        // This runs once per damaged region, so limit the buffer to the rest of the file.
+        // Each damaged region causes another call and allocation, so make the buffer no larger than the rest of the file.
         var chunk = new byte[Math.Max(BlockHeader.Bytes, Math.Min(Math.Max(readBytes, 1024 * 1024), file.Length - from))];
         for (var at = from; ; at += chunk.Length - BlockHeader.Bytes + 1)
         {
@@ -154,15 +154,16 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
         }
     }
 
+    /// <summary>Describes the current position for error messages.</summary>
     public string Where() => _isBlockNumberKnown
         ? string.Create(CultureInfo.InvariantCulture, $"log '{log}', segment {segment}, block {BlockNumber}, offset {Offset}")
         : string.Create(CultureInfo.InvariantCulture, $"log '{log}', segment {segment}, the block at offset {Offset}");
 
-    public ValueTask DisposeAsync() => _ahead.DisposeAsync();
+    public ValueTask DisposeAsync() => _readAhead.DisposeAsync();
 
     private async ValueTask<BlockRead> ReadBlockAsync(long fromEntry, CancellationToken ct)
     {
-        var bytes = _header.AsMemory(0, await _ahead.ReadAsync(Offset, _header, ct));
+        var bytes = _header.AsMemory(0, await _readAhead.ReadAsync(Offset, _header, ct));
         if (!BlockHeader.TryRead(bytes.Span, log, Offset, out var header))
         {
             return new(bytes.Span.IndexOfAnyExcept((byte)0) < 0 ? BlockReadKind.NotYet : BlockReadKind.Bad, default, null, Where());
@@ -186,14 +187,14 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
             return new(BlockReadKind.Skipped, header, null, where);
         }
 
-        if (!_ahead.Holds(Offset + BlockHeader.Bytes, header.PayloadBytes)
+        if (!_readAhead.IsBuffered(Offset + BlockHeader.Bytes, header.PayloadBytes)
             && header.PayloadBytes > file.Length - Offset - BlockHeader.Bytes)
         {
             return new(BlockReadKind.Bad, header, null, where);
         }
 
         var payload = GC.AllocateUninitializedArray<byte>(header.PayloadBytes);
-        if (await _ahead.ReadAsync(Offset + BlockHeader.Bytes, payload, ct) < payload.Length)
+        if (await _readAhead.ReadAsync(Offset + BlockHeader.Bytes, payload, ct) < payload.Length)
         {
             throw MiniMilvusException.Unavailable($"{where}: the file became shorter while it was read");
         }

@@ -13,20 +13,21 @@ namespace MiniMilvus.Woodpecker.Local;
 internal sealed class LocalSegmentWriter : ISegmentWriter
 {
     /// <summary>
-    /// At this flush size and above, the cost of file metadata is negligible, and writing zeros first would only double the I/O.
+    /// Preallocation is skipped while flushes are at least this large. Updating the file metadata then costs relatively little, and writing
+    /// zeros first would double the I/O.
     /// </summary>
     private const long LargeFlushBytes = 256 * 1024;
 
     private readonly IDiskFile _file;
     private readonly string _log;
     private readonly WoodpeckerOptions _options;
-    private readonly AsyncGate _flushing = new();
-    private Task _written = Task.CompletedTask;
+    private readonly AsyncGate _flushGate = new();
+    private Task _lastWrite = Task.CompletedTask;
     private long _offset = SegmentHeader.Bytes;
     private long _zeroedUntil;
-    private Task<long>? _growth;
-    private long _toFlush;
-    private long _flushedLast;
+    private Task<long>? _preallocation;
+    private long _unflushedBytes;
+    private long _lastFlushBytes;
 
     private LocalSegmentWriter(IDiskFile file, string log, WoodpeckerOptions options)
     {
@@ -36,7 +37,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
         _zeroedUntil = Math.Max(SegmentHeader.Bytes, options.PreallocateBytesFirst);
     }
 
-    /// <param name="isSpare">Whether the file already consists of zeros, whose space it must keep.</param>
+    /// <param name="isSpare">Whether the file is a zero-filled spare. A spare is not truncated, so that it keeps its disk space.</param>
     public static async ValueTask<LocalSegmentWriter> CreateAsync(
         IDisk disk, string log, long segment, Term epoch, WoodpeckerOptions options, bool isSpare, CancellationToken ct)
     {
@@ -82,24 +83,24 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     {
         var start = _offset;
         var parts = new List<ReadOnlyMemory<byte>>();
-        var open = default(ArraySegment<byte>); // Adjacent buffers are merged into one.
+        var mergeable = default(ArraySegment<byte>); // Adjacent buffers are merged into one.
         foreach (var block in blocks)
         {
             var part = block.WriteHeader(_log, _offset);
-            if (open.Array == part.Array && open.Offset + open.Count == part.Offset)
+            if (mergeable.Array == part.Array && mergeable.Offset + mergeable.Count == part.Offset)
             {
-                part = new ArraySegment<byte>(part.Array!, open.Offset, open.Count + part.Count);
+                part = new ArraySegment<byte>(part.Array!, mergeable.Offset, mergeable.Count + part.Count);
                 parts.RemoveAt(parts.Count - 1);
             }
 
             parts.Add(part);
             parts.AddRange(block.Payload.Skip(1));
-            open = block.IsOnePiece ? part : default;
+            mergeable = block.IsOnePiece ? part : default;
             _offset += block.Bytes;
         }
 
-        _written = WriteAfterAsync(_written, start, _offset, parts, ct);
-        return new ValueTask(_written);
+        _lastWrite = WriteAfterAsync(_lastWrite, start, _offset, parts, ct);
+        return new ValueTask(_lastWrite);
     }
 
     /// <summary>Appends blocks that have already been encoded for this offset.</summary>
@@ -107,16 +108,16 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     {
         var start = _offset;
         _offset += blocks.Length;
-        _written = WriteAfterAsync(_written, start, _offset, [blocks], ct);
-        return new ValueTask(_written);
+        _lastWrite = WriteAfterAsync(_lastWrite, start, _offset, [blocks], ct);
+        return new ValueTask(_lastWrite);
     }
 
-    private async Task WriteAfterAsync(Task earlier, long start, long end, List<ReadOnlyMemory<byte>> parts, CancellationToken ct)
+    private async Task WriteAfterAsync(Task previous, long start, long end, List<ReadOnlyMemory<byte>> parts, CancellationToken ct)
     {
-        await earlier;
-        await HaveZeroedAsync(end);
+        await previous;
+        await PrepareForWriteAsync(end);
         await _file.WriteAtAsync(start, parts, ct);
-        if (Interlocked.Add(ref _toFlush, end - start) < LargeFlushBytes && Interlocked.Read(ref _flushedLast) < LargeFlushBytes)
+        if (Interlocked.Add(ref _unflushedBytes, end - start) < LargeFlushBytes && Interlocked.Read(ref _lastFlushBytes) < LargeFlushBytes)
         {
             PreallocateIfNeeded(end, ct);
         }
@@ -125,8 +126,8 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     /// <summary>Calls fdatasync on the file. Calls are serialized.</summary>
     public async ValueTask FlushAsync(CancellationToken ct)
     {
-        using var turn = await _flushing.EnterAsync(ct);
-        Interlocked.Exchange(ref _flushedLast, Interlocked.Exchange(ref _toFlush, 0));
+        using var flushLock = await _flushGate.EnterAsync(ct);
+        Interlocked.Exchange(ref _lastFlushBytes, Interlocked.Exchange(ref _unflushedBytes, 0));
         await _file.FlushAsync(ct);
     }
 
@@ -154,11 +155,12 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     }
 
     /// <summary>
-    /// Data may pass the zeroed region, extending the file, but must wait for any preallocation in progress, which would overwrite it.
+    /// A write may extend past the zero-filled region, but it must first wait for any running preallocation, which could otherwise
+    /// overwrite the new data with zeros.
     /// </summary>
-    private async ValueTask HaveZeroedAsync(long end)
+    private async ValueTask PrepareForWriteAsync(long end)
     {
-        if (_growth is { IsCompleted: true } || end > _zeroedUntil)
+        if (_preallocation is { IsCompleted: true } || end > _zeroedUntil)
         {
             await WaitForPreallocationAsync();
         }
@@ -167,19 +169,20 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     }
 
     /// <summary>
-    /// When half of the zeros are used, preallocates as much space as the data occupies, so that a small log stays small. The new zeros
-    /// start after everything written so far, so the next writes do not overlap them.
+    /// Extends the file when about half of the preallocated space is used. The increment is the size of the data so far, within the
+    /// configured limits, so a small log stays small. The zeros are appended after the zero-filled region, so writes within that region can
+    /// continue meanwhile.
     /// </summary>
     private void PreallocateIfNeeded(long end, CancellationToken ct)
     {
-        var ahead = Math.Max(_options.PreallocateBytesFirst, Math.Min(end, _options.PreallocateBytesMax));
-        if (_growth is null && _zeroedUntil - end < ahead / 2 && _zeroedUntil < _options.SegmentBytesMax)
+        var extraBytes = Math.Max(_options.PreallocateBytesFirst, Math.Min(end, _options.PreallocateBytesMax));
+        if (_preallocation is null && _zeroedUntil - end < extraBytes / 2 && _zeroedUntil < _options.SegmentBytesMax)
         {
-            _growth = GrowAsync(_zeroedUntil + ahead, ct);
+            _preallocation = PreallocateAsync(_zeroedUntil + extraBytes, ct);
         }
     }
 
-    private async Task<long> GrowAsync(long length, CancellationToken ct)
+    private async Task<long> PreallocateAsync(long length, CancellationToken ct)
     {
         try
         {
@@ -194,10 +197,10 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
 
     private async ValueTask WaitForPreallocationAsync()
     {
-        if (_growth is { } growth)
+        if (_preallocation is { } preallocation)
         {
-            _growth = null;
-            _zeroedUntil = Math.Max(_zeroedUntil, await growth);
+            _preallocation = null;
+            _zeroedUntil = Math.Max(_zeroedUntil, await preallocation);
         }
     }
 }

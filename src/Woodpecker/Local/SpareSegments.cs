@@ -3,15 +3,19 @@ using MiniMilvus.Storage.Disk;
 namespace MiniMilvus.Woodpecker.Local;
 
 /// <summary>
-/// Files of zeros that become a log's next segments. Opening a log starts a segment, and a rename needs no free space. A ballast file would
-/// not do: another program could take its space as soon as it is deleted.
+/// Keeps zero-filled spare files so that a log can be opened on a full disk. Opening a log starts a new segment, and renaming a spare to
+/// the segment's file needs no free space. Deleting a placeholder file to free space would be unreliable: another program could take the
+/// space first.
 /// </summary>
 internal sealed class SpareSegments(IDisk disk, int count)
 {
     private const string Suffix = ".spare";
     private static readonly byte[] s_zeros = new byte[64 * 1024];
 
-    /// <summary>Replenishes the spares as far as space allows, and renames one to the segment's file, unless that exists.</summary>
+    /// <summary>
+    /// Replenishes the spares as far as space allows, then renames one to the segment's file. Returns false if that file already exists or
+    /// no spare is available.
+    /// </summary>
     public async ValueTask<bool> TryTakeAsync(string log, long segment, CancellationToken ct)
     {
         var path = LocalPaths.Segment(log, segment);
@@ -40,7 +44,9 @@ internal sealed class SpareSegments(IDisk disk, int count)
         return spares.Count > 0;
     }
 
-    /// <summary>Deletes short files: a crash left them, or a deposed writer is still filling them with zeros.</summary>
+    /// <summary>
+    /// Lists the full-size spares and deletes the rest, which were left by a crash or are still being filled by a fenced writer.
+    /// </summary>
     private async ValueTask<List<string>> ListCompleteAsync(string folder, CancellationToken ct)
     {
         var complete = new List<string>();

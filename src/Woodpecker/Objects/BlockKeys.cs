@@ -3,14 +3,14 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// The keys of a segment's blocks. With lock fencing they include the term and fencing token, so a late put from an old writer, even of a
-/// deleted log with the same name, lands on a key that is never read.
+/// The object keys of a segment's blocks. With lock fencing, each key includes the writer's epoch and fencing token. A delayed put from an
+/// old writer therefore cannot overwrite a newer writer's block, even if the log was deleted and recreated under the same name.
 /// </summary>
 internal readonly record struct BlockKeys(string Log, long Segment, long Epoch, long? FencingToken)
 {
     public static BlockKeys Of(string log, LogSegmentRecord segment) => new(log, segment.Number, segment.Epoch, segment.FencingToken);
 
-    public string this[long number] => FencingToken is { } revision
-        ? LogObjectKeys.LockedBlock(Log, Segment, number, Epoch, revision)
+    public string this[long number] => FencingToken is { } token
+        ? LogObjectKeys.LockedBlock(Log, Segment, number, Epoch, token)
         : LogObjectKeys.Block(Log, Segment, number);
 }

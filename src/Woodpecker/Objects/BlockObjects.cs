@@ -7,8 +7,9 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Objects;
 
 /// <summary>
-/// Reads and writes block objects with retries. The first conditional put to a key wins, which both orders the log and fences it. After a
-/// lost reply, the retry recognizes its own object by comparing the bytes (W14).
+/// Reads and writes block objects with retries. Only the first conditional put to a key succeeds, which both orders the blocks and fences
+/// old writers. If the reply to a put is lost, its retry gets a conflict; comparing the stored bytes then shows whether the first attempt
+/// succeeded (W14).
 /// </summary>
 internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options, TimeProvider time)
 {
@@ -37,16 +38,16 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
 
     /// <summary>Returns null if the object is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken ct) =>
-        TryAsync(key, token => store.GetAsync(key, token), ct);
+        GetOrNullAsync(key, token => store.GetAsync(key, token), ct);
 
     /// <summary>Gets a block's header, which may be incomplete; null if the object is absent.</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetHeaderAsync(string key, CancellationToken ct) =>
         GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
 
     public ValueTask<ReadOnlyMemory<byte>?> GetRangeAsync(string key, long offset, int bytes, CancellationToken ct) =>
-        TryAsync(key, token => store.GetRangeAsync(key, offset, bytes, token), ct);
+        GetOrNullAsync(key, token => store.GetRangeAsync(key, offset, bytes, token), ct);
 
-    private async ValueTask<ReadOnlyMemory<byte>?> TryAsync(
+    private async ValueTask<ReadOnlyMemory<byte>?> GetOrNullAsync(
         string key, Func<CancellationToken, ValueTask<ReadOnlyMemory<byte>>> get, CancellationToken ct)
     {
         try

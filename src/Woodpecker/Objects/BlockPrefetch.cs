@@ -3,13 +3,16 @@ using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Woodpecker.Objects;
 
-// Blocks 0 to 6 exist, the reader asks for block 2, and the window is 4:
+// The reader may not know how many blocks exist. A probe is a speculative request for a block that may not exist yet; it is a hit if
+// the block is found and a miss otherwise. The window is the number of blocks to read ahead.
+//
+// Example: blocks 0 to 6 exist, the reader asks for block 2, and the window is 4:
 //
 //   block  state
 //   1      already returned
 //   2      was prefetched: returned now
 //   3      requested: known to exist
-//   4      requested: known to exist, because block 4 was a probe that was found
+//   4      requested: known to exist, because an earlier probe found it
 //   5      not requested: not known to exist
 //   6      requested as the probe. If it is found, block 5 exists too, and the next probe goes further
 //
@@ -24,7 +27,7 @@ namespace MiniMilvus.Woodpecker.Objects;
 //   - Blocks are returned in order.
 //   - Only an on-demand request can report a block as absent. A prefetch that missed is read again (W10).
 //   - Few prefetches are wasted near the end of the log, and none at the end.
-//   - Prefetched bytes come from the budget of all readers (Q8). On-demand reads do not.
+//   - Prefetched bytes count against a memory budget shared by all readers (Q8). On-demand reads do not.
 
 /// <summary>Prefetches numbered units (blocks or byte ranges) for one sequential reader.</summary>
 internal sealed class BlockPrefetch : IAsyncDisposable
@@ -36,20 +39,20 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     private readonly int _windowMax;
     private readonly SortedDictionary<long, Request> _requests = [];
     private readonly CancellationTokenSource _stop = new();
-    private long _knownToExist;
+    private long _knownUnits;
     private long _expectedUnits;
     private int _window;
     private int _probeDistance;
     private int _hitStreak;
     private long _firstMiss = long.MaxValue;
 
-    /// <param name="budget">Shared by all readers. None waits for it, so a full quota slows readers but cannot stop them.</param>
+    /// <param name="budget">The memory budget of all readers. When it is exhausted, readers fetch on demand instead of waiting.</param>
     /// <param name="windowMax">The maximum number of requests in flight or buffered.</param>
     /// <param name="window">The initial window.</param>
     /// <param name="units">The number of units known to exist.</param>
     public BlockPrefetch(IPrefetchSource source, MemoryQuota budget, int windowMax, int window, long units)
     {
-        (_source, _memory, _windowMax, _knownToExist) = (source, budget.Charge(), windowMax, units);
+        (_source, _memory, _windowMax, _knownUnits) = (source, budget.Charge(), windowMax, units);
         _window = Math.Min(window, windowMax);
         _probeDistance = _window > 1 ? _window : 0;
     }
@@ -68,19 +71,19 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         }
 
         var isPrefetched = _requests.TryGetValue(unit, out var request);
-        var waits = !isPrefetched || !request!.Answer.IsCompleted;
-        var demanded = isPrefetched ? null : _source.GetAsync(unit, ct).AsTask();
+        var mustWait = !isPrefetched || !request!.Response.IsCompleted;
+        var onDemandRead = isPrefetched ? null : _source.GetAsync(unit, ct).AsTask();
         PrefetchFrom(unit + 1);
         ReadOnlyMemory<byte>? found;
-        if (demanded is null)
+        if (onDemandRead is null)
         {
-            await Task.WhenAny(request!.Answer).WaitAsync(ct);
+            await Task.WhenAny(request!.Response).WaitAsync(ct);
             Remove(unit, request);
-            found = (await request.Answer).Bytes ?? await _source.GetAsync(unit, ct);
+            found = (await request.Response).Bytes ?? await _source.GetAsync(unit, ct);
         }
         else
         {
-            found = await demanded;
+            found = await onDemandRead;
         }
 
         if (found is null)
@@ -90,9 +93,9 @@ internal sealed class BlockPrefetch : IAsyncDisposable
             return null;
         }
 
-        _knownToExist = Math.Max(_knownToExist, unit + 1);
+        _knownUnits = Math.Max(_knownUnits, unit + 1);
         _hitStreak++;
-        if (waits && _hitStreak > 1)
+        if (mustWait && _hitStreak > 1)
         {
             _window = Math.Min(_windowMax, Math.Max(1, _window * 2));
         }
@@ -111,8 +114,8 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         _stop.Cancel();
         foreach (var request in _requests.Values)
         {
-            await Task.WhenAny(request.Answer);
-            _ = request.Answer.Exception; // Ignore errors of unused prefetches.
+            await Task.WhenAny(request.Response);
+            _ = request.Response.Exception; // Ignore errors of unused prefetches.
         }
 
         RemoveCompleted();
@@ -126,21 +129,21 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     /// </summary>
     private void ProcessCompleted(long unit)
     {
-        foreach (var (number, request) in _requests.Where(a => a.Value.Answer.IsCompleted && !a.Value.IsProcessed).ToList())
+        foreach (var (number, request) in _requests.Where(a => a.Value.Response.IsCompleted && !a.Value.IsProcessed).ToList())
         {
             request.IsProcessed = true;
-            if (request.Answer.IsCompletedSuccessfully && request.Answer.Result is { Exists: true } found)
+            if (request.Response.IsCompletedSuccessfully && request.Response.Result is { Exists: true } found)
             {
-                if (number >= _knownToExist)
+                if (number >= _knownUnits)
                 {
-                    (_knownToExist, _probeDistance) = (number + 1, Math.Max(1, _probeDistance * 2));
+                    (_knownUnits, _probeDistance) = (number + 1, Math.Max(1, _probeDistance * 2));
                 }
 
                 ResizeReservation(request, Math.Min(request.ReservedBytes, found.Bytes?.Length ?? 0));
                 continue;
             }
 
-            if (number >= _knownToExist)
+            if (number >= _knownUnits)
             {
                 (_probeDistance, _firstMiss) = (_probeDistance / 2, Math.Min(_firstMiss, number));
             }
@@ -154,7 +157,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
 
     private void PrefetchFrom(long from)
     {
-        var known = Math.Max(_knownToExist, Math.Min(_expectedUnits, _firstMiss));
+        var known = Math.Max(_knownUnits, Math.Min(_expectedUnits, _firstMiss));
         var until = from + _window;
         for (var n = from; n < Math.Min(known, until); n++)
         {
@@ -164,16 +167,16 @@ internal sealed class BlockPrefetch : IAsyncDisposable
             }
         }
 
-        var probes = _requests.Keys.Count(n => n >= _knownToExist);
+        var probes = _requests.Keys.Count(n => n >= _knownUnits);
         until = Math.Min(until, _firstMiss); // A missed unit is fetched again only on demand.
         _probeDistance = Math.Min(_probeDistance == 0 && _hitStreak > 1 ? 1 : _probeDistance, _window);
-        if (probes == 0 && _probeDistance > 0 && Math.Max(_knownToExist, Math.Min(from + _probeDistance, until) - 1) is var probe
+        if (probes == 0 && _probeDistance > 0 && Math.Max(_knownUnits, Math.Min(from + _probeDistance, until) - 1) is var probe
             && probe < until && TryPrefetch(probe))
         {
             probes++;
         }
 
-        for (var n = Math.Max(_knownToExist, from); probes > 0 && n < until && probes < 1 + (_hitStreak / HitsPerProbe); n++)
+        for (var n = Math.Max(_knownUnits, from); probes > 0 && n < until && probes < 1 + (_hitStreak / HitsPerProbe); n++)
         {
             if (!_requests.ContainsKey(n) && TryPrefetch(n))
             {
@@ -208,7 +211,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
 
     private void RemoveCompleted()
     {
-        foreach (var (number, request) in _requests.Where(a => a.Value.Answer.IsCompleted).ToList())
+        foreach (var (number, request) in _requests.Where(a => a.Value.Response.IsCompleted).ToList())
         {
             Remove(number, request);
         }
@@ -226,9 +229,9 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         request.ReservedBytes = bytes;
     }
 
-    private sealed class Request(Task<PrefetchResult> answer)
+    private sealed class Request(Task<PrefetchResult> response)
     {
-        public Task<PrefetchResult> Answer { get; } = answer;
+        public Task<PrefetchResult> Response { get; } = response;
 
         public int ReservedBytes { get; set; }
 

@@ -21,7 +21,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
     {
         if (segment.FencingToken is null)
         {
-            throw Mixed(log, segment.Number, "under a lock, as this process does", "by conditional puts");
+            throw FencingMismatch(log, segment.Number, "under a lock, as this process does", "by conditional puts");
         }
 
         if (await metadata.FindLockAsync(log, ct) is not { } found || found.Record.Epoch != epoch.Value)
@@ -39,15 +39,17 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
         var (end, blocks) = confirmed.Segment == segment.Number ? (confirmed.Entry, found.Record.Blocks) : (0, 0);
         await VerifyConfirmedAsync(log, segment, end, blocks, ct);
 
-        // The footer serves readers without metadata. It uses this term's key, because the old writer can still overwrite its own.
+        // The footer marks the end for readers that have no access to the metadata. It is stored under a key of the new term, because
+        // the old writer can still overwrite the keys of the old term.
         var footer = EncodedBlock.Footer(segment.Number, end, epoch.Value, new LogPosition(segment.Number, end));
         var keys = new BlockKeys(log, segment.Number, epoch.Value, guard.FencingToken);
         await objects.PutAsync(keys[blocks], BlockObjects.Encode(footer, log, blocks), ct);
         return end;
     }
 
-    public static MiniMilvusException Mixed(string log, long segment, string expected, string found) => MiniMilvusException.Invalid(
-        ErrorReason.NotSupported, $"log '{log}', segment {segment}: expected it to be written {expected}, found it written {found}: "
+    public static MiniMilvusException FencingMismatch(string log, long segment, string expected, string found) =>
+        MiniMilvusException.Invalid(ErrorReason.NotSupported,
+            $"log '{log}', segment {segment}: expected it to be written {expected}, found it written {found}: "
             + "the two methods do not fence each other. Use the object store on which the log was created");
 
     /// <summary>A missing or invalid object below the confirmed position is corruption, not the end of the segment (W16).</summary>

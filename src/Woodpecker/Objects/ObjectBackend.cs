@@ -17,8 +17,8 @@ namespace MiniMilvus.Woodpecker.Objects;
 //   new writer                     footer
 
 /// <summary>
-/// Stores one object per block. Stores without conditional puts use <see cref="LockFence"/> instead of a fencing footer. Each segment's
-/// record names its method, so any reader can read both kinds.
+/// Stores each block as one object. If the object store lacks conditional puts, writers are fenced by <see cref="LockFence"/> instead of a
+/// footer. Each segment's record shows which fencing method was used, so any reader can read both kinds.
 /// </summary>
 internal sealed class ObjectBackend : ILogBackend
 {
@@ -28,14 +28,14 @@ internal sealed class ObjectBackend : ILogBackend
     private readonly MemoryQuota _readAhead;
     private readonly LogMetadata _metadata;
     private readonly WoodpeckerOptions _options;
-    private readonly LockFence? _lock;
+    private readonly LockFence? _lockFence;
 
     public ObjectBackend(IObjectStore store, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time, ObjectFence fence)
     {
         (_store, _time) = (store, time);
         (_objects, _readAhead, _metadata, _options) =
             (new BlockObjects(store, options, time), options.NewQuota(options.ReadAheadBytesMax), metadata, options);
-        _lock = fence == ObjectFence.Lock
+        _lockFence = fence == ObjectFence.Lock
             ? new LockFence(_objects, metadata, (segment, log) => NewReader(BlockKeys.Of(log, segment), isFinished: false))
             : null;
     }
@@ -53,17 +53,17 @@ internal sealed class ObjectBackend : ILogBackend
     public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct)
     {
         var epoch = new Term(raised.Epoch);
-        return _lock?.FenceAsync(log, epoch, ct) ?? new(new OwnerGuard(_metadata, log, epoch));
+        return _lockFence?.FenceAsync(log, epoch, ct) ?? new(new OwnerGuard(_metadata, log, epoch));
     }
 
     public ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
-        _lock?.RecoverSegmentAsync(log, segment, epoch, guard, ct) ?? RecoverSegmentAsync(log, segment, epoch, ct);
+        _lockFence?.RecoverSegmentAsync(log, segment, epoch, guard, ct) ?? RecoverSegmentAsync(log, segment, epoch, ct);
 
     private async ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, CancellationToken ct)
     {
         if (segment.FencingToken is not null)
         {
-            throw LockFence.Mixed(log, segment.Number, "by conditional puts, as this process does", "under a lock");
+            throw LockFence.FencingMismatch(log, segment.Number, "by conditional puts, as this process does", "under a lock");
         }
 
         await using var reader = NewReader(BlockKeys.Of(log, segment), isFinished: false);
@@ -82,7 +82,7 @@ internal sealed class ObjectBackend : ILogBackend
                         $"{read.Where}: expected entry {reader.NextEntry} in a valid block, found damaged bytes");
                 case BlockReadKind.NotYet:
                     var end = new LogPosition(segment.Number, reader.NextEntry);
-                    if (await FindLossAsync(reader, log, end, ct) is { } confirmed)
+                    if (await DetectLossAsync(reader, log, end, ct) is { } confirmed)
                     {
                         // Read the block again: it may have been written and confirmed since the first read.
                         read = await reader.NextAsync(0, ct);
@@ -98,7 +98,7 @@ internal sealed class ObjectBackend : ILogBackend
                     var footer = EncodedBlock.Footer(segment.Number, end.Entry, epoch.Value, end);
                     await _objects.TryPutAsync(LogObjectKeys.Block(log, segment.Number, reader.BlockNumber),
                         BlockObjects.Encode(footer, log, reader.BlockNumber), ct);
-                    break; // Read the winner: our footer or a competing put.
+                    break; // The next iteration reads whichever was stored first: our footer or another writer's object.
                 default:
                     throw MiniMilvusException.Internal($"unknown kind of block {read.Kind}");
             }
@@ -106,14 +106,15 @@ internal sealed class ObjectBackend : ILogBackend
     }
 
     /// <summary>
-    /// Returns the confirmed position if a later block or the truncation point proves that the missing block was lost (W16). Otherwise
-    /// returns null: the gap is the segment's end. Unacked blocks that landed out of order confirm nothing past the gap.
+    /// Decides whether a missing block was lost or never written. If a later block's header or the truncation point shows that the block
+    /// had been confirmed, it was lost (W16), and this returns that confirmed position. Otherwise this returns null, and the segment ends
+    /// at the gap. Later blocks alone do not prove a loss, because concurrent uploads can complete out of order.
     /// </summary>
-    private async ValueTask<LogPosition?> FindLossAsync(ObjectSegmentReader reader, string log, LogPosition end, CancellationToken ct)
+    private async ValueTask<LogPosition?> DetectLossAsync(ObjectSegmentReader reader, string log, LogPosition end, CancellationToken ct)
     {
         var truncated = (await _metadata.GetLogAsync(log, ct)).Record.TruncatedUntil;
-        var behind = await reader.FindConfirmedBehindAsync(ct) ?? LogPosition.Beginning;
-        var confirmed = truncated.Segment == end.Segment && truncated > behind ? truncated : behind;
+        var afterGap = await reader.FindConfirmedBehindAsync(ct) ?? LogPosition.Beginning;
+        var confirmed = truncated.Segment == end.Segment && truncated > afterGap ? truncated : afterGap;
         return confirmed > end ? confirmed : null;
     }
 
@@ -153,8 +154,8 @@ internal sealed class ObjectBackend : ILogBackend
                     new BlockPrefetch(source, _readAhead, _options.CompactionReadsMax, _options.CompactionReadsMax, units: 0)))
         : null;
 
-    /// <summary>With lock fencing, block keys cannot be derived without the metadata.</summary>
-    public async ValueTask<bool> SegmentExistsAsync(string log, long segment, CancellationToken ct) => _lock is null
+    /// <summary>Checks for the segment's first block. With lock fencing, that block's key is unknown, so checks the metadata.</summary>
+    public async ValueTask<bool> SegmentExistsAsync(string log, long segment, CancellationToken ct) => _lockFence is null
         ? await _objects.ExistsAsync(LogObjectKeys.Block(log, segment, 0), ct)
         : await _metadata.FindSegmentAsync(log, segment, ct) is not null;
 
@@ -192,12 +193,12 @@ internal sealed class ObjectBackend : ILogBackend
         return found;
     }
 
-    /// <summary>With lock fencing, late writes use keys unique to their writer.</summary>
-    public bool HasLateWrites => _lock is null;
+    /// <summary>False with lock fencing, because a delayed put then goes to a key that no other writer uses.</summary>
+    public bool HasLateWrites => _lockFence is null;
 
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct)
     {
-        if (_lock is not null)
+        if (_lockFence is not null)
         {
             await _metadata.RemoveLockAsync(log, ct); // Fence first, so that the writer cannot ack deleted data.
         }
@@ -213,8 +214,8 @@ internal sealed class ObjectBackend : ILogBackend
             source => new BlockPrefetch(source, _readAhead, _options.ReadsAheadMax, isFinished ? _options.ReadsAheadMax : 1, units: 0));
 
     /// <summary>
-    /// A successful conditional put already proves that no footer took its number. The metadata check is needed only to detect deletion of
-    /// the log, which frees all numbers.
+    /// Checks in the metadata that the writer still owns the log. Conditional puts already detect a new writer, whose footer causes a
+    /// conflict. They cannot detect that the log was deleted, because deletion makes all block keys available again.
     /// </summary>
     private sealed class OwnerGuard(LogMetadata metadata, string log, Term epoch) : IEpochGuard
     {

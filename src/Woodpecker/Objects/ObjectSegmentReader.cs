@@ -13,8 +13,8 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     private readonly BlockObjects _objects;
     private readonly BlockKeys _keys;
     private readonly BlockPrefetch _prefetch;
-    private int _usualBytes;
-    private int _usualEntries;
+    private int _recentBytesMax;
+    private int _recentEntriesMax;
     private LogPosition _confirmed;
     private bool _isPositioned;
 
@@ -42,11 +42,12 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
             return;
         }
 
-        for (long back = TailBlocksMin; back < last; back *= 2)
+        for (long distance = TailBlocksMin; distance < last; distance *= 2)
         {
-            if (await BlockSearch.ReadHeaderAsync(_objects, _keys, last - back, ct) is { } header && header.First <= newest.Confirmed)
+            if (await BlockSearch.ReadHeaderAsync(_objects, _keys, last - distance, ct) is { } header
+                && header.First <= newest.Confirmed)
             {
-                (BlockNumber, NextEntry, _isPositioned) = (last - back, header.FirstEntry, true);
+                (BlockNumber, NextEntry, _isPositioned) = (last - distance, header.FirstEntry, true);
                 return;
             }
         }
@@ -64,11 +65,11 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
         _prefetch.Expect(BlockNumber + EstimateRemainingBlocks());
         if (await _prefetch.ReadAsync(BlockNumber, ct) is not { } bytes)
         {
-            _usualEntries = 0; // Suspend the estimate until another block arrives.
+            _recentEntriesMax = 0; // Stop estimating the remaining blocks until another block arrives.
             return new(BlockReadKind.NotYet, default, null, where);
         }
 
-        _usualBytes = Math.Max(bytes.Length, _usualBytes - (_usualBytes / 8));
+        _recentBytesMax = Math.Max(bytes.Length, _recentBytesMax - (_recentBytesMax / 8));
         if (!BlockHeader.TryRead(bytes.Span, _keys.Log, BlockNumber, out var header) || header.Segment != _keys.Segment
             || header.FirstEntry != NextEntry)
         {
@@ -85,7 +86,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
             return new(BlockReadKind.Bad, header, null, where);
         }
 
-        _usualEntries = Math.Max(header.EntryCount, _usualEntries - (_usualEntries / 8));
+        _recentEntriesMax = Math.Max(header.EntryCount, _recentEntriesMax - (_recentEntriesMax / 8));
         BlockNumber++;
         NextEntry = header.EndEntry;
         return header.EndEntry <= fromEntry
@@ -96,7 +97,10 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     public async ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct) =>
         await _objects.ExistsAsync(_keys[BlockNumber], ct) ? LogPosition.Max : LogPosition.Beginning;
 
-    /// <summary>Uses the last valid header, because confirmed positions only increase.</summary>
+    /// <summary>
+    /// Returns the highest confirmed position recorded in the blocks after the current one. Confirmed positions only increase, so it is
+    /// enough to read the last valid header.
+    /// </summary>
     public async ValueTask<LogPosition?> FindConfirmedBehindAsync(CancellationToken ct)
     {
         foreach (var number in (await _objects.ListNumbersAsync(_keys.Log, _keys.Segment, ct)).Where(n => n > BlockNumber)
@@ -119,10 +123,11 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
 
     /// <summary>Estimates the number of confirmed blocks that remain to be read.</summary>
     private long EstimateRemainingBlocks() =>
-        _usualEntries == 0 || _confirmed.Segment != _keys.Segment ? 0 : Math.Max(0, _confirmed.Entry - NextEntry) / _usualEntries;
+        _recentEntriesMax == 0 || _confirmed.Segment != _keys.Segment ? 0 : Math.Max(0, _confirmed.Entry - NextEntry) / _recentEntriesMax;
 
-    /// <summary>Reserves twice the recent maximum, since a log's blocks tend to have similar sizes.</summary>
-    int IPrefetchSource.ReserveFor(long unit) => Math.Max(ReserveBytesMin, _usualBytes > int.MaxValue / 2 ? int.MaxValue : 2 * _usualBytes);
+    /// <summary>Reserves twice the size of the largest recent block, since a log's blocks tend to have similar sizes.</summary>
+    int IPrefetchSource.ReserveFor(long unit) =>
+        Math.Max(ReserveBytesMin, _recentBytesMax > int.MaxValue / 2 ? int.MaxValue : 2 * _recentBytesMax);
 
     ValueTask<PrefetchResult> IPrefetchSource.PrefetchAsync(long unit, int bytesMax, CancellationToken ct) =>
         _objects.PrefetchAsync(_keys[unit], bytesMax, ct);

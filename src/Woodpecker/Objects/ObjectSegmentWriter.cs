@@ -8,13 +8,13 @@ namespace MiniMilvus.Woodpecker.Objects;
 /// <summary>Uploads blocks concurrently under consecutive numbers. If a number is already taken, this writer has been fenced.</summary>
 internal sealed class ObjectSegmentWriter(BlockObjects objects, string log, long segment, Term epoch) : ISegmentWriter
 {
-    private long _next;
+    private long _nextBlock;
 
     public async ValueTask WriteAsync(IReadOnlyList<EncodedBlock> blocks, CancellationToken ct)
     {
         // Numbers are assigned before the first await, so concurrent groups keep their order.
-        var first = _next;
-        _next += blocks.Count;
+        var first = _nextBlock;
+        _nextBlock += blocks.Count;
         var puts = new Task[blocks.Count];
         for (var i = 0; i < puts.Length; i++)
         {
@@ -29,9 +29,9 @@ internal sealed class ObjectSegmentWriter(BlockObjects objects, string log, long
 
     public async ValueTask FinishAsync(BlockHeader footer, CancellationToken ct)
     {
-        if (!await objects.TryPutAsync(LogObjectKeys.Block(log, segment, _next), BlockObjects.Encode(footer, log, _next), ct))
+        if (!await objects.TryPutAsync(LogObjectKeys.Block(log, segment, _nextBlock), BlockObjects.Encode(footer, log, _nextBlock), ct))
         {
-            throw Fenced(_next);
+            throw Fenced(_nextBlock);
         }
     }
 
