@@ -15,12 +15,13 @@ public sealed record DataNodeOptions
     public string Address { get; init; } = "";
 
     /// <summary>
-    /// The limit on buffered rows and deletes across all channels. At the limit, reading pauses until uploads free memory. If none is
-    /// running, the largest growing buffer is evicted, and replayed from the log at its flush. Must exceed the largest segment.
+    /// The limit on buffered rows and deletes across all channels. At the limit, reading pauses until uploads free memory. If no upload
+    /// is running, the largest growing segment's buffer is evicted, and its rows are read from the log again when it is flushed.
+    /// The limit must exceed the size of the largest segment.
     /// </summary>
     public long BufferBytesMax { get; init; } = 512L << 20;
 
-    /// <summary>Above this many bytes the node asks for the largest growing segment to be sealed.</summary>
+    /// <summary>When the buffers hold this many bytes, a seal is requested for the largest growing segment.</summary>
     public long SealPressureBytes { get; init; } = 256L << 20;
 
     /// <summary>A seal is requested for a growing segment of this age.</summary>
@@ -32,40 +33,49 @@ public sealed record DataNodeOptions
     /// <summary>A seal is requested for a growing segment that retains this many bytes of its pchannel's log (S3).</summary>
     public long SealBacklogBytes { get; init; } = 1L << 30;
 
-    /// <summary>The minimum time between a shard's seal requests, except for a large segment created since the last one.</summary>
+    /// <summary>The minimum time between a shard's seal requests. A large segment created since the last request is exempt.</summary>
     public TimeSpan SealRequestInterval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Segments uploaded at the same time, over all channels.</summary>
+    /// <summary>The maximum number of concurrent segment flushes across all channels.</summary>
     public int FlushConcurrency { get; init; } = 2;
 
-    /// <summary>Concurrent index builds. A build of at most a quarter the size of every running one starts regardless.</summary>
+    /// <summary>
+    /// The maximum number of concurrent index builds. An extra build may start if it is at most 1/4 the size of the smallest running
+    /// build.
+    /// </summary>
     public int IndexConcurrency { get; init; } = 1;
 
     /// <summary>The parallelism of one index build. It does not affect the resulting index.</summary>
     public int IndexThreads { get; init; } = Environment.ProcessorCount;
 
-    /// <summary>Whether dense indexes get a cold index. The server sets it when objects are stored in a bucket.</summary>
+    /// <summary>
+    /// Whether each dense vector index also gets a cold index, which can be searched directly in object storage. The server enables this
+    /// when objects are stored in a bucket.
+    /// </summary>
     public bool WritesColdIndexes { get; init; }
 
-    /// <summary>For the simulation: even columns that are small enough to read whole get a cold index.</summary>
+    /// <summary>Used by the simulation: writes cold indexes even for columns that are normally too small to need one.</summary>
     internal bool WritesSmallColdIndexes { get; init; }
 
-    /// <summary>A shard's deletes are flushed at this many keys …</summary>
+    /// <summary>A shard's buffered deletes are flushed when they reach this many keys.</summary>
     public int DeleteCountMax { get; init; } = 100_000;
 
-    /// <summary>… or this many bytes …</summary>
+    /// <summary>A shard's buffered deletes are flushed when they reach this many bytes.</summary>
     public long DeleteBytesMax { get; init; } = 16L << 20;
 
-    /// <summary>… or this age.</summary>
+    /// <summary>A shard's buffered deletes are flushed when the oldest reaches this age.</summary>
     public TimeSpan DeleteAgeMax { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>They are written earlier if they could start a compaction that frees this many bytes.</summary>
+    /// <summary>Buffered deletes are flushed early if they could trigger a compaction that frees at least this many bytes.</summary>
     internal long DeletedBytesMin { get; init; } = 8 << 20;
 
-    /// <summary>At most one checkpoint per shard in this time, unless a ManualFlush waits for it.</summary>
+    /// <summary>The minimum time between a shard's checkpoints. A checkpoint that completes a ManualFlush is not delayed.</summary>
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The checkpoint interval of a shard without new messages. Its checkpoint follows the pchannel (S3).</summary>
+    /// <summary>
+    /// The checkpoint interval of a shard without new messages. An idle shard must still advance its checkpoint, or it would block the
+    /// truncation of the log that it shares with other shards (S3).
+    /// </summary>
     public TimeSpan IdleCheckpointInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How often unreferenced files are deleted. Zero means never.</summary>
@@ -74,7 +84,7 @@ public sealed record DataNodeOptions
     /// <summary>The compaction policy (section <c>DataCoord</c>).</summary>
     public CompactionOptions Compaction { get; init; } = new();
 
-    /// <summary>How long deleted rows are kept for reads of an earlier time; the section <c>Common</c>.</summary>
+    /// <summary>How long deleted rows are kept for reads of an earlier time (section <c>Common</c>).</summary>
     public RetentionOptions Retention { get; init; } = new();
 
     /// <summary>The polling interval of a compaction that is paused by <see cref="SealPressureBytes"/>.</summary>
@@ -87,18 +97,18 @@ public sealed record DataNodeOptions
 
     internal void Check()
     {
-        Positive(BufferBytesMax, nameof(BufferBytesMax));
-        Positive(SealPressureBytes, nameof(SealPressureBytes));
-        Positive(SealBacklogBytes, nameof(SealBacklogBytes));
-        Positive(FlushConcurrency, nameof(FlushConcurrency));
-        Positive(IndexConcurrency, nameof(IndexConcurrency));
-        Positive(IndexThreads, nameof(IndexThreads));
-        Positive(DeleteCountMax, nameof(DeleteCountMax));
-        Positive(DeleteBytesMax, nameof(DeleteBytesMax));
-        Positive(RetryDelayMin.Ticks, nameof(RetryDelayMin));
-        Positive(CheckpointInterval.Ticks, nameof(CheckpointInterval));
-        Positive(PressurePause.Ticks, nameof(PressurePause));
-        Positive(SealRequestInterval.Ticks, nameof(SealRequestInterval));
+        RequirePositive(BufferBytesMax, nameof(BufferBytesMax));
+        RequirePositive(SealPressureBytes, nameof(SealPressureBytes));
+        RequirePositive(SealBacklogBytes, nameof(SealBacklogBytes));
+        RequirePositive(FlushConcurrency, nameof(FlushConcurrency));
+        RequirePositive(IndexConcurrency, nameof(IndexConcurrency));
+        RequirePositive(IndexThreads, nameof(IndexThreads));
+        RequirePositive(DeleteCountMax, nameof(DeleteCountMax));
+        RequirePositive(DeleteBytesMax, nameof(DeleteBytesMax));
+        RequirePositive(RetryDelayMin.Ticks, nameof(RetryDelayMin));
+        RequirePositive(CheckpointInterval.Ticks, nameof(CheckpointInterval));
+        RequirePositive(PressurePause.Ticks, nameof(PressurePause));
+        RequirePositive(SealRequestInterval.Ticks, nameof(SealRequestInterval));
         if (Compaction.SegmentsMax < Compaction.SegmentsMin)
         {
             throw MiniMilvusException.Invalid(
@@ -112,7 +122,7 @@ public sealed record DataNodeOptions
         }
     }
 
-    private static void Positive(long value, string name)
+    private static void RequirePositive(long value, string name)
     {
         if (value <= 0)
         {

@@ -20,8 +20,8 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode;
 
 /// <summary>
-/// The data node: turns the log into segment, delete and index files, so that the log can be truncated (stations 15 to 20). The host runs
-/// the catalog view.
+/// The data node: turns the log into segment, delete and index files, so that the log can be truncated (stations 15 to 20).
+/// The caller must run the <see cref="CatalogView"/> that it passes in.
 /// <code>
 /// log → buffer → upload → catalog commit ─┬→ checkpoint → log truncation
 ///                                         └→ indexing, compaction, garbage collection
@@ -43,8 +43,8 @@ public sealed class DataNodeRole : IDisposable
     private readonly CompactionJob _compaction;
     private readonly IComputePool _compute;
 
-    /// <param name="flushing">Reserved for flushes, because delayed flushes eventually block writes.</param>
-    /// <param name="compute">For index builds and compactions.</param>
+    /// <param name="flushing">A compute pool reserved for flushes, because delayed flushes eventually block writes.</param>
+    /// <param name="compute">The compute pool for index builds and compactions.</param>
     public DataNodeRole(
         ILogReader logReader, ICoordinator coordinator, CatalogView catalog, IObjectStore objects, IComputePool flushing,
         IComputePool compute, ISealRequester seals, IGrowingGraphs graphs,
@@ -62,7 +62,7 @@ public sealed class DataNodeRole : IDisposable
         _budget.FullChanged += memory.AskForRelief; // Wakes every channel, to free its buffers or to resume reading.
         _metrics = new Metrics(_budget);
         var files = _files = new RetryingObjectStore(objects, _retry);
-        var slots = new MemoryQuota(options.FlushConcurrency); // Counts flushes, not bytes.
+        var slots = new MemoryQuota(options.FlushConcurrency); // Used as a semaphore: one unit per running flush.
         var replay = new SegmentReplay(logReader, _retry);
         var flusher = new SegmentFlusher(catalog, files, flushing, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
         var deletes = new DeleteFlusher(files, flushing, replay, _live, time, _metrics, _log);
@@ -102,7 +102,8 @@ public sealed class DataNodeRole : IDisposable
             first = await Task.WhenAny(running);
             running.Remove(first);
         }
-        while (first.IsCompletedSuccessfully); // A disabled task returns immediately.
+        // A task that is disabled in the options completes at once; keep waiting for the others.
+        while (first.IsCompletedSuccessfully);
 
         stop.Cancel();
         foreach (var task in running)

@@ -4,7 +4,7 @@ using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.DataNode;
 
-/// <summary>Counters and gauges of the data node, under Milvus's names where one fits.</summary>
+/// <summary>Counters and gauges of the data node, named after the equivalent Milvus metrics where those exist.</summary>
 internal sealed class Metrics : IDisposable
 {
     private readonly Meter _meter = new("MiniMilvus.DataNode");
@@ -13,7 +13,7 @@ internal sealed class Metrics : IDisposable
     private readonly Counter<long> _flushedRows;
     private readonly Counter<long> _flushedBytes;
     private readonly Counter<long> _evictions;
-    private readonly Counter<long> _collected;
+    private readonly Counter<long> _garbageFiles;
     private readonly Histogram<double> _saveLatency;
     private readonly Histogram<double> _buildLatency;
     private readonly Histogram<double> _checkpointLag;
@@ -36,7 +36,7 @@ internal sealed class Metrics : IDisposable
         _saveLatency = _meter.CreateHistogram<double>("milvus_datanode_save_latency", "ms", "Time from upload start to commit");
         _buildLatency = _meter.CreateHistogram<double>(
             "milvus_datanode_build_index_latency", "ms", "Time from reading the vectors to committing the index");
-        _collected = _meter.CreateCounter<long>("minimilvus_datanode_garbage_files", "files", "Unreferenced files deleted");
+        _garbageFiles = _meter.CreateCounter<long>("minimilvus_datanode_garbage_files", "files", "Unreferenced files deleted");
         _checkpointLag = _meter.CreateHistogram<double>(
             "milvus_datanode_checkpoint_lag", "ms", "Lag of the committed checkpoint behind the consumed position");
         _compactionLatency = _meter.CreateHistogram<double>(
@@ -60,27 +60,27 @@ internal sealed class Metrics : IDisposable
 
     public void FlushRequested() => _flushRequests.Add(1);
 
-    public void Collected(long files) => _collected.Add(files);
+    public void Collected(long files) => _garbageFiles.Add(files);
 
     public void Evicted() => _evictions.Add(1);
 
-    public void Flushed(string kind, long rows, long bytes, TimeSpan took)
+    public void Flushed(string kind, long rows, long bytes, TimeSpan elapsed)
     {
         var tag = new KeyValuePair<string, object?>("msg_type", kind);
         _flushedRows.Add(rows, tag);
         _flushedBytes.Add(bytes, tag);
-        _saveLatency.Record(took.TotalMilliseconds, tag);
+        _saveLatency.Record(elapsed.TotalMilliseconds, tag);
     }
 
-    public void IndexBuilt(TimeSpan took) => _buildLatency.Record(took.TotalMilliseconds);
+    public void IndexBuilt(TimeSpan elapsed) => _buildLatency.Record(elapsed.TotalMilliseconds);
 
-    public void Compacted(int segments, long rows, long purged, long bytes, TimeSpan took)
+    public void Compacted(int segments, long rows, long purged, long bytes, TimeSpan elapsed)
     {
         _compactedSegments.Add(segments);
         _compactedRows.Add(rows);
         _compactedBytes.Add(bytes);
         _purgedRows.Add(purged);
-        _compactionLatency.Record(took.TotalMilliseconds);
+        _compactionLatency.Record(elapsed.TotalMilliseconds);
     }
 
     public void CheckpointLag(VChannel channel, long milliseconds) =>

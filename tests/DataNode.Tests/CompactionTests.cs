@@ -70,7 +70,7 @@ public sealed partial class CompactionTests
         Assert.Equal(20, deletes.Count);
         for (var known = 1; known <= deletes.Count; known++)
         {
-            Assert.False(await share.IsWorthAsync(record, deletes[..known], default));
+            Assert.False(await share.IsWorthCompactingAsync(record, deletes[..known], default));
         }
 
         Assert.InRange(files.TotalsOf("deletes/10").Gets, deletes.Count / 2, 3 * deletes.Count);

@@ -27,7 +27,7 @@ public sealed class DyingSegmentsTests
         DeleteFileRecord[] files = [new(2, segment.Channel, segment.Collection, "file", deletes, new(0, 1), new(0, 2), Timestamp.Max)];
 
         Assert.Equal(waits, dying.Contains(segment, files));
-        time.Advance(DyingSegments.Patience);
+        time.Advance(DyingSegments.DelayMax);
         Assert.False(dying.Contains(segment, files));
     }
 }

@@ -209,7 +209,7 @@ public sealed class GarbageTests
         using (var attempt = live.Begin())
         {
             Assert.Null(await collector.CollectAsync(lease, default));
-            attempt.Is(7);
+            attempt.SetNumber(7);
             Assert.Equal(0, await collector.CollectAsync(lease, default));
             Assert.Contains(key, await KeysAsync(world));
         }

@@ -117,16 +117,16 @@ public sealed class PolicyTests
         using var buffer = new WriteBuffer(new SegmentId(1), new CollectionId(10), new PartitionId(2), 1, default, time.GetTimestamp(), 0,
             MemoryBudget.Unbounded.Charge());
         time.Advance(9 * Minute);
-        Assert.Null(policy.Reason(buffer, 0, time.GetTimestamp()));
+        Assert.Null(policy.SealReason(buffer, 0, time.GetTimestamp()));
         var insert = (InsertBody)World.Insert(VChannel.Of(World.PChannel, buffer.Collection, 0), buffer.Segment, 1);
         buffer.Add(insert.Rows, default, time.GetTimestamp());
-        Assert.Equal(isSealed ? 10 * Minute : 51 * Minute, policy.Until(buffer, time.GetTimestamp()));
+        Assert.Equal(isSealed ? 10 * Minute : 51 * Minute, policy.TimeUntilNextCheck(buffer, time.GetTimestamp()));
         time.Advance(9 * Minute);
-        Assert.Null(policy.Reason(buffer, 0, time.GetTimestamp()));
+        Assert.Null(policy.SealReason(buffer, 0, time.GetTimestamp()));
         time.Advance(Minute);
-        Assert.Equal(isSealed ? "idle" : null, policy.Reason(buffer, 0, time.GetTimestamp()));
+        Assert.Equal(isSealed ? "idle" : null, policy.SealReason(buffer, 0, time.GetTimestamp()));
         time.Advance(41 * Minute);
-        Assert.Equal("age", policy.Reason(buffer, 0, time.GetTimestamp()));
+        Assert.Equal("age", policy.SealReason(buffer, 0, time.GetTimestamp()));
     }
 
     /// <summary>S3: an old, small segment holds the log of its whole pchannel.</summary>

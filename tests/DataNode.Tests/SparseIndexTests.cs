@@ -26,6 +26,6 @@ public sealed class SparseIndexTests
         };
 
         Assert.True(MissingIndex.IsMissing(collection.Schema, segment, index));
-        Assert.InRange(new MissingIndex(null!, collection, segment, index).Values, 10_000, 11_000);
+        Assert.InRange(new MissingIndex(null!, collection, segment, index).EstimatedCost, 10_000, 11_000);
     }
 }

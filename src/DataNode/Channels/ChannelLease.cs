@@ -14,19 +14,19 @@ namespace MiniMilvus.DataNode.Channels;
 internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coordinator, Retry retry) : IDisposable
 {
     private readonly CancellationTokenSource _lost = new();
-    private readonly ConcurrentDictionary<CollectionId, bool> _written = new();
+    private readonly ConcurrentDictionary<CollectionId, bool> _writtenCollections = new();
 
     public PChannel Channel { get; } = channel;
     public Term Term { get; } = term;
-    /// <summary>Cancelled when the channel is given up.</summary>
+    /// <summary>Cancelled when this node is fenced or releases the channel.</summary>
     public CancellationToken Lost => _lost.Token;
 
     public bool IsLost => _lost.IsCancellationRequested;
 
     /// <summary>The collections that this node has written files for. Used by garbage collection.</summary>
-    public IEnumerable<CollectionId> Written => _written.Keys;
+    public IEnumerable<CollectionId> WrittenCollections => _writtenCollections.Keys;
 
-    public void Forget(CollectionId written) => _written.TryRemove(written, out _);
+    public void ForgetCollection(CollectionId collection) => _writtenCollections.TryRemove(collection, out _);
 
     /// <summary>Commits, retrying while the coordinator is unavailable. Throws Fenced if the term is stale.</summary>
     public async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
@@ -39,10 +39,11 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
 
         if (commit is not ConfirmTerm)
         {
-            _written.TryAdd(commit.Channel.Collection, true); // Registered after its files are written.
+            // The commit's files already exist, so garbage collection must check this collection even if the commit fails.
+            _writtenCollections.TryAdd(commit.Channel.Collection, true);
         }
 
-        await GuardAsync(commit.GetType().Name, async token =>
+        await RunUnderLeaseAsync(commit.GetType().Name, async token =>
         {
             await coordinator.CommitAsync(commit, token);
             return true;
@@ -50,27 +51,27 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
     }
 
     public ValueTask<long> AllocateIdAsync(CancellationToken ct) =>
-        GuardAsync("id allocation", token => coordinator.AllocateIdsAsync(1, token), ct);
+        RunUnderLeaseAsync("id allocation", token => coordinator.AllocateIdsAsync(1, token), ct);
 
-    /// <summary>The oracle's time. The age of stored data is never measured with a wall clock.</summary>
+    /// <summary>Gets the current time from the timestamp oracle. The age of stored data is never measured with the local clock.</summary>
     public ValueTask<Timestamp> NowAsync(CancellationToken ct) =>
-        GuardAsync("timestamp allocation", async token => (await coordinator.AllocateTimestampsAsync(1, token)).First, ct);
+        RunUnderLeaseAsync("timestamp allocation", async token => (await coordinator.AllocateTimestampsAsync(1, token)).First, ct);
 
-    public void Lose() => _lost.Cancel();
+    public void MarkLost() => _lost.Cancel();
 
     public void Dispose() => _lost.Dispose();
 
-    private async ValueTask<T> GuardAsync<T>(string what, Func<CancellationToken, ValueTask<T>> step, CancellationToken ct)
+    private async ValueTask<T> RunUnderLeaseAsync<T>(string description, Func<CancellationToken, ValueTask<T>> step, CancellationToken ct)
     {
         try
         {
-            return await retry.RunAsync(what, token => _lost.IsCancellationRequested
+            return await retry.RunAsync(description, token => _lost.IsCancellationRequested
                 ? throw MiniMilvusException.Fenced($"{Channel}: term {Term} was released")
                 : step(token), ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            Lose();
+            MarkLost();
             throw;
         }
     }

@@ -12,11 +12,11 @@ internal sealed class ChannelReader(
     ILogReader log, PChannel channel, LogPosition from, DataNodeOptions options, TimeProvider time, ILogger logger) : IAsyncDisposable
 {
     private ReadProgress _progress = new(new ResumePoint(from, default));
-    private LogPosition? _seen;
+    private LogPosition? _lastBeforeReconnect;
     private IAsyncEnumerator<LogEvent>? _events;
     private readonly Backoff _backoff = new(time, options.RetryDelayMin, options.RetryDelayMax);
 
-    /// <summary>The next message or tick. One call at a time.</summary>
+    /// <summary>Returns the next message or tick. Calls must not overlap.</summary>
     public async ValueTask<LogEvent> NextAsync(CancellationToken ct)
     {
         while (true)
@@ -46,7 +46,7 @@ internal sealed class ChannelReader(
             }
 
             await DisposeAsync();
-            _seen = _progress.Last;
+            _lastBeforeReconnect = _progress.Last;
             await _backoff.WaitAsync(ct);
         }
     }
@@ -67,8 +67,8 @@ internal sealed class ChannelReader(
             return false;
         }
 
-        return position <= _seen
-            ? true // Read again after an interruption, with the whole of its transaction.
+        return position <= _lastBeforeReconnect
+            ? true // Expected: after a reconnect, the last transaction is read again from its start.
             : throw MiniMilvusException.Corrupted($"{channel}: expected a message above {last}, found one at {position} (T4)");
     }
 }

@@ -14,7 +14,7 @@ internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coor
 {
     private readonly Dictionary<PChannel, RunningChannel> _running = [];
 
-    private sealed record RunningChannel(CancellationTokenSource Stop, Task Ended);
+    private sealed record RunningChannel(CancellationTokenSource Stop, Task Completion);
 
     /// <summary>Runs until cancelled. Throws the first failure of any channel.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -24,9 +24,9 @@ internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coor
             var view = await context.Retry.RunAsync("reading the catalog", context.Catalog.RefreshAsync, ct);
             while (true)
             {
-                await FollowAsync(view, ct);
+                await ApplyAssignmentsAsync(view, ct);
                 var changed = context.Catalog.ChangedAsync(view.Revision, ct).AsTask();
-                await await Task.WhenAny([changed, .. _running.Values.Select(k => k.Ended)]);
+                await await Task.WhenAny([changed, .. _running.Values.Select(k => k.Completion)]);
                 view = await changed;
             }
         }
@@ -34,12 +34,12 @@ internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coor
         {
             foreach (var running in _running.Values)
             {
-                await EndAsync(running);
+                await StopChannelAsync(running);
             }
         }
     }
 
-    private async Task FollowAsync(CatalogSnapshot view, CancellationToken ct)
+    private async Task ApplyAssignmentsAsync(CatalogSnapshot view, CancellationToken ct)
     {
         foreach (var channel in context.Options.PChannels.IsEmpty ? view.Assignments.Keys : context.Options.PChannels)
         {
@@ -53,14 +53,14 @@ internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coor
             else if (owner is { } other && other != node && _running.Remove(channel, out var running))
             {
                 Log.ChannelHandedOver(context.Log, channel, other);
-                await EndAsync(running);
+                await StopChannelAsync(running);
             }
         }
 
         // An idle channel makes no commits that could be rejected, so detect a lost lease from the catalog.
         foreach (var lease in leases.Where(l => view.DataTerms.TryGetValue(l.Channel, out var term) && term > l.Term))
         {
-            lease.Lose();
+            lease.MarkLost();
         }
     }
 
@@ -82,12 +82,13 @@ internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coor
                 }
                 finally
                 {
-                    lease.Lose(); // Stops the index builds and compactions that use this lease.
+                    lease.MarkLost(); // Stops the index builds and compactions that use this lease.
                 }
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
             {
-                Log.WillRetry(context.Log, $"acquiring {channel}", backoff.Next, e.Message); // The session is being resumed.
+                // The coordinator rejects the acquisition while this node's session is being resumed.
+                Log.WillRetry(context.Log, $"acquiring {channel}", backoff.Next, e.Message);
             }
 
             await backoff.WaitAsync(ct);
@@ -95,12 +96,13 @@ internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coor
     }
 
     /// <summary>
-    /// Stops the channel. Errors are ignored: either the next owner will hit them too, or they have already failed this role.
+    /// Stops the channel and ignores its error. After a handover, the next owner will hit the same error. In all other cases, this data
+    /// node is already shutting down.
     /// </summary>
-    private static async Task EndAsync(RunningChannel running)
+    private static async Task StopChannelAsync(RunningChannel running)
     {
         running.Stop.Cancel();
-        await running.Ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await running.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         running.Stop.Dispose();
     }
 }

@@ -9,7 +9,7 @@ namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
 /// The event loop of one pchannel, and the sole owner of its shards' state. It keeps reading during uploads and pauses when the node's
-/// buffers are full. Job results and a timer also wake it. When idle, it waits for the log without a timer.
+/// buffers are full. It wakes on log events, on job results, and on a timer that is set only while time-based work is pending.
 /// <code>
 /// log ─┬─ Insert → WriteBuffer  ─ Flush message → segment files ─┬→ catalog commit → checkpoint
 ///      └─ Delete → DeleteBuffer ─ size or age   → delete file   ─┘
@@ -20,26 +20,26 @@ internal sealed class ChannelWorker
     private readonly NodeContext _context;
     private readonly ChannelLease _lease;
     private readonly AsyncSignal _wake = new();
-    private readonly SealPolicy _seals;
+    private readonly SealPolicy _sealPolicy;
     private readonly ShardSet _shards;
     private readonly JobSet _jobs;
     private ReadProgress _progress;
     private long? _sweepAt;
     private int _timerFired;
-    private long? _memoryPressureAt;
+    private long? _lastPressureScanAt;
 
     private ChannelWorker(NodeContext context, ChannelLease lease)
     {
         _context = context;
         _lease = lease;
-        _seals = new SealPolicy(context.Options, context.Time);
+        _sealPolicy = new SealPolicy(context.Options, context.Time);
         _shards = new ShardSet(lease.Channel, context.Catalog, context.Budget, context.Log);
         _jobs = new JobSet(_wake);
     }
 
     /// <summary>
-    /// Runs until cancelled, or returns when the lease is lost. Throws the first failure, except for corruption: a damaged log affects only
-    /// this channel, and is read again after a delay in case it has been repaired.
+    /// Runs until it is cancelled or the lease is lost. Corruption errors are retried after a delay, because a damaged log affects only
+    /// this channel and may be repaired. Any other failure is thrown.
     /// </summary>
     public static async Task RunAsync(NodeContext context, ChannelLease lease, CancellationToken ct)
     {
@@ -78,7 +78,7 @@ internal sealed class ChannelWorker
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            _lease.Lose();
+            _lease.MarkLost();
             Log.ChannelLost(_context.Log, _lease.Channel, _lease.Term);
             return false;
         }
@@ -95,7 +95,7 @@ internal sealed class ChannelWorker
         finally
         {
             stop.Cancel();
-            await _jobs.WhenEndedAsync();
+            await _jobs.WhenAllCompletedAsync();
             ReleaseAll();
         }
     }
@@ -113,18 +113,18 @@ internal sealed class ChannelWorker
         using var timer = _context.Time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         using var cancelled = ct.Register(_wake.Pulse);
         _context.Memory.Join(_wake);
-        Task<LogEvent>? pending = null;
+        Task<LogEvent>? pendingRead = null;
         try
         {
             while (true)
             {
-                var woken = _wake.Next; // Read first, so that no wake-up is lost.
+                var woken = _wake.Next; // Obtained before checking for work, so that no wake-up is lost.
                 ct.ThrowIfCancellationRequested();
                 var now = _context.Time.GetTimestamp();
                 while (_jobs.TryTake(out var outcome))
                 {
                     scheduler.Complete(outcome, _progress.Point, now);
-                    SweepWithin(_context.Options.CheckpointInterval, now, timer);
+                    ScheduleSweep(_context.Options.CheckpointInterval, now, timer);
                 }
 
                 if (Interlocked.Exchange(ref _timerFired, 0) != 0)
@@ -143,27 +143,27 @@ internal sealed class ChannelWorker
                     continue;
                 }
 
-                if (pending is null)
+                if (pendingRead is null)
                 {
                     var next = reader.NextAsync(ct);
                     if (next.IsCompletedSuccessfully)
                     {
-                        Take(next.Result, consumer, scheduler, now, timer);
+                        HandleEvent(next.Result, consumer, scheduler, now, timer);
                         continue;
                     }
 
-                    pending = next.AsTask();
+                    pendingRead = next.AsTask();
                 }
 
-                if (!pending.IsCompleted)
+                if (!pendingRead.IsCompleted)
                 {
-                    await Task.WhenAny(pending, woken);
+                    await Task.WhenAny(pendingRead, woken);
                 }
                 else
                 {
-                    var next = await pending;
-                    pending = null;
-                    Take(next, consumer, scheduler, now, timer);
+                    var next = await pendingRead;
+                    pendingRead = null;
+                    HandleEvent(next, consumer, scheduler, now, timer);
                 }
             }
         }
@@ -171,17 +171,17 @@ internal sealed class ChannelWorker
         {
             _context.Memory.Leave(_wake);
             stop.Cancel();
-            await EndAsync(pending);
+            await AwaitPendingReadAsync(pendingRead);
         }
     }
 
-    private void Take(in LogEvent next, MessageConsumer consumer, ShardScheduler scheduler, long now, ITimer timer)
+    private void HandleEvent(in LogEvent next, MessageConsumer consumer, ShardScheduler scheduler, long now, ITimer timer)
     {
         _progress.Advance(next);
         if (next.Message is { } message)
         {
             consumer.Consume(message, _progress.Point, now);
-            SweepWithin(_context.Options.CheckpointInterval, now, timer);
+            ScheduleSweep(_context.Options.CheckpointInterval, now, timer);
             if (_context.Budget.Used >= _context.Options.SealPressureBytes)
             {
                 RequestSealOfLargest(scheduler, now);
@@ -197,32 +197,32 @@ internal sealed class ChannelWorker
         foreach (var shard in _shards.All.ToArray())
         {
             scheduler.StartDueWork(shard, _progress.Point, now);
-            if (!shard.CheckpointInFlight && shard.IsBehind(shard.Candidate(_progress.Point)))
+            if (!shard.CheckpointInFlight && shard.NeedsCheckpoint(shard.Candidate(_progress.Point)))
             {
                 var interval = shard.IsActive ? _context.Options.CheckpointInterval : _context.Options.IdleCheckpointInterval;
-                var left = interval - _context.Time.GetElapsedTime(shard.CheckpointAt, now);
-                next = Sooner(next, left > TimeSpan.Zero ? left : interval);
+                var remaining = interval - _context.Time.GetElapsedTime(shard.CheckpointAt, now);
+                next = Min(next, remaining > TimeSpan.Zero ? remaining : interval);
             }
 
             if (shard.Deletes.Count > 0)
             {
-                next = Sooner(next, _context.Options.DeleteAgeMax - _context.Time.GetElapsedTime(shard.Deletes.OldestAt, now));
+                next = Min(next, _context.Options.DeleteAgeMax - _context.Time.GetElapsedTime(shard.Deletes.OldestAt, now));
             }
 
             foreach (var buffer in shard.Segments.Values.Where(b => !b.IsSealed && !b.IsDiscarded))
             {
-                if (_seals.Reason(buffer, consumer.LogBytes, now) is { } reason)
+                if (_sealPolicy.SealReason(buffer, consumer.LogBytes, now) is { } reason)
                 {
-                    scheduler.AskForSeal(shard, buffer, reason, now);
+                    scheduler.RequestSeal(shard, buffer, reason, now);
                 }
 
-                next = Sooner(next, _seals.Until(buffer, now));
+                next = Min(next, _sealPolicy.TimeUntilNextCheck(buffer, now));
             }
         }
 
-        if (next is { } within)
+        if (next is { } nextDelay)
         {
-            SweepWithin(within, now, timer);
+            ScheduleSweep(nextDelay, now, timer);
         }
     }
 
@@ -234,12 +234,12 @@ internal sealed class ChannelWorker
         foreach (var shard in _shards.All.Where(s => s.Deletes.Count > 0))
         {
             shard.DeletesDue = true;
-            scheduler.StartDeletes(shard);
+            scheduler.StartDeleteFlush(shard);
         }
 
-        while (_context.Budget.IsFull && scheduler.UploadsInFlight == 0 && Largest() is var (shard, buffer))
+        while (_context.Budget.IsFull && scheduler.UploadsInFlight == 0 && FindLargestGrowingBuffer() is var (shard, buffer))
         {
-            scheduler.AskForSeal(shard, buffer, "memory", now);
+            scheduler.RequestSeal(shard, buffer, "memory", now);
             Log.BufferEvicted(_context.Log, buffer.Segment, shard.Channel, buffer.Bytes);
             _context.Metrics.Evicted();
             buffer.Evict();
@@ -251,19 +251,19 @@ internal sealed class ChannelWorker
     private void RequestSealOfLargest(ShardScheduler scheduler, long now)
     {
         // Rate limited, because scanning the buffers for every message is too expensive.
-        if (_memoryPressureAt is { } at && _context.Time.GetElapsedTime(at, now) < _context.Options.CheckpointInterval)
+        if (_lastPressureScanAt is { } at && _context.Time.GetElapsedTime(at, now) < _context.Options.CheckpointInterval)
         {
             return;
         }
 
-        _memoryPressureAt = now;
-        if (Largest() is var (shard, buffer))
+        _lastPressureScanAt = now;
+        if (FindLargestGrowingBuffer() is var (shard, buffer))
         {
-            scheduler.AskForSeal(shard, buffer, "memory", now);
+            scheduler.RequestSeal(shard, buffer, "memory", now);
         }
     }
 
-    private (Shard Shard, WriteBuffer Buffer)? Largest()
+    private (Shard Shard, WriteBuffer Buffer)? FindLargestGrowingBuffer()
     {
         (Shard Shard, WriteBuffer Buffer)? largest = null;
         foreach (var shard in _shards.All)
@@ -280,7 +280,8 @@ internal sealed class ChannelWorker
         return largest;
     }
 
-    private void SweepWithin(TimeSpan delay, long now, ITimer timer)
+    /// <summary>Sets the timer to sweep after the delay, unless an earlier sweep is already scheduled.</summary>
+    private void ScheduleSweep(TimeSpan delay, long now, ITimer timer)
     {
         var wait = delay > TimeSpan.FromMilliseconds(1) ? delay : TimeSpan.FromMilliseconds(1);
         var at = now + (long)(wait.TotalSeconds * _context.Time.TimestampFrequency);
@@ -304,16 +305,16 @@ internal sealed class ChannelWorker
         }
     }
 
-    private static async Task EndAsync(Task<LogEvent>? pending)
+    private static async Task AwaitPendingReadAsync(Task<LogEvent>? pendingRead)
     {
-        if (pending is null)
+        if (pendingRead is null)
         {
             return;
         }
 
         try
         {
-            await pending;
+            await pendingRead;
         }
         catch (Exception e) when (e is OperationCanceledException or MiniMilvusException)
         {
@@ -327,5 +328,5 @@ internal sealed class ChannelWorker
         _wake.Pulse();
     }
 
-    private static TimeSpan? Sooner(TimeSpan? a, TimeSpan b) => a is { } value && value < b ? value : b;
+    private static TimeSpan? Min(TimeSpan? a, TimeSpan b) => a is { } value && value < b ? value : b;
 }

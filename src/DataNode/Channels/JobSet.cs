@@ -11,19 +11,22 @@ internal abstract record JobOutcome
     {
     }
 
-    /// <param name="WasKept">False if the segment has been dropped or compacted.</param>
-    public sealed record SegmentDone(Shard Shard, WriteBuffer Buffer, bool WasKept) : JobOutcome;
+    /// <param name="WasCommitted">False if the segment has been dropped or compacted.</param>
+    public sealed record SegmentDone(Shard Shard, WriteBuffer Buffer, bool WasCommitted) : JobOutcome;
 
     public sealed record DeletesDone(Shard Shard) : JobOutcome;
 
-    public sealed record CheckpointDone(Shard Shard, ResumePoint Point, bool WasKept) : JobOutcome;
+    public sealed record CheckpointDone(Shard Shard, ResumePoint Point, bool WasCommitted) : JobOutcome;
 
-    public sealed record SealAsked(Shard Shard) : JobOutcome;
+    public sealed record SealRequested(Shard Shard) : JobOutcome;
 
     public sealed record Failed(Exception Error) : JobOutcome;
 }
 
-/// <summary>Runs a channel's background jobs and queues their results for its loop. The loop limits their number.</summary>
+/// <summary>
+/// Runs a channel's background jobs and queues their results for the channel's event loop. This class does not limit the number of jobs;
+/// the event loop does.
+/// </summary>
 internal sealed class JobSet(AsyncSignal wake)
 {
     private readonly ConcurrentQueue<JobOutcome> _outcomes = new();
@@ -38,7 +41,7 @@ internal sealed class JobSet(AsyncSignal wake)
     public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out JobOutcome? outcome) => _outcomes.TryDequeue(out outcome);
 
     /// <summary>Waits for all jobs. The caller must cancel them first.</summary>
-    public Task WhenEndedAsync() => Task.WhenAll(_running);
+    public Task WhenAllCompletedAsync() => Task.WhenAll(_running);
 
     private async Task RunAsync(Func<Task<JobOutcome>> job)
     {

@@ -16,7 +16,7 @@ internal sealed class LeaseSet : IEnumerable<ChannelLease>, IDisposable
 
     public void Add(ChannelLease lease)
     {
-        ImmutableInterlocked.Update(ref _all, static (all, one) => all.Add(one), lease);
+        ImmutableInterlocked.Update(ref _all, static (all, added) => all.Add(added), lease);
         _added.Pulse();
     }
 

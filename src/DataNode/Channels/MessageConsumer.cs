@@ -32,7 +32,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
             case CreateSegmentBody create:
                 if (!shard.Segments.ContainsKey(create.Segment) && IsGrowing(shard, create.Segment))
                 {
-                    shard.Begin(
+                    shard.AddBuffer(
                         new WriteBuffer(create.Segment, create.Collection, create.Partition, create.SchemaVersion,
                             ResumePoint.Before(message), now, LogBytes, context.Budget.Charge()));
                 }
@@ -66,9 +66,9 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 scheduler.StartDueWork(shard, consumed, now);
                 break;
             case CreatePartitionBody or SchemaChangeBody:
-                break; // Known from the catalog. A segment keeps its initial schema version.
+                break; // These changes are read from the catalog, and a segment keeps its initial schema version.
             default:
-                break; // Ticks and transaction markers carry nothing to keep.
+                break; // Ticks and transaction markers contain no data to persist.
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
             buffer = new WriteBuffer(
                 insert.Segment, insert.Collection, insert.Partition, insert.SchemaVersion, ResumePoint.Before(message), now, LogBytes,
                 context.Budget.Charge());
-            shard.Begin(buffer);
+            shard.AddBuffer(buffer);
         }
 
         if (buffer.IsSealed)
@@ -112,7 +112,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
 
     private void Delete(Shard shard, LogMessage message, DeleteBody delete, long now)
     {
-        if (delete.Keys.Count == 0 || shard.IsInFile(message.Position))
+        if (delete.Keys.Count == 0 || shard.IsDeletePersisted(message.Position))
         {
             return;
         }
@@ -123,7 +123,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         if (shard.Deletes.Count >= context.Options.DeleteCountMax || shard.Deletes.Bytes >= context.Options.DeleteBytesMax)
         {
             shard.DeletesDue = true;
-            scheduler.StartDeletes(shard);
+            scheduler.StartDeleteFlush(shard);
         }
     }
 
@@ -136,9 +136,10 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
             if (buffer.Bytes >= DyingSegments.LargeBytes
                 || shard.Deletes.Count >= Math.Max(buffer.Rows / 2, context.Options.DeleteCountMax / 4))
             {
-                // Written first, these deletes keep a segment that is losing its rows from being indexed (see DyingSegments).
+                // Flush the deletes before the segment. The index watcher can then see that many of the segment's rows may be deleted, and
+                // postpone its index build (see DyingSegments).
                 shard.DeletesDue = true;
-                scheduler.StartDeletes(shard);
+                scheduler.StartDeleteFlush(shard);
             }
 
             scheduler.StartFlush(shard, buffer);

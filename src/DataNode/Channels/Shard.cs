@@ -15,7 +15,7 @@ internal sealed class Shard(
     ResumePoint committed,
     bool hasCheckpoint,
     MemoryQuota buffers,
-    ImmutableArray<(LogPosition From, LogPosition Until)> deletesInFiles)
+    ImmutableArray<(LogPosition From, LogPosition Until)> persistedDeleteRanges)
 {
     private readonly Dictionary<SegmentId, WriteBuffer> _segments = [];
 
@@ -37,12 +37,15 @@ internal sealed class Shard(
     public bool CheckpointInFlight { get; set; }
     public long CheckpointAt { get; set; }
     public bool SealInFlight { get; set; }
-    public long? SealAskedAt { get; set; }
+    public long? SealRequestedAt { get; set; }
 
-    /// <summary>The delete is in a file that an earlier run committed without advancing the checkpoint.</summary>
-    public bool IsInFile(LogPosition position)
+    /// <summary>
+    /// Whether the delete at this position is already in a delete file. This happens on replay if the previous worker committed the file
+    /// but stopped before it advanced the checkpoint.
+    /// </summary>
+    public bool IsDeletePersisted(LogPosition position)
     {
-        foreach (var (from, until) in deletesInFiles)
+        foreach (var (from, until) in persistedDeleteRanges)
         {
             if (from <= position && position < until)
             {
@@ -53,11 +56,14 @@ internal sealed class Shard(
         return false;
     }
 
-    public void Begin(WriteBuffer buffer) => _segments.Add(buffer.Segment, buffer);
+    public void AddBuffer(WriteBuffer buffer) => _segments.Add(buffer.Segment, buffer);
 
-    public void End(WriteBuffer buffer) => _segments.Remove(buffer.Segment);
+    public void RemoveBuffer(WriteBuffer buffer) => _segments.Remove(buffer.Segment);
 
-    /// <summary>The next checkpoint: the consumed point, held back by unflushed segments and uncommitted deletes (S4, S7).</summary>
+    /// <summary>
+    /// Returns the furthest safe checkpoint: the point up to which the log has been consumed, but no later than the start of any unflushed
+    /// segment or the first uncommitted delete (S4, S7).
+    /// </summary>
     public ResumePoint Candidate(ResumePoint consumed)
     {
         var point = consumed;
@@ -69,13 +75,13 @@ internal sealed class Shard(
         return Deletes.ResumeFrom is { } resumeFrom ? ResumePoint.Earlier(resumeFrom, point) : point;
     }
 
-    public bool IsBehind(ResumePoint candidate) =>
+    public bool NeedsCheckpoint(ResumePoint candidate) =>
         candidate.Position > Committed.Position
         || !HasCheckpoint
-        || (candidate.Tick > Committed.Tick && IsAwaited && candidate.Position == Committed.Position);
+        || (candidate.Tick > Committed.Tick && IsManualFlushPending && candidate.Position == Committed.Position);
 
     /// <summary>Whether this checkpoint would complete a pending ManualFlush.</summary>
-    public bool Satisfies(ResumePoint candidate) => IsAwaited && candidate.Tick >= AwaitedTick;
+    public bool CompletesManualFlush(ResumePoint candidate) => IsManualFlushPending && candidate.Tick >= AwaitedTick;
 
     public void Advance(ResumePoint point, long now)
     {
@@ -85,5 +91,5 @@ internal sealed class Shard(
         IsActive = false;
     }
 
-    private bool IsAwaited => AwaitedTick > Committed.Tick;
+    private bool IsManualFlushPending => AwaitedTick > Committed.Tick;
 }

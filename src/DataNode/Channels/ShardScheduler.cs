@@ -8,13 +8,13 @@ using MiniMilvus.DataNode.Flush;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// Starts a shard's background jobs and applies their results, in the order segment flush, delete file, checkpoint (S3). Only the channel's
-/// loop calls it, and the jobs do not modify shard state.
+/// Starts a shard's background jobs and applies their results. Segment and delete files are committed before the checkpoint that covers
+/// them (S3). Only the channel's event loop calls this class, and the jobs do not modify shard state.
 /// </summary>
 internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, ShardSet shards, JobSet jobs, CancellationToken ct)
 {
     /// <summary>A segment counts as large when it reaches <c>SealPressureBytes</c> divided by this number.</summary>
-    private const int LargeDivisor = 8;
+    private const int LargeSegmentDivisor = 8;
 
     /// <summary>The number of running jobs that will free buffer memory when they finish.</summary>
     public int UploadsInFlight { get; private set; }
@@ -22,28 +22,29 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     /// <summary>Starts writing a delete file and a checkpoint if they are due.</summary>
     public void StartDueWork(Shard shard, ResumePoint consumed, long now)
     {
-        var open = shard.Deletes;
-        if (open.Count > 0 && (context.Time.GetElapsedTime(open.OldestAt, now) >= context.Options.DeleteAgeMax || HasManyDeletes(shard)))
+        var deletes = shard.Deletes;
+        if (deletes.Count > 0
+            && (context.Time.GetElapsedTime(deletes.OldestAt, now) >= context.Options.DeleteAgeMax || HasManyDeletes(shard)))
         {
             shard.DeletesDue = true;
         }
 
-        StartDeletes(shard);
-        var isGone = context.Catalog.Current.FindCollection(shard.Collection) is null;
-        if (isGone && (shard.IsDropped || shard.HasCheckpoint))
+        StartDeleteFlush(shard);
+        var isRemovedFromCatalog = context.Catalog.Current.FindCollection(shard.Collection) is null;
+        if (isRemovedFromCatalog && (shard.IsDropped || shard.HasCheckpoint))
         {
             RemoveIfIdle(shard); // The coordinator has deleted the checkpoint. A new one would never be cleaned up.
             return;
         }
 
         var candidate = shard.Candidate(consumed);
-        if (shard.CheckpointInFlight || !shard.IsBehind(candidate))
+        if (shard.CheckpointInFlight || !shard.NeedsCheckpoint(candidate))
         {
             return;
         }
 
         var interval = shard.IsActive ? context.Options.CheckpointInterval : context.Options.IdleCheckpointInterval;
-        if (!shard.HasCheckpoint || shard.Satisfies(candidate) || shard.IsDropped
+        if (!shard.HasCheckpoint || shard.CompletesManualFlush(candidate) || shard.IsDropped
             || context.Time.GetElapsedTime(shard.CheckpointAt, now) >= interval)
         {
             StartCheckpoint(shard, candidate, consumed, now);
@@ -55,12 +56,12 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         UploadsInFlight++;
         jobs.Start(async () =>
         {
-            var kept = await context.Flusher.FlushAsync(lease, shard.Channel, buffer, ct);
-            return new JobOutcome.SegmentDone(shard, buffer, kept);
+            var committed = await context.Flusher.FlushAsync(lease, shard.Channel, buffer, ct);
+            return new JobOutcome.SegmentDone(shard, buffer, committed);
         });
     }
 
-    public void StartDeletes(Shard shard)
+    public void StartDeleteFlush(Shard shard)
     {
         if (!shard.DeletesDue || shard.Deletes.InFlight is not null)
         {
@@ -90,7 +91,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         foreach (var buffer in shard.Segments.Values.Where(b => !b.IsSealed).ToArray())
         {
             Discard(buffer);
-            shard.End(buffer);
+            shard.RemoveBuffer(buffer);
         }
     }
 
@@ -111,20 +112,20 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
             case JobOutcome.SegmentDone done:
                 UploadsInFlight--;
                 Release(done.Buffer);
-                done.Shard.End(done.Buffer);
+                done.Shard.RemoveBuffer(done.Buffer);
                 // Flush the deletes too, or they would keep holding back the checkpoint.
                 done.Shard.DeletesDue |= !done.Shard.IsDropped;
                 StartDueWork(done.Shard, consumed, now);
                 break;
             case JobOutcome.DeletesDone done:
                 UploadsInFlight--;
-                done.Shard.Deletes.Committed();
+                done.Shard.Deletes.ReleaseInFlight();
                 StartDueWork(done.Shard, consumed, now);
                 break;
             case JobOutcome.CheckpointDone done:
-                CheckpointDone(done, consumed, now);
+                OnCheckpointDone(done, consumed, now);
                 break;
-            case JobOutcome.SealAsked done:
+            case JobOutcome.SealRequested done:
                 done.Shard.SealInFlight = false;
                 break;
             case JobOutcome.Failed failed:
@@ -134,22 +135,23 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     }
 
     /// <summary>
-    /// Asks the channel's owner to seal the shard's growing segments. Requests are rate limited, except for a large segment created since
-    /// the last one. Without the limit, memory pressure from other shards or from catching up would seal every new segment immediately.
+    /// Asks the streaming node to seal the shard's growing segments. Requests are rate limited, or else memory pressure caused by other
+    /// shards or by log replay would seal every new segment immediately. A large segment created since the last request is exempt.
     /// </summary>
-    public void AskForSeal(Shard shard, WriteBuffer buffer, string reason, long now)
+    public void RequestSeal(Shard shard, WriteBuffer buffer, string reason, long now)
     {
-        var isRecent = shard.SealAskedAt is { } at && context.Time.GetElapsedTime(at, now) < context.Options.SealRequestInterval;
-        if (shard.SealInFlight || (isRecent && (buffer.IsSealAsked || buffer.Bytes < context.Options.SealPressureBytes / LargeDivisor)))
+        var isRecent = shard.SealRequestedAt is { } at && context.Time.GetElapsedTime(at, now) < context.Options.SealRequestInterval;
+        if (shard.SealInFlight
+            || (isRecent && (buffer.IsSealRequested || buffer.Bytes < context.Options.SealPressureBytes / LargeSegmentDivisor)))
         {
             return;
         }
 
         shard.SealInFlight = true;
-        shard.SealAskedAt = now;
+        shard.SealRequestedAt = now;
         foreach (var growing in shard.Segments.Values)
         {
-            growing.IsSealAsked = true;
+            growing.IsSealRequested = true;
         }
 
         Log.AskingForSeal(context.Log, shard.Channel, reason);
@@ -165,17 +167,21 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
                 Log.SealNotServed(context.Log, shard.Channel, e.Message); // Fenced refers to the streaming node's term, not this node's.
             }
 
-            return new JobOutcome.SealAsked(shard);
+            return new JobOutcome.SealRequested(shard);
         });
     }
 
-    /// <summary>Compaction knows only the deletes that are in files. Without these, it would keep or copy many deleted rows.</summary>
+    /// <summary>
+    /// Whether the buffered deletes could remove enough flushed rows to justify a compaction. If so, they are flushed early, because
+    /// compaction sees only the deletes that are in files.
+    /// </summary>
     private bool HasManyDeletes(Shard shard)
     {
         var flushed = context.Catalog.Current.SegmentsOf(shard.Collection).Values
             .Where(s => s.Channel == shard.Channel && s.State == SegmentState.Flushed).ToList();
-        var share = Math.Min(1, (double)shard.Deletes.Count / flushed.Sum(s => s.Rows));
-        return share >= context.Options.Compaction.DeletedShare && share * flushed.Sum(s => s.Bytes) >= context.Options.DeletedBytesMin;
+        var deletedFraction = Math.Min(1, (double)shard.Deletes.Count / flushed.Sum(s => s.Rows));
+        return deletedFraction >= context.Options.Compaction.DeletedShare
+            && deletedFraction * flushed.Sum(s => s.Bytes) >= context.Options.DeletedBytesMin;
     }
 
     private void StartCheckpoint(Shard shard, ResumePoint point, ResumePoint consumed, long now)
@@ -192,7 +198,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Conflict)
             {
-                return new JobOutcome.CheckpointDone(shard, point, WasKept: false); // The collection is gone from the catalog.
+                return new JobOutcome.CheckpointDone(shard, point, WasCommitted: false); // The collection is gone from the catalog.
             }
 
             Log.CheckpointAdvanced(context.Log, shard.Channel, point.Position);
@@ -202,20 +208,20 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
                 context.Stations.Emit(new StationEvent(Station.CheckpointAdvanced, shard.Channel.Name, tick, point.Position, 1));
             }
 
-            return new JobOutcome.CheckpointDone(shard, new ResumePoint(point.Position, tick), WasKept: true);
+            return new JobOutcome.CheckpointDone(shard, new ResumePoint(point.Position, tick), WasCommitted: true);
         });
     }
 
-    private void CheckpointDone(JobOutcome.CheckpointDone done, ResumePoint consumed, long now)
+    private void OnCheckpointDone(JobOutcome.CheckpointDone done, ResumePoint consumed, long now)
     {
         var shard = done.Shard;
         shard.CheckpointInFlight = false;
-        if (done.WasKept)
+        if (done.WasCommitted)
         {
             shard.Advance(done.Point, now);
         }
 
-        if (!RemoveIfIdle(shard) && done.WasKept)
+        if (!RemoveIfIdle(shard) && done.WasCommitted)
         {
             StartDueWork(shard, consumed, now);
         }

@@ -9,8 +9,9 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// The shards of one pchannel, discovered from the catalog or from CreateCollection messages. A collection found in neither has been
-/// dropped (S5): its catalog record precedes its message, so the message of a newer collection is always still ahead of the reader.
+/// The shards of one pchannel, discovered from the catalog or from CreateCollection messages. A collection's catalog record is written
+/// before its CreateCollection message, so every live collection is either in the catalog when reading starts or announced later in the
+/// log. Any other collection has been dropped, and its messages are skipped (S5).
 /// </summary>
 internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuota buffers, ILogger log)
 {

@@ -6,8 +6,9 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Checkpoints;
 
 /// <summary>
-/// Tracks how far a pchannel has been consumed. A read must not start inside a transaction, so the resume point stays before one until a
-/// message outside it arrives. A tick never advances the position, because it may not be stored in the log (T5).
+/// Tracks how far a pchannel has been consumed. Reading must not resume inside a transaction, so the resume point stays at the start of the
+/// current transaction until a message from outside that transaction arrives. A time tick advances only the point's timestamp, not its
+/// position, because ticks are not always stored in the log (T5).
 /// </summary>
 internal struct ReadProgress(ResumePoint start)
 {
@@ -16,7 +17,7 @@ internal struct ReadProgress(ResumePoint start)
     /// <summary>The point from which reading can resume without loss.</summary>
     public ResumePoint Point { get; private set; } = start;
 
-    /// <summary>The last message consumed.</summary>
+    /// <summary>The position of the last message consumed.</summary>
     public LogPosition? Last { get; private set; }
 
     public void Advance(in LogEvent value)
@@ -42,7 +43,7 @@ internal struct ReadProgress(ResumePoint start)
 
         if (message.Body is ManualFlushBody)
         {
-            // A ManualFlush ends its transaction, so its tick is reached without waiting for another message.
+            // A ManualFlush is the last message of its transaction, so the timestamp can advance without waiting for the next message.
             Point = Point with { Tick = Timestamp.Later(Point.Tick, message.CommitTick) };
         }
     }

@@ -5,8 +5,8 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Checkpoints;
 
 /// <summary>
-/// A point from which reading can resume. Every message at or below <see cref="Tick"/> either precedes <see cref="Position"/> or need not
-/// be replayed.
+/// A log position from which reading can resume, and the timestamp up to which the log has been processed. No message with a timestamp at
+/// or below <see cref="Tick"/> needs to be applied again when reading resumes at <see cref="Position"/>.
 /// </summary>
 internal readonly record struct ResumePoint(LogPosition Position, Timestamp Tick)
 {

@@ -8,19 +8,19 @@ internal static class ColumnMerge
 {
     /// <param name="parts">The field's column in each input.</param>
     /// <param name="kept">The surviving rows of each input, ascending.</param>
-    /// <param name="order">The output order as positions in the concatenated surviving rows; null for input order.</param>
+    /// <param name="order">For each output row, its index in the concatenation of all surviving rows. Null keeps the input order.</param>
     public static EncodedColumn Merge(IReadOnlyList<Column> parts, IReadOnlyList<int[]> kept, int[]? order)
     {
         if (EncodedColumn.IsGathered(parts[0]))
         {
-            return EncodedColumn.Gather(Ranges(parts, kept, order));
+            return EncodedColumn.Gather(BuildRowRanges(parts, kept, order));
         }
 
-        Column[] taken = [.. parts.Select((part, i) => kept[i].Length == part.Count ? part : part.Take(kept[i]))];
-        return order is null ? EncodedColumn.Concat(taken) : EncodedColumn.Of(Columns.Concat(taken).Take(order));
+        Column[] filtered = [.. parts.Select((part, i) => kept[i].Length == part.Count ? part : part.Take(kept[i]))];
+        return order is null ? EncodedColumn.Concat(filtered) : EncodedColumn.Of(Columns.Concat(filtered).Take(order));
     }
 
-    private static List<RowRange> Ranges(IReadOnlyList<Column> parts, IReadOnlyList<int[]> kept, int[]? order)
+    private static List<RowRange> BuildRowRanges(IReadOnlyList<Column> parts, IReadOnlyList<int[]> kept, int[]? order)
     {
         var starts = new int[parts.Count + 1];
         for (var i = 0; i < parts.Count; i++)
@@ -29,9 +29,9 @@ internal static class ColumnMerge
         }
 
         var ranges = new List<RowRange>();
-        for (var at = 0; at < starts[^1]; at++)
+        for (var outputRow = 0; outputRow < starts[^1]; outputRow++)
         {
-            var position = order?[at] ?? at;
+            var position = order?[outputRow] ?? outputRow;
             var part = 0;
             while (position >= starts[part + 1])
             {

@@ -23,27 +23,29 @@ namespace MiniMilvus.DataNode.Compaction;
 /// replaces the inputs with the output in one transaction (S8, S9). An interrupted attempt is garbage collected.
 /// </summary>
 /// <remarks>
-/// Rows whose deletes are old enough are purged. The output records the log position up to which it includes deletes, so later deletes,
-/// including concurrent ones, are applied to it as to any other segment.
+/// Rows deleted before the retention period are purged. The output's record stores the log position up to which deletes have been applied.
+/// Readers apply all later deletes, including those that arrive during the compaction, as they do for any other segment.
 /// </remarks>
 internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, MemoryBudget memory,
     TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
-    /// <param name="files">The shard's delete files that are old enough to purge their rows, in log order.</param>
+    /// <param name="files">The shard's delete files that are older than the retention period, in log order.</param>
     /// <param name="expiry">Selects the expired rows, which are omitted.</param>
-    /// <param name="importedUntil">A read below this timestamp would see imported rows too early (S12).</param>
+    /// <param name="importedUntil">When the last imported input rows became visible. The output cannot serve earlier reads (S12).</param>
     /// <param name="request">The id of the compaction request, or 0 if none.</param>
     public async Task RunAsync(ChannelLease lease, PlannedCompaction plan, IReadOnlyList<DeleteFileRecord> files, Expiry expiry,
         Timestamp importedUntil, long request, CancellationToken ct)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         using var attempt = live.Begin();
-        var id = attempt.Is(await lease.AllocateIdAsync(ct)); // The segment and its only attempt share an id.
-        var intent = Intent(plan, new SegmentId(id), files);
+        // Serves as both the output's segment id and the attempt number in its file names.
+        var id = attempt.SetNumber(await lease.AllocateIdAsync(ct));
+        var intent = CreateIntent(plan, new SegmentId(id), files);
         await lease.CommitAsync(new BeginCompaction(plan.Channel, lease.Term, intent), ct);
         await gate.WaitAsync(ct);
-        using var working = memory.Charge(plan.Inputs.Sum(s => s.Bytes)); // An estimate, which is high if the vectors are mapped.
-        var selection = await RowSelection.MakeAsync(objects, compute, plan.Inputs, files, ct, expiry, importedUntil: importedUntil);
+        // This overestimates the memory use if the vectors are memory-mapped.
+        using var reservation = memory.Charge(plan.Inputs.Sum(s => s.Bytes));
+        var selection = await RowSelection.CreateAsync(objects, compute, plan.Inputs, files, ct, expiry, importedUntil: importedUntil);
         var expired = plan.Inputs.Aggregate(expiry.Until, (last, s) => Timestamp.Later(last, s.ExpiredUntil));
         var output = intent with { State = SegmentState.Dropped, PurgedUntil = selection.PurgedUntil, ExpiredUntil = expired };
         if (selection.Kept > 0)
@@ -64,9 +66,9 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
 
         output = output with { CompactedAt = await lease.NowAsync(ct) };
         await lease.CommitAsync(new CommitCompaction(plan.Channel, lease.Term, output, request), ct);
-        var read = plan.Inputs.Sum(s => s.Rows);
-        Log.Compacted(log, output.Id, plan.Channel, plan.Inputs.Length, output.Rows, read - output.Rows);
-        metrics.Compacted(plan.Inputs.Length, output.Rows, read - output.Rows, output.Bytes, time.GetElapsedTime(began));
+        var inputRows = plan.Inputs.Sum(s => s.Rows);
+        Log.Compacted(log, output.Id, plan.Channel, plan.Inputs.Length, output.Rows, inputRows - output.Rows);
+        metrics.Compacted(plan.Inputs.Length, output.Rows, inputRows - output.Rows, output.Bytes, time.GetElapsedTime(startedAt));
         if (stations.IsEnabled)
         {
             stations.Emit(new StationEvent(
@@ -78,7 +80,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
     }
 
     /// <summary>Whether every file of the segment exists and passes verification.</summary>
-    public async ValueTask<bool> IsWholeAsync(SegmentRecord segment, CancellationToken ct)
+    public async ValueTask<bool> IsIntactAsync(SegmentRecord segment, CancellationToken ct)
     {
         var views = new List<FileView>();
         try
@@ -87,8 +89,8 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
             foreach (var file in input.Reader.Manifest.Files.Where(f => f.Field != FieldId.Timestamp))
             {
                 await gate.WaitAsync(ct);
-                await ReadAsync(input, file.Field, views, ct);
-                views.ForEach(v => v.Dispose()); // one column at a time
+                await ReadColumnAsync(input, file.Field, views, ct);
+                views.ForEach(v => v.Dispose()); // Keep only one column mapped at a time.
                 views.Clear();
             }
 
@@ -100,10 +102,10 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         }
     }
 
-    private static SegmentRecord Intent(PlannedCompaction plan, SegmentId id, IReadOnlyList<DeleteFileRecord> files)
+    private static SegmentRecord CreateIntent(PlannedCompaction plan, SegmentId id, IReadOnlyList<DeleteFileRecord> files)
     {
         var first = plan.Inputs[0];
-        // The position up to which every input already includes deletes. The delete files may advance it below.
+        // All deletes before this position have already been applied to every input.
         var applied = plan.Inputs.Select(s => s.DeletesUntil).Aggregate(LogPosition.Min);
         return new SegmentRecord
         {
@@ -125,12 +127,13 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
     private async ValueTask<(SegmentManifest Manifest, string Path)> WriteAsync(
         SegmentOrigin origin, RowSelection selection, SegmentRecord intent, CancellationToken ct)
     {
-        var (ticks, order) = await compute.RunAsync(selection.Arrange, ct);
-        var shape = selection.Inputs.First(i => i.Segment.SchemaVersion == intent.SchemaVersion).Reader.Manifest;
-        ImmutableArray<FieldId> fields = [.. shape.Files.Select(f => f.Field).Where(f => f != FieldId.Timestamp)];
-        if (selection.Inputs.FirstOrDefault(i => !IsCompatible(i, shape)) is { } other)
+        var (ticks, order) = await compute.RunAsync(selection.SortByTick, ct);
+        var outputLayout = selection.Inputs.First(i => i.Segment.SchemaVersion == intent.SchemaVersion).Reader.Manifest;
+        ImmutableArray<FieldId> fields = [.. outputLayout.Files.Select(f => f.Field).Where(f => f != FieldId.Timestamp)];
+        if (selection.Inputs.FirstOrDefault(i => !IsCompatible(i, outputLayout)) is { } incompatible)
         {
-            throw MiniMilvusException.Corrupted($"{other.Reader.Path}: expected the fields of segment {shape.Segment} in schema version "
+            throw MiniMilvusException.Corrupted(
+                $"{incompatible.Reader.Path}: expected the fields of segment {outputLayout.Segment} in schema version "
                 + $"{intent.SchemaVersion}, or fewer in an older one");
         }
 
@@ -139,27 +142,29 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         try
         {
             return await SegmentWriter.WriteEncodedAsync(
-                objects, origin, shape.PrimaryKey, fields, (field, token) => ColumnAsync(selection, field, order, views, token), ticks, ct);
+                objects, origin, outputLayout.PrimaryKey, fields,
+                (field, token) => MergeColumnAsync(selection, field, order, views, token), ticks, ct);
         }
         finally
         {
-            // A started pool job or upload always finishes before its task completes, so the views are no longer in use.
+            // Safe even after cancellation: awaiting a compute job or an upload returns only once it has stopped using the views.
             views.ForEach(v => v.Dispose());
         }
     }
 
     /// <summary>Whether an input matches the output schema. A segment written before a field was added has no column for it.</summary>
-    private static bool IsCompatible(KeptRows input, SegmentManifest shape)
+    private static bool IsCompatible(KeptRows input, SegmentManifest outputLayout)
     {
         var manifest = input.Reader.Manifest;
-        return manifest.PrimaryKey == shape.PrimaryKey
-            && manifest.Files.All(f => shape.Files.Any(s => s.Field == f.Field && ColumnTypes.KeptAs(s.Type) == ColumnTypes.KeptAs(f.Type)))
-            && (manifest.Files.Length == shape.Files.Length || manifest.SchemaVersion < shape.SchemaVersion);
+        return manifest.PrimaryKey == outputLayout.PrimaryKey
+            && manifest.Files.All(f =>
+                outputLayout.Files.Any(s => s.Field == f.Field && ColumnTypes.KeptAs(s.Type) == ColumnTypes.KeptAs(f.Type)))
+            && (manifest.Files.Length == outputLayout.Files.Length || manifest.SchemaVersion < outputLayout.SchemaVersion);
     }
 
     /// <summary>Encodes one output column. Vectors are uploaded directly from the views of the input files.</summary>
-    /// <param name="views">The views of the previous column, which are replaced by those of this one.</param>
-    private async ValueTask<EncodedColumn> ColumnAsync(
+    /// <param name="views">The open file views. Those of the previous column are disposed, and this column's are added.</param>
+    private async ValueTask<EncodedColumn> MergeColumnAsync(
         RowSelection selection, FieldId field, int[]? order, List<FileView> views, CancellationToken ct)
     {
         views.ForEach(v => v.Dispose());
@@ -170,17 +175,18 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         var template = (Column?)null;
         foreach (var input in inputs)
         {
-            parts.Add(Has(input, field)
-                ? await ReadAsync(input, field, views, ct)
-                : Columns.Nulls(template ??= await ReadAsync(selection.Inputs.First(i => Has(i, field)), field, views, ct), input.Count));
+            parts.Add(HasField(input, field)
+                ? await ReadColumnAsync(input, field, views, ct)
+                : Columns.Nulls(
+                    template ??= await ReadColumnAsync(selection.Inputs.First(i => HasField(i, field)), field, views, ct), input.Count));
         }
 
         return await compute.RunAsync(() => ColumnMerge.Merge(parts, [.. inputs.Select(i => i.Rows())], order), ct);
     }
 
-    private static bool Has(KeptRows input, FieldId field) => input.Reader.Manifest.Files.Any(f => f.Field == field);
+    private static bool HasField(KeptRows input, FieldId field) => input.Reader.Manifest.Files.Any(f => f.Field == field);
 
-    private static async ValueTask<Column> ReadAsync(KeptRows input, FieldId field, List<FileView> views, CancellationToken ct)
+    private static async ValueTask<Column> ReadColumnAsync(KeptRows input, FieldId field, List<FileView> views, CancellationToken ct)
     {
         if (field == input.Keys.Field)
         {

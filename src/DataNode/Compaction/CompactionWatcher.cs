@@ -15,7 +15,7 @@ namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
 /// Compacts the segments of this node's channels, one plan at a time. Manual requests run first. Automatic compaction and delete file
-/// merging run every <see cref="CompactionOptions.TriggerInterval"/> while the catalog changes; an idle watcher needs no timer. A damaged
+/// merging run every <see cref="CompactionOptions.TriggerInterval"/>, but only if there may be new or deferred work. A damaged
 /// segment is skipped without blocking the others, and reads of its rows report the damage.
 /// <code>
 /// segment 5: a b ─┬─ purge b (deleted before the retention horizon) → segment 9: a c d
@@ -27,7 +27,7 @@ internal sealed class CompactionWatcher(
     LeaseSet leases,
     CompactionJob job,
     DeleteMerger merger,
-    DeleteShare share,
+    DeleteShare deleteShare,
     LoadGate gate,
     Retry retry,
     TimeProvider time,
@@ -35,18 +35,21 @@ internal sealed class CompactionWatcher(
     DataNodeOptions options)
 {
     private const string AutomaticProperty = "collection.autocompaction.enabled";
-    private const long BusyDeletesMin = 50_000; // Fewer do not shorten the interval.
+    private const long BusyDeletesMin = 50_000; // A shard needs at least this many new deletes to trigger s_busyInterval.
     private static readonly TimeSpan s_indexWaitMax = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan s_busyInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1); // A shorter delay returns at once, so the wait would spin.
+    // Task.Delay rounds a shorter delay to zero, which would cause a busy loop.
+    private static readonly TimeSpan s_delayMin = TimeSpan.FromMilliseconds(1);
     private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
-    private readonly HashSet<string> _excluded = new(StringComparer.Ordinal); // Keyed by manifest, so repaired segments are retried.
+    // The manifest paths of segments that are skipped because of damage. A repaired segment has a new path, so it is retried.
+    private readonly HashSet<string> _excluded = new(StringComparer.Ordinal);
     private long _lastPassAt = time.GetTimestamp();
     private long _lastPassRevision = -1;
-    private Task _leaseAdded = Task.CompletedTask; // A lease can arrive after the catalog change that granted it.
-    private long _lastFile;
-    private bool _isWaitingForAge;
+    // A new lease also triggers a pass, because it may be added after the pass for the catalog change that granted it.
+    private Task _leaseAdded = Task.CompletedTask;
+    private long _lastSeenDeleteFileId;
+    private bool _hasDeferredWork; // Work may become due without a catalog change, for example when rows expire.
     private bool _wasOutOfMemory;
 
     public async Task RunAsync(CancellationToken ct)
@@ -97,7 +100,7 @@ internal sealed class CompactionWatcher(
         var state = inputs.All(s => s is { State: SegmentState.Flushed })
             && snapshot.FindCollection(request.Collection) is { } collection
             && HasPartition(collection, plan.Partition)
-            ? await RunAsync(
+            ? await RunPlanAsync(
                 lease, new PlannedCompaction(plan.Channel, plan.Partition, [.. inputs.Select(s => s!)]), request.Id, snapshot, ct)
             : inputs.All(s => s is { State: SegmentState.Compacted }) ? CompactionPlanState.Completed : CompactionPlanState.Failed;
         if (state is CompactionPlanState.Executing)
@@ -106,7 +109,7 @@ internal sealed class CompactionWatcher(
         }
 
         var end = new EndCompactionPlan(plan.Channel, lease.Term, request.Collection, request.Id, plan.Inputs, state);
-        await GuardAsync(lease, token => lease.CommitAsync(end, token).AsTask(), ct);
+        await RunUnderLeaseAsync(lease, token => lease.CommitAsync(end, token).AsTask(), ct);
     }
 
     // ---- Automatic compaction ----
@@ -114,22 +117,23 @@ internal sealed class CompactionWatcher(
     private bool IsDue(CatalogSnapshot snapshot) => NeedsPass(snapshot) && time.GetElapsedTime(_lastPassAt) >= IntervalFor(snapshot);
 
     private bool NeedsPass(CatalogSnapshot snapshot) => options.Compaction.IsAutomatic
-        && (snapshot.Revision != _lastPassRevision || _leaseAdded.IsCompleted || _isWaitingForAge || _wasOutOfMemory);
+        && (snapshot.Revision != _lastPassRevision || _leaseAdded.IsCompleted || _hasDeferredWork || _wasOutOfMemory);
 
     /// <summary>The trigger interval, shortened if the deletes since the last pass may have removed a large share of a shard.</summary>
     private TimeSpan IntervalFor(CatalogSnapshot snapshot)
     {
-        var usual = options.Compaction.TriggerInterval;
-        return usual > s_busyInterval
+        var configured = options.Compaction.TriggerInterval;
+        return configured > s_busyInterval
             && snapshot.Collections.Values.Any(c =>
                 c.State == DdlState.Created && IsAutomatic(c) && c.Channels.Any(channel => HasManyNewDeletes(snapshot, c, channel)))
             ? s_busyInterval
-            : usual;
+            : configured;
     }
 
     private bool HasManyNewDeletes(CatalogSnapshot snapshot, CollectionRecord collection, VChannel channel)
     {
-        var deletes = snapshot.DeleteFilesOf(channel).Values.Where(f => f.Id > _lastFile && f.Matched is null).Sum(f => f.Deletes);
+        var deletes = snapshot.DeleteFilesOf(channel).Values
+            .Where(f => f.Id > _lastSeenDeleteFileId && f.Matched is null).Sum(f => f.Deletes);
         return deletes >= BusyDeletesMin
             && LeaseOf(channel) is not null
             && deletes >= options.Compaction.DeletedShare * FlushedRows(snapshot, collection.Id, channel);
@@ -144,32 +148,33 @@ internal sealed class CompactionWatcher(
         {
             await gate.WaitAsync(ct);
             var snapshot = catalog.Current;
-            (_lastPassAt, _lastPassRevision, _leaseAdded, _isWaitingForAge) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
-            share.Keep(snapshot);
-            _dying.Keep(snapshot);
-            _retention.Keep(snapshot);
+            (_lastPassAt, _lastPassRevision, _leaseAdded, _hasDeferredWork) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
+            deleteShare.Prune(snapshot);
+            _dying.Prune(snapshot);
+            _retention.Prune(snapshot);
             if (NextManualPlan(snapshot) is not null)
             {
                 return;
             }
 
-            if (await NextAsync(snapshot, tried, ct) is not var (lease, plan))
+            if (await NextAutomaticPlanAsync(snapshot, tried, ct) is not var (lease, plan))
             {
                 await MergeDeletesAsync(snapshot, ct);
                 return;
             }
 
-            await RunAsync(lease, plan, 0, snapshot, ct);
+            await RunPlanAsync(lease, plan, 0, snapshot, ct);
             if (!plan.Inputs.Any(s => _excluded.Contains(s.ManifestPath)))
             {
-                tried.UnionWith(plan.Inputs.Select(s => s.Id)); // Otherwise, retry without the damaged inputs.
+                // Try each segment once per pass. If a plan failed on a damaged input, its other inputs remain eligible.
+                tried.UnionWith(plan.Inputs.Select(s => s.Id));
             }
 
             await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
         }
     }
 
-    /// <summary>Runs after segment compaction, which leaves fewer deletes to merge.</summary>
+    /// <summary>Merges each shard's delete files. This runs after segment compaction, which makes some deletes obsolete.</summary>
     private async Task MergeDeletesAsync(CatalogSnapshot snapshot, CancellationToken ct)
     {
         foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created && IsAutomatic(c)).OrderBy(c => c.Id))
@@ -178,14 +183,14 @@ internal sealed class CompactionWatcher(
             {
                 if (LeaseOf(channel) is { } lease && await HorizonAsync(lease, collection, ct) is { } horizon)
                 {
-                    await GuardAsync(
+                    await RunUnderLeaseAsync(
                         lease, token => merger.RunAsync(lease, channel, collection.Id, horizon, () => IsDue(catalog.Current), token), ct);
                 }
             }
         }
     }
 
-    private async ValueTask<(ChannelLease Lease, PlannedCompaction Plan)?> NextAsync(
+    private async ValueTask<(ChannelLease Lease, PlannedCompaction Plan)?> NextAutomaticPlanAsync(
         CatalogSnapshot snapshot, HashSet<SegmentId> tried, CancellationToken ct)
     {
         foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created && IsAutomatic(c)).OrderBy(c => c.Id))
@@ -205,22 +210,22 @@ internal sealed class CompactionWatcher(
                     continue;
                 }
 
-                _isWaitingForAge |= segments.RemoveAll(s => AwaitsIndex(collection, s, horizon)) > 0;
-                var files = FilesOf(snapshot, channel, horizon);
-                _lastFile = files.Select(f => f.Id).Append(_lastFile).Max();
+                _hasDeferredWork |= segments.RemoveAll(s => AwaitsIndex(collection, s, horizon)) > 0;
+                var files = PurgeableDeleteFiles(snapshot, channel, horizon);
+                _lastSeenDeleteFileId = files.Select(f => f.Id).Append(_lastSeenDeleteFileId).Max();
                 var expiry = Expiry.Of(snapshot, collection.Id, channel, horizon);
-                _isWaitingForAge |= TimeToLive.Of(collection) is not null && segments.Count > 0;
+                _hasDeferredWork |= TimeToLive.Of(collection) is not null && segments.Count > 0;
                 var recent = snapshot.DeleteFilesOf(channel).Values.Except(files).ToList();
-                _isWaitingForAge |= recent.Exists(f => segments.Exists(s => CompactionPlanner.Concerns(f, s)));
+                _hasDeferredWork |= recent.Exists(f => segments.Exists(s => CompactionPlanner.Concerns(f, s)));
                 var toPurge = await FindPurgeCandidatesAsync(lease, segments, files, recent, ct);
                 toPurge.UnionWith(segments.Where(s => expiry.ShareOf(s) >= options.Compaction.DeletedShare).Select(s => s.Id));
                 var ready = segments.Where(s =>
                     !_excluded.Contains(s.ManifestPath) && (toPurge.Contains(s.Id) || !_dying.Contains(s, recent)));
                 var now = horizon.Plus(_retention.PeriodOf(collection));
-                var homeOf = CompactionPlanner.HomesOf(collection, options.Compaction, now, horizon);
-                _isWaitingForAge |= segments.Exists(s => homeOf(s.Partition).IsPart);
+                var targetPartitionOf = CompactionPlanner.HomesOf(collection, options.Compaction, now, horizon);
+                _hasDeferredWork |= segments.Exists(s => targetPartitionOf(s.Partition).IsPart);
                 var plans = CompactionPlanner.Plan(
-                    ready, options.Compaction.For(collection), s => toPurge.Contains(s.Id), isForced: false, homeOf);
+                    ready, options.Compaction.For(collection), s => toPurge.Contains(s.Id), isForced: false, targetPartitionOf);
                 if (plans.FirstOrDefault() is { } plan)
                 {
                     return (lease, plan);
@@ -232,8 +237,9 @@ internal sealed class CompactionWatcher(
     }
 
     /// <summary>
-    /// Whether a compaction output still needs its index to replace its inputs on query nodes. It must not be compacted again yet: under
-    /// steady upserts no output would ever be indexed, and query nodes would keep the original inputs and every later flush.
+    /// Whether the segment is a compaction output that is still waiting for its index. Query nodes keep serving the inputs until that index
+    /// exists, so the output must not be compacted again yet. Otherwise, under continuous upserts, every output would be replaced before it
+    /// was indexed, and query nodes could never release old segments.
     /// </summary>
     private bool AwaitsIndex(CollectionRecord collection, SegmentRecord segment, Timestamp horizon) =>
         collection.IsLoaded && !segment.CompactedFrom.IsEmpty
@@ -246,12 +252,12 @@ internal sealed class CompactionWatcher(
         var toPurge = new HashSet<SegmentId>();
         foreach (var segment in segments)
         {
-            await GuardAsync(lease, async token =>
+            await RunUnderLeaseAsync(lease, async token =>
             {
                 try
                 {
                     var shareMin = _dying.Contains(segment, recent) ? DyingSegments.PurgedShareMin : 0;
-                    if (await share.IsWorthAsync(segment, files, token, shareMin))
+                    if (await deleteShare.IsWorthCompactingAsync(segment, files, token, shareMin))
                     {
                         toPurge.Add(segment.Id);
                     }
@@ -269,18 +275,19 @@ internal sealed class CompactionWatcher(
     // ---- Shared ----
 
     /// <returns>The plan state to record, or Executing if there is nothing to record.</returns>
-    private async Task<CompactionPlanState> RunAsync(
+    private async Task<CompactionPlanState> RunPlanAsync(
         ChannelLease lease, PlannedCompaction plan, long request, CatalogSnapshot snapshot, CancellationToken ct)
     {
         var state = CompactionPlanState.Executing;
-        await GuardAsync(lease, async token =>
+        await RunUnderLeaseAsync(lease, async token =>
         {
             try
             {
                 var horizon = HorizonOf(snapshot.FindCollection(plan.Inputs[0].Collection), await lease.NowAsync(token));
                 var expiry = Expiry.Of(snapshot, plan.Inputs[0].Collection, plan.Channel, horizon);
                 var imported = ImportedUntil(snapshot, plan);
-                await job.RunAsync(lease, plan, FilesOf(snapshot, plan.Channel, horizon), expiry, imported, request, token);
+                await job.RunAsync(
+                    lease, plan, PurgeableDeleteFiles(snapshot, plan.Channel, horizon), expiry, imported, request, token);
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Conflict or ErrorKind.NotFound or ErrorKind.Corrupted)
             {
@@ -315,7 +322,8 @@ internal sealed class CompactionWatcher(
 
         if (!isDamaged)
         {
-            _excluded.UnionWith(segments.Select(s => s.ManifestPath)); // The damage is in one of their delete files.
+            // The segments are intact, so one of their delete files must be corrupt.
+            _excluded.UnionWith(segments.Select(s => s.ManifestPath));
         }
 
         Log.NotCompacted(log, segments[0].Channel, e.Message);
@@ -325,33 +333,34 @@ internal sealed class CompactionWatcher(
     private async Task<bool> ReportDamagedAsync(ChannelLease lease, ImmutableArray<SegmentRecord> segments, CancellationToken ct)
     {
         var snapshot = await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
-        var isAny = false;
+        var foundDamage = false;
         foreach (var segment in segments.Where(s =>
             snapshot.FindCollection(s.Collection) is { State: DdlState.Created }
-            && snapshot.FindSegment(s.Collection, s.Id) is { State: SegmentState.Flushed } now && now.ManifestPath == s.ManifestPath))
+            && snapshot.FindSegment(s.Collection, s.Id) is { State: SegmentState.Flushed } current
+            && current.ManifestPath == s.ManifestPath))
         {
-            if (!await job.IsWholeAsync(segment, ct))
+            if (!await job.IsIntactAsync(segment, ct))
             {
-                isAny = true;
+                foundDamage = true;
                 _excluded.Add(segment.ManifestPath);
                 await lease.CommitAsync(
                     new ReportDamage(segment.Channel, lease.Term, segment.Id, segment.Collection, segment.ManifestPath), ct);
             }
         }
 
-        return isAny;
+        return foundDamage;
     }
 
-    private async Task GuardAsync(ChannelLease lease, Func<CancellationToken, Task> step, CancellationToken ct)
+    private async Task RunUnderLeaseAsync(ChannelLease lease, Func<CancellationToken, Task> step, CancellationToken ct)
     {
         try
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Lost);
-            await step(either.Token);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Lost);
+            await step(linked.Token);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            lease.Lose(); // The channel's worker logs this and exits.
+            lease.MarkLost(); // The channel's worker logs this and exits.
         }
         catch (OutOfMemoryException)
         {
@@ -370,8 +379,8 @@ internal sealed class CompactionWatcher(
         var tasks = new List<Task> { catalog.ChangedAsync(snapshot.Revision, wait.Token).AsTask(), added.WaitAsync(wait.Token) };
         if (NeedsPass(snapshot))
         {
-            var left = IntervalFor(snapshot) - time.GetElapsedTime(_lastPassAt);
-            tasks.Add(Task.Delay(left > Tick ? left : Tick, time, wait.Token));
+            var remaining = IntervalFor(snapshot) - time.GetElapsedTime(_lastPassAt);
+            tasks.Add(Task.Delay(remaining > s_delayMin ? remaining : s_delayMin, time, wait.Token));
         }
 
         var first = await Task.WhenAny(tasks);
@@ -385,14 +394,14 @@ internal sealed class CompactionWatcher(
     private async Task<Timestamp?> HorizonAsync(ChannelLease lease, CollectionRecord collection, CancellationToken ct)
     {
         Timestamp? horizon = null;
-        await GuardAsync(lease, async token => horizon = HorizonOf(collection, await lease.NowAsync(token)), ct);
+        await RunUnderLeaseAsync(lease, async token => horizon = HorizonOf(collection, await lease.NowAsync(token)), ct);
         return horizon;
     }
 
     private Timestamp HorizonOf(CollectionRecord? collection, Timestamp now) =>
         SubscriptionRecord.KeepSnapshots(catalog.Current.SubscriptionsOf(collection?.Id ?? default), _retention.At(collection, now));
 
-    private static List<DeleteFileRecord> FilesOf(CatalogSnapshot snapshot, VChannel channel, Timestamp horizon) =>
+    private static List<DeleteFileRecord> PurgeableDeleteFiles(CatalogSnapshot snapshot, VChannel channel, Timestamp horizon) =>
         [.. CompactionPlanner.Retained(snapshot.DeleteFilesOf(channel).Values, horizon)];
 
     private ChannelLease? LeaseOf(VChannel channel) => leases.Find(channel.PChannel);

@@ -6,7 +6,10 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>Indexes one delete file for one partition: maps each key to its latest insert cutoff and delete tick.</summary>
+/// <summary>
+/// A lookup table of the deletes in one file that apply to one partition. For each key, it stores the latest delete's commit timestamp
+/// (Tick) and its cutoff (Before): rows inserted before the cutoff are deleted.
+/// </summary>
 internal sealed class DeletedKeys
 {
     private readonly Dictionary<PrimaryKey, (Timestamp Before, Timestamp Tick)> _latest;
@@ -23,13 +26,13 @@ internal sealed class DeletedKeys
             }
 
             var key = RowBatch.KeyOf(batch.Keys, i);
-            var known = _latest.GetValueOrDefault(key);
-            _latest[key] = (Timestamp.Later(known.Before, batch.BeforeOf(i)), Timestamp.Later(known.Tick, batch.TickOf(i)));
+            var previous = _latest.GetValueOrDefault(key);
+            _latest[key] = (Timestamp.Later(previous.Before, batch.BeforeOf(i)), Timestamp.Later(previous.Tick, batch.TickOf(i)));
         }
     }
 
     /// <summary>Drops the rows inserted before a delete of their key (S6). Returns the latest tick of those deletes.</summary>
-    public Timestamp Mark(KeptRows rows)
+    public Timestamp DropDeletedRows(KeptRows rows)
     {
         var last = Timestamp.Zero;
         for (var row = 0; row < rows.Count; row++)

@@ -6,24 +6,27 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>Selects the rows of a shard whose time to live (TTL) expired so long ago that no read can see them.</summary>
-/// <param name="Until">Rows committed at or below this are selected. Zero means none.</param>
-/// <param name="Life">The TTL.</param>
-/// <param name="Since">The TTL may have been longer before this, so no row counts as expired earlier (F5).</param>
-internal readonly record struct Expiry(Timestamp Until, TimeSpan Life, Timestamp Since)
+/// <param name="Until">Rows committed at or before this timestamp have expired. Zero means that none have.</param>
+/// <param name="Ttl">The longest TTL in effect during the retention period.</param>
+/// <param name="TtlChangedAt">
+/// The time of the last TTL change before the retention period. The previous TTL may have been longer, so no row is considered to have
+/// expired before this time (F5).
+/// </param>
+internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp TtlChangedAt)
 {
-    /// <param name="horizon">Reads below it are rejected.</param>
+    /// <param name="horizon">The start of the retention period. Reads at earlier timestamps are rejected.</param>
     public static Expiry Of(CatalogSnapshot catalog, CollectionId id, VChannel channel, Timestamp horizon)
     {
-        if (catalog.FindCollection(id) is not { } collection || TimeToLive.LongestSince(collection, horizon) is not { } life
+        if (catalog.FindCollection(id) is not { } collection || TimeToLive.LongestSince(collection, horizon) is not { } ttl
             || catalog.CheckpointOf(channel) is not { } checkpoint)
         {
             return default;
         }
 
-        // Measure ages no later than the shard's checkpoint.
+        // Evaluate the TTL at the horizon or at the shard's checkpoint, whichever is earlier.
         var now = checkpoint.Tick < horizon ? checkpoint.Tick : horizon;
-        var since = collection.FormerTimesToLive?.LastOrDefault(former => former.Until <= horizon)?.Until ?? Timestamp.Zero;
-        return new Expiry(now.Minus(life), life, since);
+        var ttlChangedAt = collection.FormerTimesToLive?.LastOrDefault(former => former.Until <= horizon)?.Until ?? Timestamp.Zero;
+        return new Expiry(now.Minus(ttl), ttl, ttlChangedAt);
     }
 
     /// <summary>
@@ -36,14 +39,14 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Life, Timestamp
         : (double)(Until.Value - segment.MinTick.Value) / (segment.MaxTick.Value - segment.MinTick.Value);
 
     /// <summary>Drops the expired rows and returns their latest expiry time.</summary>
-    public Timestamp Mark(KeptRows rows)
+    public Timestamp DropExpiredRows(KeptRows rows)
     {
         var last = Timestamp.Zero;
         for (var row = 0; row < rows.Count; row++)
         {
             if (rows.TickOf(row) <= Until.Value && rows.Drop(row))
             {
-                last = Timestamp.Later(last, Timestamp.Later(Since, new Timestamp(rows.TickOf(row)).Plus(Life)));
+                last = Timestamp.Later(last, Timestamp.Later(TtlChangedAt, new Timestamp(rows.TickOf(row)).Plus(Ttl)));
             }
         }
 

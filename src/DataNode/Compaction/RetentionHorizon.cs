@@ -3,33 +3,34 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
-/// Computes the current time minus a retention period. Data below this horizon is deleted permanently, so a forward clock jump must not
-/// advance it. The horizon follows the monotonic clock instead, and accepts a jump only after a full period. A jump before the first call
-/// is indistinguishable from downtime.
+/// Computes the retention horizon: the current time minus the retention period. History older than the horizon is deleted permanently, so a
+/// forward clock jump must not advance it. After a jump, the horizon follows the local monotonic clock for one full period, and only then
+/// adopts the new time. A jump before the first call cannot be detected, because it looks like downtime.
 /// </summary>
-internal sealed class RetentionHorizon(TimeSpan span, TimeProvider time)
+internal sealed class RetentionHorizon(TimeSpan period, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private (Timestamp Timestamp, long At)? _from;
+    private (Timestamp Timestamp, long At)? _baseline;
     private long? _jumpedAt;
 
-    /// <param name="now">A fresh timestamp from the oracle.</param>
+    /// <param name="now">The current time according to the timestamp oracle.</param>
     public Timestamp At(Timestamp now)
     {
         lock (_lock)
         {
-            var at = time.GetTimestamp();
-            if (_from is { } from && from.Timestamp.Plus(time.GetElapsedTime(from.At, at)) is var steady && now > steady)
+            var monotonicNow = time.GetTimestamp();
+            if (_baseline is { } baseline
+                && baseline.Timestamp.Plus(time.GetElapsedTime(baseline.At, monotonicNow)) is var expected && now > expected)
             {
-                _jumpedAt ??= at;
-                if (time.GetElapsedTime(_jumpedAt.Value, at) < span)
+                _jumpedAt ??= monotonicNow;
+                if (time.GetElapsedTime(_jumpedAt.Value, monotonicNow) < period)
                 {
-                    return steady.Minus(span);
+                    return expected.Minus(period);
                 }
             }
 
-            (_from, _jumpedAt) = ((now, at), null);
-            return now.Minus(span);
+            (_baseline, _jumpedAt) = ((now, monotonicNow), null);
+            return now.Minus(period);
         }
     }
 }

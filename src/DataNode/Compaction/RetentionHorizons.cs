@@ -4,12 +4,12 @@ using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>One <see cref="RetentionHorizon"/> for each retention period that a collection has (F5). Not thread-safe.</summary>
-internal sealed class RetentionHorizons(TimeSpan byDefault, TimeProvider time)
+/// <summary>Keeps one <see cref="RetentionHorizon"/> for each distinct retention period in use (F5). Not thread-safe.</summary>
+internal sealed class RetentionHorizons(TimeSpan defaultPeriod, TimeProvider time)
 {
     private readonly Dictionary<TimeSpan, RetentionHorizon> _horizons = [];
 
-    public TimeSpan PeriodOf(CollectionRecord? collection) => RetentionPeriod.Of(collection, byDefault);
+    public TimeSpan PeriodOf(CollectionRecord? collection) => RetentionPeriod.Of(collection, defaultPeriod);
 
     /// <summary>Rows of the collection that were deleted or expired by the returned timestamp may be purged.</summary>
     public Timestamp At(CollectionRecord? collection, Timestamp now)
@@ -20,9 +20,9 @@ internal sealed class RetentionHorizons(TimeSpan byDefault, TimeProvider time)
     }
 
     /// <summary>Forgets the periods that are no longer in use.</summary>
-    public void Keep(CatalogSnapshot snapshot)
+    public void Prune(CatalogSnapshot snapshot)
     {
-        foreach (var period in _horizons.Keys.Except(snapshot.Collections.Values.Select(PeriodOf).Append(byDefault)).ToList())
+        foreach (var period in _horizons.Keys.Except(snapshot.Collections.Values.Select(PeriodOf).Append(defaultPeriod)).ToList())
         {
             _horizons.Remove(period);
         }

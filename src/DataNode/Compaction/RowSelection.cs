@@ -16,16 +16,19 @@ internal sealed class RowSelection
 
     public IReadOnlyList<KeptRows> Inputs { get; }
 
-    /// <summary>A read below this timestamp would miss a purged row (Q7) or see an imported row too early (S12).</summary>
+    /// <summary>
+    /// The earliest timestamp at which the output can be read. An earlier read would miss purged rows (Q7), or see imported rows before
+    /// their import completed (S12).
+    /// </summary>
     public Timestamp PurgedUntil { get; }
 
     public int Kept => Inputs.Sum(i => i.Kept);
 
-    /// <param name="files">The delete files that are old enough to purge their rows.</param>
-    /// <param name="enough">No more files are read once this many rows have been dropped.</param>
-    public static async ValueTask<RowSelection> MakeAsync(
+    /// <param name="files">The delete files to apply, all older than the retention period.</param>
+    /// <param name="dropLimit">No more files are read once this many rows have been dropped.</param>
+    public static async ValueTask<RowSelection> CreateAsync(
         IObjectStore objects, IComputePool compute, IReadOnlyList<SegmentRecord> segments, IReadOnlyList<DeleteFileRecord> files,
-        CancellationToken ct, Expiry expiry = default, int enough = int.MaxValue, Timestamp importedUntil = default)
+        CancellationToken ct, Expiry expiry = default, int dropLimit = int.MaxValue, Timestamp importedUntil = default)
     {
         var inputs = new List<KeptRows>(segments.Count);
         foreach (var segment in segments)
@@ -33,30 +36,33 @@ internal sealed class RowSelection
             inputs.Add(await OpenAsync(objects, segment, ct));
         }
 
-        var purged = segments.Aggregate(importedUntil, (last, s) => Timestamp.Later(last, s.PurgedUntil));
+        var purgeTime = segments.Aggregate(importedUntil, (last, s) => Timestamp.Later(last, s.PurgedUntil));
         if (expiry.Until > Timestamp.Zero)
         {
-            purged = Timestamp.Later(
-                purged, await compute.RunAsync(
-                    () => inputs.Aggregate(Timestamp.Zero, (last, input) => Timestamp.Later(last, expiry.Mark(input))), ct));
+            purgeTime = Timestamp.Later(
+                purgeTime, await compute.RunAsync(
+                    () => inputs.Aggregate(Timestamp.Zero, (last, input) => Timestamp.Later(last, expiry.DropExpiredRows(input))), ct));
         }
 
         foreach (var file in files)
         {
             var affected = inputs.Where(i => i.Kept > 0 && CompactionPlanner.Concerns(file, i.Segment)).ToList();
-            if (affected.Count > 0 && inputs.Sum(i => i.Dropped) < enough)
+            if (affected.Count > 0 && inputs.Sum(i => i.Dropped) < dropLimit)
             {
                 var batch = await DeleteFile.ReadAsync(objects, file, ct);
-                var last = await compute.RunAsync(() => Apply(batch, affected), ct);
-                purged = Timestamp.Later(purged, last);
+                var last = await compute.RunAsync(() => ApplyDeletes(batch, affected), ct);
+                purgeTime = Timestamp.Later(purgeTime, last);
             }
         }
 
-        return new RowSelection(inputs, purged);
+        return new RowSelection(inputs, purgeTime);
     }
 
-    /// <summary>Sorts the surviving rows by tick. Order indexes their concatenation, and is null if that is already sorted.</summary>
-    public (long[] Ticks, int[]? Order) Arrange()
+    /// <summary>
+    /// Sorts the surviving rows by tick. Returns the sorted ticks and, for each output row, its index in the concatenation of all surviving
+    /// rows. Order is null if the rows are already sorted.
+    /// </summary>
+    public (long[] Ticks, int[]? Order) SortByTick()
     {
         var ticks = new long[Kept];
         var at = 0;
@@ -102,17 +108,17 @@ internal sealed class RowSelection
         {
             if (rows.TickOf(row) > segment.RowsUntil.Value)
             {
-                rows.Drop(row); // The source inserted it after the fork (F1).
+                rows.Drop(row); // The file is inherited, and the source collection inserted this row after the fork (F1).
             }
         }
 
         return rows;
     }
 
-    private static Timestamp Apply(DeleteBatch batch, List<KeptRows> inputs)
+    private static Timestamp ApplyDeletes(DeleteBatch batch, List<KeptRows> inputs)
     {
-        // All inputs belong to one partition or its imported parts.
+        // All inputs, including imported ones, belong to the same partition, so one lookup table serves them all.
         var keys = new DeletedKeys(batch, inputs[0].Segment.Partition);
-        return inputs.Aggregate(Timestamp.Zero, (last, input) => Timestamp.Later(last, keys.Mark(input)));
+        return inputs.Aggregate(Timestamp.Zero, (last, input) => Timestamp.Later(last, keys.DropDeletedRows(input)));
     }
 }

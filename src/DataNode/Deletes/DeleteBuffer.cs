@@ -7,7 +7,10 @@ using MiniMilvus.DataNode.Checkpoints;
 
 namespace MiniMilvus.DataNode.Deletes;
 
-/// <summary>One Delete message. From its tick on, it hides its keys' rows inserted before <paramref name="Before"/> (S6).</summary>
+/// <summary>
+/// One Delete message. It deletes the rows with the given keys that were inserted before <paramref name="Before"/>, and is visible to reads
+/// at or after <paramref name="Tick"/> (S6).
+/// </summary>
 internal readonly record struct BufferedDelete(PartitionId Partition, Column Keys, Timestamp Tick, Timestamp Before);
 
 /// <summary>The contents of one delete file: all of the shard's deletes at positions in [From, Until).</summary>
@@ -17,7 +20,7 @@ internal sealed record PendingDeletes(
 /// <summary>Buffers a shard's deletes until their file is committed. The checkpoint may not pass the first of them (S7).</summary>
 internal sealed class DeleteBuffer(Reservation memory) : IDisposable
 {
-    private List<BufferedDelete> _open = [];
+    private List<BufferedDelete> _buffered = [];
     private ResumePoint _resumeFrom;
     private LogPosition _from;
     private LogPosition _until;
@@ -42,7 +45,7 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
         }
 
         var bytes = body.Keys.Bytes;
-        _open.Add(new BufferedDelete(body.Partition, body.Keys, message.CommitTick, body.BeforeIn(message)));
+        _buffered.Add(new BufferedDelete(body.Partition, body.Keys, message.CommitTick, body.BeforeIn(message)));
         _until = message.Position.Next;
         _maxTick = Timestamp.Later(_maxTick, message.CommitTick);
         Count += body.Keys.Count;
@@ -50,11 +53,11 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
         memory.Add(bytes);
     }
 
-    /// <summary>Moves the open deletes into a batch. Only one batch may be in flight.</summary>
+    /// <summary>Moves the buffered deletes into a batch. Only one batch may be in flight.</summary>
     public PendingDeletes Cut()
     {
-        InFlight = new PendingDeletes(_open, Count, _from, _until, _maxTick, _resumeFrom);
-        _open = [];
+        InFlight = new PendingDeletes(_buffered, Count, _from, _until, _maxTick, _resumeFrom);
+        _buffered = [];
         _maxTick = default;
         Count = 0;
         Bytes = 0;
@@ -62,17 +65,17 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
     }
 
     /// <summary>Releases the batch in flight, whose file has been committed.</summary>
-    public void Committed()
+    public void ReleaseInFlight()
     {
         InFlight = null;
         memory.Resize(Bytes);
     }
 
-    /// <summary>Releases the open deletes of a dropped collection.</summary>
+    /// <summary>Releases the buffered deletes of a dropped collection.</summary>
     public void Discard()
     {
         memory.Add(-Bytes);
-        _open = [];
+        _buffered = [];
         Count = 0;
         Bytes = 0;
     }

@@ -12,7 +12,7 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Deletes;
 
-/// <summary>Writes a run of deletes as a delete file and commits it; only then may the checkpoint pass them (S7).</summary>
+/// <summary>Writes a batch of deletes as a delete file and commits it; only then may the checkpoint pass them (S7).</summary>
 internal sealed class DeleteFlusher(
     IObjectStore objects, IComputePool compute, SegmentReplay replay, LiveAttempts live, TimeProvider time, Metrics metrics, ILogger log)
 {
@@ -20,7 +20,10 @@ internal sealed class DeleteFlusher(
         ChannelLease lease, VChannel channel, CollectionId collection, PendingDeletes pending, CancellationToken ct) =>
         await WriteAsync(lease, channel, await compute.RunAsync(() => Assemble(collection, pending), ct), pending.MaxTick, null, ct);
 
-    /// <summary>Rewrites a damaged file from a restored copy or from the log, and points its record to the new file.</summary>
+    /// <summary>
+    /// Replaces a damaged delete file with a new one and updates its catalog record. The deletes come from the old file if it is readable
+    /// again (for example, restored from a backup), and otherwise from the log.
+    /// </summary>
     public async Task RepairAsync(ChannelLease lease, DeleteFileRecord damaged, CancellationToken ct)
     {
         DeleteBatch batch;
@@ -42,9 +45,9 @@ internal sealed class DeleteFlusher(
     private async Task WriteAsync(
         ChannelLease lease, VChannel channel, DeleteBatch batch, Timestamp maxTick, DeleteFileRecord? damaged, CancellationToken ct)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         using var attempt = live.Begin();
-        var id = attempt.Is(await lease.AllocateIdAsync(ct));
+        var id = attempt.SetNumber(await lease.AllocateIdAsync(ct));
         var path = ObjectPaths.DeleteFile(batch.Collection, channel, id);
         var bytes = await DeleteFile.WriteAsync(objects, path, batch, ct);
         try
@@ -65,7 +68,7 @@ internal sealed class DeleteFlusher(
         }
 
         Log.DeletesCommitted(log, channel, batch.Count, id);
-        metrics.Flushed("delete", batch.Count, bytes, time.GetElapsedTime(began));
+        metrics.Flushed("delete", batch.Count, bytes, time.GetElapsedTime(startedAt));
     }
 
     private static DeleteBatch Assemble(CollectionId collection, PendingDeletes pending)

@@ -5,13 +5,18 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Deletes;
 
-/// <summary>Finds the first delete of each row in the given segments. Dropping all other deletes changes no read result.</summary>
+/// <summary>
+/// Determines which deletes of a batch are needed: for each row of the added segments, the earliest delete that removes it. All other
+/// deletes can be dropped without changing any read result.
+/// </summary>
 internal sealed class DeleteMatch
 {
-    private readonly Dictionary<(PrimaryKey Key, long Partition), int> _groups = [];
-    private readonly int[] _starts; // Each group's offset in the arrays below, plus the end offset.
-    private readonly int[] _deletes; // Sorted by group, then in log (tick) order.
-    private readonly ulong[] _before; // The running maximum of the insert cutoff within each group.
+    private readonly Dictionary<(PrimaryKey Key, long Partition), int> _groups = []; // Deletes are grouped by key and partition.
+    private readonly int[] _groupStarts; // Each group's offset in the arrays below, plus the end offset.
+    private readonly int[] _deletes; // Indexes into the batch, sorted by group and then in log order.
+    // A delete removes the rows inserted before its cutoff timestamp. This array holds the running maximum of the cutoffs within each
+    // group, which allows a binary search.
+    private readonly ulong[] _maxCutoffs;
     private readonly bool[] _isNeeded;
 
     public DeleteMatch(DeleteBatch batch)
@@ -26,24 +31,24 @@ internal sealed class DeleteMatch
             }
         }
 
-        (_starts, _deletes, _before, _isNeeded) =
+        (_groupStarts, _deletes, _maxCutoffs, _isNeeded) =
             (new int[_groups.Count + 1], new int[batch.Count], new ulong[batch.Count], new bool[batch.Count]);
         foreach (var group in groups)
         {
-            _starts[group + 1]++;
+            _groupStarts[group + 1]++;
         }
 
         for (var group = 0; group < _groups.Count; group++)
         {
-            _starts[group + 1] += _starts[group];
+            _groupStarts[group + 1] += _groupStarts[group];
         }
 
-        var ends = _starts[..^1];
+        var nextSlots = _groupStarts[..^1];
         for (var i = 0; i < batch.Count; i++)
         {
-            var at = ends[groups[i]]++;
+            var at = nextSlots[groups[i]]++;
             _deletes[at] = i;
-            _before[at] = Math.Max(batch.BeforeOf(i).Value, at > _starts[groups[i]] ? _before[at - 1] : 0);
+            _maxCutoffs[at] = Math.Max(batch.BeforeOf(i).Value, at > _groupStarts[groups[i]] ? _maxCutoffs[at - 1] : 0);
         }
     }
 
@@ -52,7 +57,8 @@ internal sealed class DeleteMatch
         for (var row = 0; row < rows.Count; row++)
         {
             var (key, tick) = (RowBatch.KeyOf(rows.Keys, row), rows.TickOf(row));
-            var first = Math.Min(First(key, PartitionId.All, tick), First(key, rows.Segment.Partition.Whole, tick));
+            var first = Math.Min(
+                FindFirstDelete(key, PartitionId.All, tick), FindFirstDelete(key, rows.Segment.Partition.Whole, tick));
             if (first < int.MaxValue)
             {
                 _isNeeded[first] = true;
@@ -63,18 +69,18 @@ internal sealed class DeleteMatch
     /// <summary>The batch indexes of the deletes to keep, ascending.</summary>
     public int[] Needed() => [.. Enumerable.Range(0, _isNeeded.Length).Where(i => _isNeeded[i])];
 
-    private int First(PrimaryKey key, PartitionId partition, ulong tick)
+    private int FindFirstDelete(PrimaryKey key, PartitionId partition, ulong tick)
     {
         if (!_groups.TryGetValue((key, partition.Value), out var group))
         {
             return int.MaxValue;
         }
 
-        var (low, end) = (_starts[group], _starts[group + 1]);
+        var (low, end) = (_groupStarts[group], _groupStarts[group + 1]);
         for (var high = end; low < high;)
         {
             var middle = (low + high) >>> 1;
-            (low, high) = _before[middle] > tick ? (low, middle) : (middle + 1, high);
+            (low, high) = _maxCutoffs[middle] > tick ? (low, middle) : (middle + 1, high);
         }
 
         return low < end ? _deletes[low] : int.MaxValue;

@@ -11,78 +11,86 @@ namespace MiniMilvus.DataNode.Deletes;
 internal sealed record PlannedMerge(ImmutableArray<DeleteFileRecord> Files, bool IsMatched);
 
 /// <summary>
-/// Chooses which delete files of a shard to merge. An older file is merged once the newer ones have as many deletes, which keeps the file
-/// count logarithmic and rewrites a delete once per doubling. When the unmatched deletes reach a tenth of the row count, all deletes are
-/// matched against the rows. That bounds their number by the row count, at an amortized cost of ten row lookups each.
+/// Chooses which delete files of a shard to merge. Merging is normally size-tiered: a file is merged once the newer files together have at
+/// least as many deletes. This keeps both the file count and the number of rewrites per delete logarithmic.
+/// <para>
+/// A merge can also match the deletes against the segments' keys and drop those that remove no row. This happens when the number of deletes
+/// not yet matched reaches 1/10 of the row count. It keeps the number of deletes from growing far beyond the row count, at an amortized
+/// cost of ten row lookups per delete.
+/// </para>
 /// </summary>
 internal static class DeleteMergePlanner
 {
     /// <summary>The most files that one metadata transaction can replace.</summary>
     public const int FilesMax = 100;
 
-    private const int RowsPerDelete = 10;
-    private const long DeletesToMatchMin = 10_000; // Fewer wait until there are enough files.
+    private const int RowLookupsPerDeleteMax = 10;
+    // With fewer unmatched deletes than this, matching waits until the shard has DeleteFilesMin files.
+    private const long DeletesToMatchMin = 10_000;
 
-    /// <param name="checkpoint">Deletes above it are not merged, because their rows may be unflushed.</param>
-    /// <param name="horizon">Deletes up to this timestamp are old enough to purge their rows.</param>
+    /// <param name="checkpoint">Deletes after this position are not merged, because the rows that they remove may be unflushed.</param>
+    /// <param name="horizon">The start of the retention period. Rows deleted by this time may be purged.</param>
     /// <param name="rows">The row count of the shard's sealed segments, or null if any is unreadable.</param>
     public static List<PlannedMerge> Plan(IEnumerable<DeleteFileRecord> files, LogPosition checkpoint, Timestamp horizon,
         TimeSpan retention, long? rows, CompactionOptions options)
     {
-        var settled = files.OrderBy(f => f.From).ThenBy(f => f.Until).TakeWhile(f => f.Until <= checkpoint).ToList();
-        var unmatched = settled.Where(f => !f.IsDamaged).Sum(f => f.Deletes - (f.Matched ?? 0));
-        if (unmatched > 0 && RowsPerDelete * unmatched >= rows
-            && (unmatched >= DeletesToMatchMin || settled.Count >= options.DeleteFilesMin))
+        var checkpointed = files.OrderBy(f => f.From).ThenBy(f => f.Until).TakeWhile(f => f.Until <= checkpoint).ToList();
+        var unmatched = checkpointed.Where(f => !f.IsDamaged).Sum(f => f.Deletes - (f.Matched ?? 0));
+        if (unmatched > 0 && RowLookupsPerDeleteMax * unmatched >= rows
+            && (unmatched >= DeletesToMatchMin || checkpointed.Count >= options.DeleteFilesMin))
         {
             return [
-                .. Split(settled, AgeOf, f => f.IsDamaged).SelectMany(s => SplitByLimits(s, options))
+                .. SplitByBucket(checkpointed, TimeBucketOf, f => f.IsDamaged).SelectMany(s => SplitByLimits(s, options))
                     .Select(s => new PlannedMerge([.. s], true))];
         }
 
         // A file that is more than half full is not worth rewriting.
         return [
-            .. Split(settled, AgeOf, f => f.IsDamaged || 2 * f.Deletes > options.SegmentRowsMax).Select(s => PickSizeTiered(s, options))
+            .. SplitByBucket(checkpointed, TimeBucketOf, f => f.IsDamaged || 2 * f.Deletes > options.SegmentRowsMax)
+                .Select(s => PickSizeTiered(s, options))
                 .Where(s => s.Count > 1).Take(1).Select(s => new PlannedMerge([.. s], false))];
 
-        // The newest delete of a file delays the purge of all its rows, so merge only within a tenth of the retention period.
-        long AgeOf(DeleteFileRecord file) => file.MaxTick <= horizon
+        // Compaction applies a file only once its newest delete is older than the retention period, so merging old deletes with new ones
+        // delays purging. To limit that delay, merge only files in the same time bucket, which spans 1/10 of the period.
+        long TimeBucketOf(DeleteFileRecord file) => file.MaxTick <= horizon
             ? 0
             : 1 + (file.MaxTick.UnixMilliseconds / Math.Max(1, (long)(retention / 10).TotalMilliseconds));
     }
 
-    private static List<List<DeleteFileRecord>> Split(
-        List<DeleteFileRecord> files, Func<DeleteFileRecord, long> ageOf, Func<DeleteFileRecord, bool> isSkipped)
+    private static List<List<DeleteFileRecord>> SplitByBucket(
+        List<DeleteFileRecord> files, Func<DeleteFileRecord, long> bucketOf, Func<DeleteFileRecord, bool> isSkipped)
     {
-        var (parts, last) = (new List<List<DeleteFileRecord>>(), default(long?));
+        var (parts, lastBucket) = (new List<List<DeleteFileRecord>>(), default(long?));
         foreach (var file in files)
         {
-            long? age = isSkipped(file) ? null : ageOf(file);
-            if (age is not null && age != last)
+            long? bucket = isSkipped(file) ? null : bucketOf(file);
+            if (bucket is not null && bucket != lastBucket)
             {
                 parts.Add([]);
             }
 
-            if (age is not null)
+            if (bucket is not null)
             {
                 parts[^1].Add(file);
             }
 
-            last = age;
+            lastBucket = bucket;
         }
 
         return parts;
     }
 
     /// <summary>
-    /// Selects the files starting at the first that has no more deletes than all newer ones together, or none if they are too few. If they
-    /// are too many for one merge, selects the consecutive files with the fewest deletes.
+    /// Finds the oldest file that has no more deletes than all newer files together, and selects it and those newer files. Returns an empty
+    /// list if that gives fewer than DeleteFilesMin files. If it gives more than <see cref="FilesMax"/>, selects the window of consecutive
+    /// files with the fewest deletes.
     /// </summary>
     private static List<DeleteFileRecord> PickSizeTiered(List<DeleteFileRecord> files, CompactionOptions options)
     {
-        var (first, newer) = (0, files.Skip(1).Sum(f => f.Deletes));
-        while (first < files.Count - 1 && files[first].Deletes > newer)
+        var (first, newerDeletes) = (0, files.Skip(1).Sum(f => f.Deletes));
+        while (first < files.Count - 1 && files[first].Deletes > newerDeletes)
         {
-            newer -= files[++first].Deletes;
+            newerDeletes -= files[++first].Deletes;
         }
 
         var count = files.Count - first;

@@ -25,8 +25,10 @@ internal sealed class DeleteMerger(
     DataNodeOptions options)
 {
     /// <summary>Merges until no worthwhile plan is left.</summary>
-    /// <param name="horizon">Deletes up to this timestamp are old enough to purge their rows.</param>
-    /// <param name="isCompactionDue">Checked after each round, because a steady stream of deletes always leaves another one.</param>
+    /// <param name="horizon">The start of the retention period. Rows deleted by this time may be purged.</param>
+    /// <param name="isCompactionDue">
+    /// Merging stops after the current round if this returns true. Otherwise, a steady stream of deletes would starve segment compaction.
+    /// </param>
     public async Task RunAsync(
         ChannelLease lease, VChannel channel, CollectionId id, Timestamp horizon, Func<bool> isCompactionDue, CancellationToken ct)
     {
@@ -40,14 +42,16 @@ internal sealed class DeleteMerger(
                 return;
             }
 
-            var kept = collection.Partitions.Where(p => p.State != DdlState.Dropping)
+            var retainedPartitions = collection.Partitions.Where(p => p.State != DdlState.Dropping)
                 .Concat(CollectionHistory.DroppedAfter(collection, collection.RowsDroppedAt)).Select(p => p.Id).ToHashSet();
             var segments = snapshot.SegmentsOf(id).Values
-                .Where(s => s.State == SegmentState.Flushed && s.Channel == channel && kept.Contains(s.Partition)).ToList();
-            // Inherited files stay separate: a damaged merged file is rebuilt from this shard's log, which lacks their deletes (F6).
-            var own = snapshot.DeleteFilesOf(channel).Values.Where(f => f.Inherited is null);
+                .Where(s => s.State == SegmentState.Flushed && s.Channel == channel
+                    && retainedPartitions.Contains(s.Partition)).ToList();
+            // Do not merge files inherited from a fork's source. Their deletes are not in this shard's log, so a merged file could not be
+            // rebuilt if it were damaged (F6).
+            var ownFiles = snapshot.DeleteFilesOf(channel).Values.Where(f => f.Inherited is null);
             var retention = RetentionPeriod.Of(collection, options.Retention.RetentionDuration);
-            var plans = DeleteMergePlanner.Plan(own, checkpoint.Position, horizon,
+            var plans = DeleteMergePlanner.Plan(ownFiles, checkpoint.Position, horizon,
                 retention, segments.Exists(s => s.IsDamaged) ? null : segments.Sum(s => s.Rows), options.Compaction);
             isChanged = false;
             foreach (var plan in plans)
@@ -76,7 +80,8 @@ internal sealed class DeleteMerger(
     private async Task<bool> MergeAsync(
         ChannelLease lease, VChannel channel, PlannedMerge plan, List<SegmentRecord> segments, CancellationToken ct)
     {
-        // Read the newest, smallest files first, because long keys may exceed the size limit.
+        // With long keys, the planned files may exceed the size limit. Read from newest to oldest, so that the files left out are the
+        // older, larger ones.
         var (batches, bytes) = (new List<DeleteBatch>(plan.Files.Length), 0L);
         for (var i = plan.Files.Length - 1; i >= 0; i--)
         {
@@ -87,30 +92,31 @@ internal sealed class DeleteMerger(
                 break;
             }
 
-            // Matching takes memory for each key, which is wasted on a file that concerns no segment.
+            // If a file cannot affect any segment, drop its deletes now instead of spending memory on matching them.
             var isObsolete = plan.IsMatched && !segments.Exists(s => CompactionPlanner.Concerns(plan.Files[i], s));
             batches.Insert(0, isObsolete ? batch.Take([]) : batch);
         }
 
         var files = plan.Files[^batches.Count..];
         var count = files.Sum(f => f.Deletes);
-        var all = await compute.RunAsync(() => DeleteBatch.Concat(batches), ct);
-        var left = plan.IsMatched ? await MatchAsync(lease, all, files, segments, ct) : all;
-        if (files.Length == 1 && left.Count == count && (files[0].Matched == count || !plan.IsMatched))
+        var merged = await compute.RunAsync(() => DeleteBatch.Concat(batches), ct);
+        var remaining = plan.IsMatched ? await MatchAsync(lease, merged, files, segments, ct) : merged;
+        if (files.Length == 1 && remaining.Count == count && (files[0].Matched == count || !plan.IsMatched))
         {
             return false;
         }
 
-        if (left.Count == 0)
+        if (remaining.Count == 0)
         {
-            await lease.CommitAsync(new DiscardDeletes(channel, lease.Term, all.Collection, [.. files.Select(f => f.Id)]), ct);
+            await lease.CommitAsync(new DiscardDeletes(channel, lease.Term, merged.Collection, [.. files.Select(f => f.Id)]), ct);
         }
         else
         {
-            await WriteAsync(lease, channel, left, files, plan.IsMatched ? left.Count : files.Sum(f => f.Matched ?? 0), ct);
+            await WriteAsync(
+                lease, channel, remaining, files, plan.IsMatched ? remaining.Count : files.Sum(f => f.Matched ?? 0), ct);
         }
 
-        Log.DeletesMerged(log, channel, files.Length, left.Count, count - left.Count);
+        Log.DeletesMerged(log, channel, files.Length, remaining.Count, count - remaining.Count);
         return true;
     }
 
@@ -118,7 +124,7 @@ internal sealed class DeleteMerger(
         ChannelLease lease, VChannel channel, DeleteBatch batch, ImmutableArray<DeleteFileRecord> files, long matched, CancellationToken ct)
     {
         using var attempt = live.Begin();
-        var id = attempt.Is(await lease.AllocateIdAsync(ct));
+        var id = attempt.SetNumber(await lease.AllocateIdAsync(ct));
         var path = ObjectPaths.DeleteFile(batch.Collection, channel, id);
         await DeleteFile.WriteAsync(objects, path, batch, ct);
         // MaxTick covers the dropped deletes too, because a rebuild from the log restores them.
@@ -149,7 +155,7 @@ internal sealed class DeleteMerger(
         return await compute.RunAsync(() => batch.Take(match.Needed()), ct);
     }
 
-    /// <summary>Report damage immediately, while the log may still have the data.</summary>
+    /// <summary>Reads a delete file. Damage is reported immediately, while the log may still have the data for a repair.</summary>
     private async ValueTask<DeleteBatch> ReadAsync(ChannelLease lease, DeleteFileRecord file, CancellationToken ct)
     {
         try

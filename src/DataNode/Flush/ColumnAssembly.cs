@@ -12,9 +12,9 @@ internal static class ColumnAssembly
     public static EncodedColumn Encode(IReadOnlyList<BufferedRows> batches, FieldId field)
     {
         var first = batches[0].Rows;
-        return EncodedColumn.Concat([.. batches.Select(Same)]);
+        return EncodedColumn.Concat([.. batches.Select(GetCheckedColumn)]);
 
-        Column Same(BufferedRows batch) =>
+        Column GetCheckedColumn(BufferedRows batch) =>
             batch.Rows.Columns.Length == first.Columns.Length
             && batch.Rows.Find(field) is { } found && ColumnTypes.KeptAs(found.Type) == ColumnTypes.KeptAs(first.Find(field)!.Type)
                 ? found

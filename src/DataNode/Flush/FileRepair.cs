@@ -9,13 +9,14 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Flush;
 
 /// <summary>
-/// Rebuilds missing or damaged segment and delete files from the log, which the reader that needs them retains (S3). Repairs run
-/// sequentially and are attempted once. If the log no longer has the data, an error names the files to restore from a backup.
+/// Rebuilds missing or damaged segment and delete files from the log. A query node that is waiting for such a file holds back log
+/// truncation (S3), so the data is often still there. Repairs run one at a time, and each is attempted once. If the log no longer has the
+/// data, an error message names the files to restore from a backup.
 /// </summary>
 internal sealed class FileRepair(
     CatalogView catalog, LeaseSet leases, SegmentFlusher flusher, DeleteFlusher deletes, ILogger log)
 {
-    private readonly HashSet<string> _tried = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _attemptedPaths = new(StringComparer.Ordinal);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -28,13 +29,13 @@ internal sealed class FileRepair(
                 foreach (var segment in snapshot.SegmentsOf(collection.Id).Values
                     .Where(s => s is { State: SegmentState.Flushed, IsDamaged: true }))
                 {
-                    await TryAsync(segment.Channel, segment.ManifestPath, (lease, token) => RepairAsync(lease, segment, token),
+                    await TryRepairOnceAsync(segment.Channel, segment.ManifestPath, (lease, token) => RepairAsync(lease, segment, token),
                         reason => Log.SegmentNotRepaired(log, segment.Id, segment.Channel, segment.ManifestPath, reason), ct);
                 }
 
                 foreach (var file in collection.Channels.SelectMany(c => snapshot.DeleteFilesOf(c).Values).Where(f => f.IsDamaged))
                 {
-                    await TryAsync(file.Channel, file.Path, (lease, token) => deletes.RepairAsync(lease, file, token),
+                    await TryRepairOnceAsync(file.Channel, file.Path, (lease, token) => deletes.RepairAsync(lease, file, token),
                         reason => Log.DeletesNotRepaired(log, file.Channel, file.Path, reason), ct);
                 }
             }
@@ -51,32 +52,32 @@ internal sealed class FileRepair(
         }
     }
 
-    private async Task TryAsync(
-        VChannel channel, string path, Func<ChannelLease, CancellationToken, Task> repair, Action<string> failed, CancellationToken ct)
+    private async Task TryRepairOnceAsync(
+        VChannel channel, string path, Func<ChannelLease, CancellationToken, Task> repair, Action<string> onFailure, CancellationToken ct)
     {
         if (leases.Find(channel.PChannel) is not { } lease
-            || !_tried.Add(path))
+            || !_attemptedPaths.Add(path))
         {
             return;
         }
 
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Lost);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Lost);
         try
         {
-            await repair(lease, either.Token);
+            await repair(lease, linked.Token);
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Corrupted)
         {
-            failed(e.Message);
+            onFailure(e.Message);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            lease.Lose(); // The channel's worker logs this and exits.
-            _tried.Remove(path);
+            lease.MarkLost(); // The channel's worker logs this and exits.
+            _attemptedPaths.Remove(path);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            _tried.Remove(path); // The lease was lost. The next owner, possibly this node, retries.
+            _attemptedPaths.Remove(path); // The lease was lost. The next owner, possibly this node, retries.
         }
     }
 }

@@ -29,28 +29,28 @@ internal sealed class SegmentFlusher(
         using var slot = await slots.ReserveAsync(1, ct);
         if (buffer.Rows == 0 || buffer.IsDiscarded)
         {
-            return await CommitAsync(lease, channel, Record(channel, buffer, SegmentState.Dropped), ct);
+            return await CommitAsync(lease, channel, CreateRecord(channel, buffer, SegmentState.Dropped), ct);
         }
 
-        var began = time.GetTimestamp();
-        var record = Record(channel, buffer, SegmentState.Flushed) with { Rows = buffer.Rows };
+        var startedAt = time.GetTimestamp();
+        var record = CreateRecord(channel, buffer, SegmentState.Flushed) with { Rows = buffer.Rows };
         var batches = buffer.IsEvicted ? await TryReplayAsync(record, ct) : buffer.Batches;
         if (batches is null)
         {
             return false;
         }
 
-        using var replayed = budget.Charge(buffer.IsEvicted ? batches.Sum(b => b.Rows.Bytes) : 0);
+        using var replayMemory = budget.Charge(buffer.IsEvicted ? batches.Sum(b => b.Rows.Bytes) : 0);
         using var attempt = live.Begin();
         record = await UploadAsync(lease, attempt, record, batches, ct);
-        var kept = await CommitAsync(lease, channel, record, ct);
-        if (kept)
+        var committed = await CommitAsync(lease, channel, record, ct);
+        if (committed)
         {
             Log.SegmentFlushed(log, record.Id, channel, record.Rows, record.Bytes);
-            metrics.Flushed("insert", record.Rows, record.Bytes, time.GetElapsedTime(began));
+            metrics.Flushed("insert", record.Rows, record.Bytes, time.GetElapsedTime(startedAt));
         }
 
-        return kept;
+        return committed;
     }
 
     /// <summary>
@@ -61,23 +61,23 @@ internal sealed class SegmentFlusher(
     public async Task<bool> RepairAsync(ChannelLease lease, SegmentRecord damaged, CancellationToken ct)
     {
         using var slot = await slots.ReserveAsync(1, ct);
-        var known = catalog.Current.SegmentsOf(damaged.Collection);
-        var logged = Logged(damaged, LogPosition.Beginning).ToList();
-        var batches = await replay.CollectAsync(damaged, logged, ct);
-        using var replayed = budget.Charge(batches.Sum(b => b.Rows.Bytes));
+        var segments = catalog.Current.SegmentsOf(damaged.Collection);
+        var originals = OriginalSegmentsOf(damaged, LogPosition.Beginning).ToList();
+        var batches = await replay.CollectAsync(damaged, originals, ct);
+        using var replayMemory = budget.Charge(batches.Sum(b => b.Rows.Bytes));
         using var attempt = live.Begin();
         return await CommitAsync(lease, damaged.Channel,
             await UploadAsync(lease, attempt, damaged with { IsDamaged = false, Indexes = [] }, batches, ct), ct);
 
-        IEnumerable<LoggedSegment> Logged(SegmentRecord segment, LogPosition deletesUntil)
+        IEnumerable<LoggedSegment> OriginalSegmentsOf(SegmentRecord segment, LogPosition deletesUntil)
         {
             var until = segment.DeletesUntil > deletesUntil ? segment.DeletesUntil : deletesUntil;
             return segment.CompactedFrom.IsEmpty
                 ? [new LoggedSegment(segment, until)]
-                : segment.CompactedFrom.SelectMany(id => Logged(Known(id), until));
+                : segment.CompactedFrom.SelectMany(id => OriginalSegmentsOf(GetAncestor(id), until));
         }
 
-        SegmentRecord Known(SegmentId id) => known.GetValueOrDefault(id)
+        SegmentRecord GetAncestor(SegmentId id) => segments.GetValueOrDefault(id)
             ?? throw MiniMilvusException.NotFound(ErrorReason.SegmentNotFound,
                 $"it was compacted from segment {id}, whose rows are no longer in the log");
     }
@@ -94,8 +94,8 @@ internal sealed class SegmentFlusher(
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
         {
-            var now = await catalog.RefreshAsync(ct);
-            if (now.FindCollection(segment.Collection) is { State: DdlState.Created } collection
+            var snapshot = await catalog.RefreshAsync(ct);
+            if (snapshot.FindCollection(segment.Collection) is { State: DdlState.Created } collection
                 && collection.Partitions.Any(p => p.Id == segment.Partition && p.State != DdlState.Dropping))
             {
                 throw;
@@ -117,7 +117,7 @@ internal sealed class SegmentFlusher(
             throw MiniMilvusException.Internal($"segment {segment.Id}: expected {segment.Rows} rows, assembled {ticks.Length} (S2)");
         }
 
-        var attempt = live.Is(await lease.AllocateIdAsync(ct));
+        var attempt = live.SetNumber(await lease.AllocateIdAsync(ct));
         var origin = new SegmentOrigin(
             segment.Id, segment.Collection, segment.Partition, segment.Channel, segment.SchemaVersion, lease.Term, attempt, segment.Start,
             segment.End)
@@ -126,9 +126,9 @@ internal sealed class SegmentFlusher(
                 ? null
                 : new CompactionTrace(segment.CompactedFrom, segment.DeletesUntil, segment.PurgedUntil),
         };
-        var shape = batches[0].Rows;
+        var firstBatch = batches[0].Rows;
         var (manifest, path) = await SegmentWriter.WriteEncodedAsync(
-            objects, origin, shape.PrimaryKeyColumn.Field, [.. shape.Columns.Select(c => c.Field)],
+            objects, origin, firstBatch.PrimaryKeyColumn.Field, [.. firstBatch.Columns.Select(c => c.Field)],
             (field, token) => AssembleAsync(segment, () => ColumnAssembly.Encode(batches, field), token), ticks, ct);
         Emit(Station.SegmentFlushed, segment, manifest.MaxTick, ticks.Length);
         return segment with
@@ -143,7 +143,8 @@ internal sealed class SegmentFlusher(
     }
 
     /// <summary>
-    /// Runs a step on the compute pool. Running out of memory is retriable: an index build or compaction may be using it.
+    /// Runs a step on the compute pool. The step is retried if it runs out of memory, because a concurrent index build or compaction may
+    /// release memory soon.
     /// </summary>
     private ValueTask<T> AssembleAsync<T>(SegmentRecord segment, Func<T> step, CancellationToken ct)
     {
@@ -171,7 +172,8 @@ internal sealed class SegmentFlusher(
         }
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Conflict)
         {
-            Log.SegmentUnwanted(log, record.Id, channel, e.Message); // Dropped with its collection or partition, or compacted since (S5).
+            // The segment was dropped with its collection or partition, or has already been flushed and compacted (S5).
+            Log.SegmentUnwanted(log, record.Id, channel, e.Message);
             return false;
         }
 
@@ -179,7 +181,7 @@ internal sealed class SegmentFlusher(
         return true;
     }
 
-    private static SegmentRecord Record(VChannel channel, WriteBuffer buffer, SegmentState state) => new()
+    private static SegmentRecord CreateRecord(VChannel channel, WriteBuffer buffer, SegmentState state) => new()
     {
         Id = buffer.Segment,
         Collection = buffer.Collection,

@@ -20,37 +20,41 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         SegmentRecord segment, IReadOnlyCollection<LoggedSegment> logged, CancellationToken ct)
     {
         var deletesUntil = logged.ToDictionary(l => l.Record.Id, l => l.DeletesUntil);
-        var last = deletesUntil.Values.Max();
-        var (from, until) = (logged.Min(l => l.Record.Start), logged.Select(l => l.Record.End).Append(last).Max());
-        var found = await retry.RunAsync(
+        var maxDeletesUntil = deletesUntil.Values.Max();
+        var (from, until) = (logged.Min(l => l.Record.Start), logged.Select(l => l.Record.End).Append(maxDeletesUntil).Max());
+        var entries = await retry.RunAsync(
             $"replaying segment {segment.Id}", token => ReadAsync(segment.Channel, from, until, message => message.Body switch
             {
-                InsertBody insert when deletesUntil.TryGetValue(insert.Segment, out var to) =>
-                    new Found(to, new BufferedRows(insert.Rows, message.CommitTick), null),
-                DeleteBody { Keys.Count: > 0 } delete when message.Position < last && delete.Partition.Covers(segment.Partition) =>
-                    new Found(message.Position, null, Buffered(delete, message)),
-                _ => default(Found?),
+                InsertBody insert when deletesUntil.TryGetValue(insert.Segment, out var appliedUntil) =>
+                    new ReplayedEntry(appliedUntil, new BufferedRows(insert.Rows, message.CommitTick), null),
+                DeleteBody { Keys.Count: > 0 } delete when message.Position < maxDeletesUntil
+                    && delete.Partition.Covers(segment.Partition) =>
+                    new ReplayedEntry(message.Position, null, ToBufferedDelete(delete, message)),
+                _ => default(ReplayedEntry?),
             }, token), ct);
-        var (rows, expected) = (found.Sum(f => (long)(f.Rows?.Rows.Count ?? 0)), logged.Sum(l => l.Record.Rows));
+        var (rows, expected) = (entries.Sum(f => (long)(f.Rows?.Rows.Count ?? 0)), logged.Sum(l => l.Record.Rows));
         if (rows != expected)
         {
             throw MiniMilvusException.Corrupted($"segments {string.Join(", ", deletesUntil.Keys.Order())} of {segment.Channel}: "
                 + $"expected {expected} rows between {from} and {until}, found {rows} on replay (T4)");
         }
 
-        foreach (var to in deletesUntil.Values.Distinct())
+        foreach (var appliedUntil in deletesUntil.Values.Distinct())
         {
-            DropDeleted(found, to);
+            DropDeleted(entries, appliedUntil);
         }
 
-        return [.. found.Select(f => f.Rows).OfType<BufferedRows>().Where(b => b.Rows.Count > 0)];
+        return [.. entries.Select(f => f.Rows).OfType<BufferedRows>().Where(b => b.Rows.Count > 0)];
     }
 
-    /// <summary>Applies the deletes below the position to the segments whose DeletesUntil equals it.</summary>
-    private static void DropDeleted(List<Found> found, LogPosition deletesUntil)
+    /// <summary>
+    /// Repeats the purge done by compaction: in the segments whose DeletesUntil equals <paramref name="deletesUntil"/>, removes the rows
+    /// that were deleted before that position.
+    /// </summary>
+    private static void DropDeleted(List<ReplayedEntry> entries, LogPosition deletesUntil)
     {
         var deletedBefore = new Dictionary<PrimaryKey, Timestamp>();
-        foreach (var delete in found.Where(f => f.At < deletesUntil).Select(f => f.Delete).OfType<BufferedDelete>())
+        foreach (var delete in entries.Where(f => f.At < deletesUntil).Select(f => f.Delete).OfType<BufferedDelete>())
         {
             for (var i = 0; i < delete.Keys.Count; i++)
             {
@@ -59,16 +63,16 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
             }
         }
 
-        for (var i = 0; deletedBefore.Count > 0 && i < found.Count; i++)
+        for (var i = 0; deletedBefore.Count > 0 && i < entries.Count; i++)
         {
-            if (found[i] is { Rows: { } rows } && found[i].At == deletesUntil)
+            if (entries[i] is { Rows: { } rows } && entries[i].At == deletesUntil)
             {
-                found[i] = found[i] with { Rows = WithoutDeleted(rows, deletedBefore) };
+                entries[i] = entries[i] with { Rows = WithoutDeleted(rows, deletedBefore) };
             }
         }
     }
 
-    private static BufferedDelete Buffered(DeleteBody delete, LogMessage message) =>
+    private static BufferedDelete ToBufferedDelete(DeleteBody delete, LogMessage message) =>
         new(delete.Partition, delete.Keys, message.CommitTick, delete.BeforeIn(message));
 
     private static BufferedRows WithoutDeleted(BufferedRows batch, Dictionary<PrimaryKey, Timestamp> deletedBefore)
@@ -85,18 +89,20 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
         var deletes = await retry.RunAsync(
             $"replaying the deletes of {file.Path}", token => ReadAsync(file.Channel, file.From, file.Until, message =>
                 message.Body is DeleteBody { Keys.Count: > 0 } delete
-                    ? Buffered(delete, message)
+                    ? ToBufferedDelete(delete, message)
                     : default(BufferedDelete?), token), ct);
         var count = deletes.Sum(d => (long)d.Keys.Count);
         if (file.Matched is not null)
         {
-            return new PendingDeletes(deletes, count, file.From, file.Until, file.MaxTick, default); // Includes those a merge dropped.
+            // The file came from a merge, which may have dropped deletes. The replay restores them, so the counts need not match.
+            return new PendingDeletes(deletes, count, file.From, file.Until, file.MaxTick, default);
         }
 
         var first = 0;
         while (count > file.Deletes)
         {
-            count -= deletes[first++].Keys.Count; // The start of a split transaction belongs to the previous file.
+            // If a transaction spans two files, the replay starts at its beginning. Skip the deletes stored in the previous file.
+            count -= deletes[first++].Keys.Count;
         }
 
         return count == file.Deletes
@@ -106,10 +112,10 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
     }
 
     private async ValueTask<List<T>> ReadAsync<T>(
-        VChannel channel, LogPosition from, LogPosition until, Func<LogMessage, T?> pick, CancellationToken ct)
+        VChannel channel, LogPosition from, LogPosition until, Func<LogMessage, T?> selector, CancellationToken ct)
         where T : struct
     {
-        var found = new List<T>();
+        var entries = new List<T>();
         await foreach (var next in log.ReadAsync(channel.PChannel, from, ct).WithCancellation(ct))
         {
             if (next.Message is not { } message)
@@ -117,14 +123,14 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
                 continue;
             }
 
-            if (message.Position < until && message.Channel == channel && pick(message) is { } item)
+            if (message.Position < until && message.Channel == channel && selector(message) is { } item)
             {
-                found.Add(item);
+                entries.Add(item);
             }
 
             if (message.Position.Next >= until)
             {
-                return found; // The next message might not arrive for a long time.
+                return entries; // Stop without waiting for the next message, which might not arrive for a long time.
             }
         }
 
@@ -133,7 +139,7 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
     }
 
     /// <param name="At">For a delete, its log position. For rows, their segment's DeletesUntil.</param>
-    private readonly record struct Found(LogPosition At, BufferedRows? Rows, BufferedDelete? Delete);
+    private readonly record struct ReplayedEntry(LogPosition At, BufferedRows? Rows, BufferedDelete? Delete);
 }
 
 /// <summary>A segment as originally written to the log.</summary>

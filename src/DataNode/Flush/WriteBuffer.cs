@@ -11,7 +11,7 @@ namespace MiniMilvus.DataNode.Flush;
 internal readonly record struct BufferedRows(RowBatch Rows, Timestamp CommitTick);
 
 /// <summary>
-/// Station 15: holds the rows of one unflushed segment in log order, referencing the columns of their messages. An evicted buffer keeps
+/// Station 15: holds the rows of one unflushed segment in log order, without copying them from their messages. An evicted buffer keeps
 /// only the row count, and its rows are read from the log again when it is flushed.
 /// </summary>
 internal sealed class WriteBuffer(
@@ -41,8 +41,8 @@ internal sealed class WriteBuffer(
     public IReadOnlyList<BufferedRows> Batches => _batches;
     public bool IsEvicted { get; private set; }
     public bool IsSealed { get; private set; }
-    /// <summary>Whether the segment was already growing at the shard's last seal request.</summary>
-    public bool IsSealAsked { get; set; }
+    /// <summary>Whether a seal has been requested for the shard since this segment was created.</summary>
+    public bool IsSealRequested { get; set; }
     /// <summary>Whether its collection or partition was dropped, so that its rows will not be persisted.</summary>
     public bool IsDiscarded { get; private set; }
     /// <summary>The position of the segment's Flush message.</summary>
@@ -77,7 +77,7 @@ internal sealed class WriteBuffer(
         Dispose();
     }
 
-    /// <summary>Releases the rows. The segment's description stays valid.</summary>
+    /// <summary>Releases the rows. The segment's metadata stays valid.</summary>
     public void Dispose()
     {
         _batches = [];

@@ -14,11 +14,16 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode.Garbage;
 
 /// <summary>
-/// Deletes segment, index and delete files that no catalog record references: those of attempts that crashed or lost a race, and of
-/// discarded or dropped indexes. A file is deleted only if its attempt number is below a horizon allocated while this node owned the
-/// channel, and the attempt is not running here. Later owners use higher numbers and earlier owners can no longer commit, so an
-/// unreferenced file below the horizon stays unreferenced (S9). A reader that has the file open can still read it; a later reader finds a
-/// newer record.
+/// Deletes segment, index and delete files that no catalog record references, such as the files of failed uploads and dropped indexes.
+/// <para>
+/// An upload that has not committed yet is also unreferenced, and must be kept. Every file name therefore contains an increasing attempt
+/// number, and each pass allocates a new number as its horizon. A file is deleted only if its number is below the horizon and its upload is
+/// not running on this node. Such a file can never be committed: earlier owners of the channel are fenced, and later owners use higher
+/// numbers (S9).
+/// </para>
+/// <para>
+/// A reader that already has a deleted file open can still read it. Later readers find its replacement in the catalog.
+/// </para>
 /// </summary>
 internal sealed class GarbageCollector(
     CatalogView catalog,
@@ -30,7 +35,8 @@ internal sealed class GarbageCollector(
     ILogger log,
     DataNodeOptions options)
 {
-    private static readonly TimeSpan s_tick = TimeSpan.FromMilliseconds(1); // A shorter delay returns at once, so the wait would spin.
+    // Task.Delay rounds a shorter delay to zero, which would cause a busy loop.
+    private static readonly TimeSpan s_delayMin = TimeSpan.FromMilliseconds(1);
     private readonly DropTolerance _tolerance = new(options.Compaction, time);
     private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
 
@@ -47,7 +53,8 @@ internal sealed class GarbageCollector(
                 }
                 catch (MiniMilvusException e) when (e.Kind is ErrorKind.Fenced or ErrorKind.Unavailable or ErrorKind.Corrupted)
                 {
-                    Log.GarbageNotCollected(log, lease.Channel, e.Message); // A fenced channel's worker exits; other errors are retried.
+                    // After Fenced, the channel's worker exits. After the other errors, the next pass tries again.
+                    Log.GarbageNotCollected(log, lease.Channel, e.Message);
                 }
             }
         }
@@ -56,18 +63,19 @@ internal sealed class GarbageCollector(
     /// <summary>Waits for the collection interval, which is shorter while files of replaced segments accumulate.</summary>
     private async Task WaitAsync(CancellationToken ct)
     {
-        var began = time.GetTimestamp();
-        var left = Left();
+        var startedAt = time.GetTimestamp();
+        var remaining = Remaining();
         do
         {
-            var pause = left < DropTolerance.WhilePiled ? left : DropTolerance.WhilePiled;
-            await Task.Delay(pause < s_tick ? s_tick : pause, time, ct);
-            left = Left();
+            var pause = remaining < DropTolerance.BacklogInterval ? remaining : DropTolerance.BacklogInterval;
+            await Task.Delay(pause < s_delayMin ? s_delayMin : pause, time, ct);
+            remaining = Remaining();
         }
-        while (left >= s_tick);
+        while (remaining >= s_delayMin);
 
-        TimeSpan Left() => DropTolerance.IntervalFor(catalog.Current, leases.Select(l => l.Channel).ToHashSet(), options.GarbageInterval)
-            - time.GetElapsedTime(began);
+        TimeSpan Remaining() =>
+            DropTolerance.IntervalFor(catalog.Current, leases.Select(l => l.Channel).ToHashSet(), options.GarbageInterval)
+            - time.GetElapsedTime(startedAt);
     }
 
     /// <summary>
@@ -76,7 +84,7 @@ internal sealed class GarbageCollector(
     /// </summary>
     public async Task<int?> CollectAsync(ChannelLease lease, CancellationToken ct)
     {
-        var horizon = await lease.AllocateIdAsync(ct);
+        var attemptHorizon = await lease.AllocateIdAsync(ct);
         if (live.Numbers() is not { } active)
         {
             return null;
@@ -84,22 +92,23 @@ internal sealed class GarbageCollector(
 
         // Confirm the term after allocating the horizon, so that the next owner's attempt numbers are above it.
         await lease.CommitAsync(new ConfirmTerm(new VChannel($"{lease.Channel.Name}_0v0"), lease.Term), ct);
-        var written = lease.Written.ToList(); // Before the snapshot, or a collection created after it would look dropped (F3).
+        // Copy this list before reading the catalog. Otherwise, a collection created in between would appear to be dropped (F3).
+        var written = lease.WrittenCollections.ToList();
         var snapshot = await catalog.RefreshAsync(ct);
         var now = await lease.NowAsync(ct);
         var shared = SharedFiles.Of(snapshot);
-        _retention.Keep(snapshot);
+        _retention.Prune(snapshot);
         var count = 0;
         var collections = snapshot.Collections.Values
             .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == lease.Channel))
             .OrderBy(c => c.Id);
         foreach (var collection in collections)
         {
-            var filled = new HashSet<SegmentId>();
-            var settled = _tolerance.Of(snapshot, shared, collection.Id, lease.Channel, now);
-            var isPast = (long number) => number < horizon && !active.Contains(number);
-            var unused = await GarbageOfAsync(collection, snapshot, lease.Channel, isPast, settled, filled, ct);
-            // A shared file keeps its segment's record in the catalog, so a later pass finds the file again (F3).
+            var segmentsWithFiles = new HashSet<SegmentId>();
+            var dropHorizon = _tolerance.HorizonOf(snapshot, shared, collection.Id, lease.Channel, now);
+            var isFinished = (long number) => number < attemptHorizon && !active.Contains(number);
+            var unused = await FindGarbageAsync(collection, snapshot, lease.Channel, isFinished, dropHorizon, segmentsWithFiles, ct);
+            // Skip files that a snapshot or fork references. Their segment's record is kept, so a later pass checks them again (F3).
             foreach (var key in unused.Where(key => !shared.Contains(key)))
             {
                 await objects.DeleteAsync(key, ct);
@@ -108,15 +117,18 @@ internal sealed class GarbageCollector(
 
             foreach (var channel in collection.Channels.Where(c => c.PChannel == lease.Channel))
             {
-                await SettleAsync(lease, collection, channel, snapshot, isPast, settled, _retention.At(collection, now), filled, ct);
+                await RemoveObsoleteRecordsAsync(
+                    lease, collection, channel, snapshot, isFinished, dropHorizon,
+                    _retention.At(collection, now), segmentsWithFiles, ct);
             }
         }
 
-        // Delete files that this node wrote after a collection drop had listed its files. Only collections that this node wrote to are
-        // checked, so that a catalog that has lost its records does not cause the loss of the files as well.
+        // Dropping a collection misses any files that this node uploads during the drop, so remove them here. Check only collections that
+        // this node wrote to: if the catalog ever lost its records, checking all collections would destroy their files too.
         foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null))
         {
-            lease.Forget(collection); // First, so that a concurrent write registers the collection again.
+            // Unregister before deleting, so that a concurrent write registers the collection again for the next pass.
+            lease.ForgetCollection(collection);
             count += (await objects.DeleteUnsharedAsync(collection, shared, ct)).Deleted;
         }
 
@@ -125,13 +137,13 @@ internal sealed class GarbageCollector(
         return count;
     }
 
-    private async Task<List<string>> GarbageOfAsync(
+    private async Task<List<string>> FindGarbageAsync(
         CollectionRecord collection,
         CatalogSnapshot snapshot,
         PChannel channel,
-        Func<long, bool> isPast,
-        Timestamp settled,
-        HashSet<SegmentId> filled,
+        Func<long, bool> isFinished,
+        Timestamp dropHorizon,
+        HashSet<SegmentId> segmentsWithFiles,
         CancellationToken ct)
     {
         var garbage = new List<string>();
@@ -150,9 +162,9 @@ internal sealed class GarbageCollector(
                 continue;
             }
 
-            filled.Add(segment.Id);
+            segmentsWithFiles.Add(segment.Id);
             var file = ObjectPaths.IndexFileOf(key); // A cold index lives as long as its index file.
-            if (ObjectPaths.ParseAttempt(file) is { } number && isPast(number) && !IsReferenced(segment, file, number, settled))
+            if (ObjectPaths.ParseAttempt(file) is { } number && isFinished(number) && !IsReferenced(segment, file, number, dropHorizon))
             {
                 garbage.Add(key);
             }
@@ -164,7 +176,7 @@ internal sealed class GarbageCollector(
         await foreach (var (key, _, _) in objects.ListAsync(ObjectPaths.DeletesPrefix(collection.Id), ct))
         {
             if (folders.Exists(f => key.StartsWith(f, StringComparison.Ordinal))
-                && ObjectPaths.ParseAttempt(key) is { } number && isPast(number)
+                && ObjectPaths.ParseAttempt(key) is { } number && isFinished(number)
                 && !files.Contains(key))
             {
                 garbage.Add(key);
@@ -174,7 +186,7 @@ internal sealed class GarbageCollector(
         return garbage;
     }
 
-    /// <summary>Whether a saved graph can still be resumed: its segment is growing or is waiting for an index.</summary>
+    /// <summary>Whether a graph saved by a query node can still be reused: its segment is growing or is waiting for an index.</summary>
     private static bool IsGraphNeeded(string savedGraph, CollectionRecord collection, CatalogSnapshot snapshot) =>
         ObjectPaths.ParseSegment(savedGraph) is { } path && collection.Partitions.Any(p => p.Id == path.Partition)
         && snapshot.FindSegment(path.Collection, path.Segment) is { } segment
@@ -182,44 +194,46 @@ internal sealed class GarbageCollector(
             && collection.Indexes.Any(i => MissingIndex.IsMissing(collection.Schema, segment, i))));
 
     /// <summary>
-    /// Removes obsolete records: intents of ended compactions, compacted segments whose files are gone, delete files that no segment needs,
-    /// and dropped indexes.
+    /// Removes obsolete records: intents of failed compactions, compacted segments whose files are gone, delete files that no segment
+    /// needs, and dropped indexes.
     /// </summary>
-    private static async Task SettleAsync(
+    private static async Task RemoveObsoleteRecordsAsync(
         ChannelLease lease,
         CollectionRecord collection,
         VChannel channel,
         CatalogSnapshot snapshot,
-        Func<long, bool> isPast,
-        Timestamp settled,
+        Func<long, bool> isFinished,
+        Timestamp dropHorizon,
         Timestamp retainedFrom,
-        HashSet<SegmentId> filled,
+        HashSet<SegmentId> segmentsWithFiles,
         CancellationToken ct)
     {
         var segments = snapshot.SegmentsOf(collection.Id).Values.Where(s => s.Channel == channel).ToList();
-        // Files deleted in this pass still count, so a record outlives its last file by one pass.
-        var present = collection.Partitions.Select(p => p.Id).ToHashSet();
-        var witnesses = segments.GroupBy(s => present.Contains(s.Partition) ? s.Partition.Whole : default).Select(WitnessOf).ToHashSet();
-        var done = segments
-            .Where(s => !filled.Contains(s.Id) && !witnesses.Contains(s.Id))
-            .Where(s => s.State == SegmentState.Compacting ? isPast(s.Id.Value) : IsSettled(s, settled))
+        // segmentsWithFiles was computed before this pass deleted anything, so a record is removed one pass after its last file.
+        var livePartitions = collection.Partitions.Select(p => p.Id).ToHashSet();
+        var purgeRecords = segments.GroupBy(s => livePartitions.Contains(s.Partition) ? s.Partition.Whole : default)
+            .Select(FindLatestPurgeRecord).ToHashSet();
+        var obsolete = segments
+            .Where(s => !segmentsWithFiles.Contains(s.Id) && !purgeRecords.Contains(s.Id))
+            .Where(s => s.State == SegmentState.Compacting ? isFinished(s.Id.Value) : IsPastDropTolerance(s, dropHorizon))
             .Select(s => s.Id).ToImmutableArray();
-        if (!done.IsEmpty)
+        if (!obsolete.IsEmpty)
         {
-            await lease.CommitAsync(new ForgetSegments(channel, lease.Term, collection.Id, done), ct);
+            await lease.CommitAsync(new ForgetSegments(channel, lease.Term, collection.Id, obsolete), ct);
         }
 
-        // A drop removes the partition's record last, so these segments are no longer used, except by a fork at an earlier time (F5).
+        // Drop the segments of partitions that no longer exist. A partition's record is removed in the last step of its drop, so no reader
+        // uses them. Partitions dropped within the retention period are kept, because a fork at an earlier time needs them (F5).
         var retained = CollectionHistory.DroppedAfter(collection, retainedFrom).Select(p => p.Id).ToHashSet();
         var orphans = segments
-            .Where(s => s.State == SegmentState.Flushed && !present.Contains(s.Partition) && !retained.Contains(s.Partition))
+            .Where(s => s.State == SegmentState.Flushed && !livePartitions.Contains(s.Partition) && !retained.Contains(s.Partition))
             .Select(s => s.Id).ToImmutableArray();
         if (!orphans.IsEmpty)
         {
             await lease.CommitAsync(new DropSegments(channel, lease.Term, collection.Id, orphans), ct);
         }
 
-        // Their files are deleted in the next pass, when no record references them.
+        // Remove the records of dropped indexes. The next pass then finds their files unreferenced and deletes them.
         var dropped = segments.SelectMany(s =>
             s.Indexes.Where(f => collection.AllIndexes().All(i => i.Id != f.IndexId)).Select(f => (s, f)));
         foreach (var (segment, file) in dropped)
@@ -239,21 +253,21 @@ internal sealed class GarbageCollector(
         }
     }
 
-    // A later reader must be able to learn the tick below which rows were purged (Q7), even if a compaction left no rows.
-    // Query nodes ignore dropped partitions, so each partition needs its own witness.
-    private static SegmentId WitnessOf(IEnumerable<SegmentRecord> segments) =>
+    // Finds the segment record with the highest PurgedUntil. It is kept even if its compaction left no rows, because query nodes need that
+    // timestamp to reject earlier reads (Q7). One record is kept per partition, since query nodes ignore dropped partitions.
+    private static SegmentId FindLatestPurgeRecord(IEnumerable<SegmentRecord> segments) =>
         segments
             .Where(s => s.State is SegmentState.Flushed or SegmentState.Dropped && s.PurgedUntil > Timestamp.Zero)
             .MaxBy(s => (s.PurgedUntil, s.State == SegmentState.Flushed))?.Id ?? SegmentId.None;
 
     /// <param name="until">Segments compacted at or before this time have no readers left.</param>
-    private static bool IsSettled(SegmentRecord segment, Timestamp until) =>
+    private static bool IsPastDropTolerance(SegmentRecord segment, Timestamp until) =>
         (segment.State == SegmentState.Compacted || (segment.State == SegmentState.Dropped && segment.End > LogPosition.Beginning))
         && segment.CompactedAt <= until;
 
     // A manifest and its column files share one attempt number; each index has its own.
-    private static bool IsReferenced(SegmentRecord segment, string key, long number, Timestamp settled) =>
-        (segment.State is SegmentState.Flushed || (segment.State is SegmentState.Compacted && !IsSettled(segment, settled)))
+    private static bool IsReferenced(SegmentRecord segment, string key, long number, Timestamp dropHorizon) =>
+        (segment.State is SegmentState.Flushed || (segment.State is SegmentState.Compacted && !IsPastDropTolerance(segment, dropHorizon)))
         && (segment.Indexes.Any(i => i.Path == key)
             || (segment.ManifestPath.Length > 0 && !ObjectPaths.IsIndexFile(key)
                 && ObjectPaths.ParseAttempt(segment.ManifestPath) == number));

@@ -3,14 +3,14 @@ namespace MiniMilvus.DataNode.Garbage;
 /// <summary>Tracks this node's uncommitted uploads by attempt number, so that garbage collection skips their files (S9).</summary>
 internal sealed class LiveAttempts
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<Attempt> _active = [];
 
     /// <summary>Call before allocating the attempt's number. Dispose the attempt once it is committed or abandoned.</summary>
     public Attempt Begin()
     {
         var attempt = new Attempt(this);
-        lock (_gate)
+        lock (_lock)
         {
             _active.Add(attempt);
         }
@@ -18,10 +18,10 @@ internal sealed class LiveAttempts
         return attempt;
     }
 
-    /// <summary>The numbers of the running attempts, or null if any is still unknown.</summary>
+    /// <summary>The numbers of the running attempts, or null if any attempt has not been assigned its number yet.</summary>
     public IReadOnlySet<long>? Numbers()
     {
-        lock (_gate)
+        lock (_lock)
         {
             return _active.Any(a => a.Number is null) ? null : _active.Select(a => a.Number!.Value).ToHashSet();
         }
@@ -29,7 +29,7 @@ internal sealed class LiveAttempts
 
     private void End(Attempt attempt)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _active.Remove(attempt);
         }
@@ -41,7 +41,7 @@ internal sealed class LiveAttempts
 
         public long? Number => Interlocked.Read(ref _number) is >= 0 and var number ? number : null;
 
-        public long Is(long number)
+        public long SetNumber(long number)
         {
             Interlocked.Exchange(ref _number, number);
             return number;

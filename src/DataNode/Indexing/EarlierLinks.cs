@@ -15,24 +15,24 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
-/// Finds links that a graph build can reuse: those of the segment's growing graph, or of the segments that it was compacted from. They only
-/// save work, so an unreadable graph is logged and skipped.
+/// Finds existing HNSW links (graph edges) that an index build can reuse. They come from the graph built while the segment was growing or,
+/// for a compaction output, from the graphs of its inputs. Reuse is only an optimization, so an unreadable graph is logged and skipped.
 /// </summary>
 internal sealed class EarlierLinks(
     CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute, ILogger log, IndexRecord index,
-    HnswOptions wanted)
+    HnswOptions buildOptions)
 {
     public async ValueTask<ReusableLinks> FindAsync(SegmentRecord segment, ContiguousVectors source, bool canMerge, CancellationToken ct) =>
         segment.CompactedFrom.IsEmpty
-            ? await OfFlushedAsync(segment, source, ct)
-            : new(Merged: canMerge ? await OfCompactedAsync(segment, source, ct) : null);
+            ? await FromGrowingGraphAsync(segment, source, ct)
+            : new(Merged: canMerge ? await FromCompactionInputsAsync(segment, source, ct) : null);
 
-    private async ValueTask<ReusableLinks> OfFlushedAsync(SegmentRecord segment, ContiguousVectors source, CancellationToken ct)
+    private async ValueTask<ReusableLinks> FromGrowingGraphAsync(SegmentRecord segment, ContiguousVectors source, CancellationToken ct)
     {
         try
         {
-            return (await growing.ExportAsync(segment, index, ct) ?? await ReadSavedAsync(segment, ct)) is { } taken
-                ? await compute.RunAsync(() => Read(taken, source), ct)
+            return (await growing.ExportAsync(segment, index, ct) ?? await ReadSavedAsync(segment, ct)) is { } exported
+                ? await compute.RunAsync(() => VerifyAndDecode(exported, source), ct)
                 : default;
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -42,9 +42,9 @@ internal sealed class EarlierLinks(
         }
     }
 
-    private async ValueTask<MergedLinks> OfCompactedAsync(SegmentRecord output, ContiguousVectors source, CancellationToken ct)
+    private async ValueTask<MergedLinks> FromCompactionInputsAsync(SegmentRecord output, ContiguousVectors source, CancellationToken ct)
     {
-        var merged = await compute.RunAsync(() => new MergedLinks(source, wanted), ct);
+        var merged = await compute.RunAsync(() => new MergedLinks(source, buildOptions), ct);
         var inputs = new Queue<SegmentId>(output.CompactedFrom);
         while (inputs.TryDequeue(out var id))
         {
@@ -56,13 +56,14 @@ internal sealed class EarlierLinks(
             var file = input.Indexes.FirstOrDefault(i => i.IndexId == index.Id);
             if (file is null && !input.CompactedFrom.IsEmpty)
             {
-                input.CompactedFrom.ToList().ForEach(inputs.Enqueue); // It was merged again before it had its index.
+                // This input is itself a compaction output that was never indexed, so use the graphs of its own inputs.
+                input.CompactedFrom.ToList().ForEach(inputs.Enqueue);
                 continue;
             }
 
             try
             {
-                await AddAsync(merged, input, file, source, ct);
+                await AddInputGraphAsync(merged, input, file, source, ct);
             }
             catch (Exception e) when (e is not OperationCanceledException)
             {
@@ -73,7 +74,7 @@ internal sealed class EarlierLinks(
         return merged;
     }
 
-    private async ValueTask AddAsync(
+    private async ValueTask AddInputGraphAsync(
         MergedLinks merged, SegmentRecord input, SegmentIndexRecord? file, ContiguousVectors output, CancellationToken ct)
     {
         var reader = await SegmentReader.OpenAsync(objects, input.ManifestPath, ct);
@@ -83,9 +84,9 @@ internal sealed class EarlierLinks(
             var source = await compute.RunAsync(() => ContiguousVectors.Of(output.Space.Metric, vectors), ct);
             if (file is null)
             {
-                if ((await OfFlushedAsync(input, source, ct)).Quantized is { } grown)
+                if ((await FromGrowingGraphAsync(input, source, ct)).Quantized is { } growingLinks)
                 {
-                    await compute.RunAsync(() => merged.Add(grown, source), ct);
+                    await compute.RunAsync(() => merged.Add(growingLinks, source), ct);
                 }
 
                 return;
@@ -113,18 +114,18 @@ internal sealed class EarlierLinks(
         }
 
         var (kind, graph) = GrowingGraphFile.Decode(await objects.GetAsync(path, ct), segment.Id, path);
-        return kind.Metric == index.Metric && kind.M == wanted.M && kind.EfConstruction >= wanted.EfConstruction ? graph : null;
+        return kind.Metric == index.Metric && kind.M == buildOptions.M && kind.EfConstruction >= buildOptions.EfConstruction ? graph : null;
     }
 
-    private ReusableLinks Read(GrowingGraph taken, ContiguousVectors source)
+    private ReusableLinks VerifyAndDecode(GrowingGraph exported, ContiguousVectors source)
     {
-        if (source.ChecksumOf(Math.Min(source.Count, taken.Rows)) != taken.Checksum)
+        if (source.ChecksumOf(Math.Min(source.Count, exported.Rows)) != exported.Checksum)
         {
-            throw new InvalidDataException($"expected the first {taken.Rows} of {source.Count} rows, found others");
+            throw new InvalidDataException($"expected the first {exported.Rows} of {source.Count} rows, found others");
         }
 
-        return LinkedRows.IsLinkedRows(taken.Links.Span)
-            ? new(Quantized: LinkedRows.Read(taken.Links.Span, source, wanted))
-            : new(FullPrecision: HnswGraph.ReadBegun(taken.Links.Span, source));
+        return LinkedRows.IsLinkedRows(exported.Links.Span)
+            ? new(Quantized: LinkedRows.Read(exported.Links.Span, source, buildOptions))
+            : new(FullPrecision: HnswGraph.ReadBegun(exported.Links.Span, source));
     }
 }

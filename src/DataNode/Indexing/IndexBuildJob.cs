@@ -37,16 +37,17 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
     public async Task BuildAsync(MissingIndex missing, CancellationToken ct)
     {
         var (lease, _, segment, index) = missing;
-        var began = time.GetTimestamp();
-        using var working = memory.Charge(segment.Bytes + (segment.Rows * ScratchBytesPerRow)); // Assumes an index as large as the rows.
+        var startedAt = time.GetTimestamp();
+        // The estimate assumes that the index is as large as the segment's data.
+        using var reservation = memory.Charge(segment.Bytes + (segment.Rows * ScratchBytesPerRow));
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
             var ((content, reusedRows), cold) = await BuildFilesAsync(reader, missing, ct);
             var rows = (int)segment.Rows;
 
-            using var underway = live.Begin();
-            var attempt = underway.Is(await lease.AllocateIdAsync(ct));
+            using var upload = live.Begin();
+            var attempt = upload.SetNumber(await lease.AllocateIdAsync(ct));
             var path = ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, attempt);
             var bytes = await IndexFile.WriteAsync(
                 objects, path, index.Id, reader.Indexed(index.Field), content, ct);
@@ -61,7 +62,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
 
             await lease.CommitAsync(new CommitIndex(segment.Channel, lease.Term, segment.Id, record), ct);
             Log.IndexBuilt(log, segment.Id, index.Id, rows, reusedRows, bytes);
-            metrics.IndexBuilt(time.GetElapsedTime(began));
+            metrics.IndexBuilt(time.GetElapsedTime(startedAt));
             if (stations.IsEnabled)
             {
                 stations.Emit(new StationEvent(
@@ -71,11 +72,11 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Conflict)
         {
             var snapshot = await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
-            var now = snapshot.FindSegment(segment.Collection, segment.Id);
+            var current = snapshot.FindSegment(segment.Collection, segment.Id);
             // A drop deletes files before catalog records, so a missing file is corruption only if no drop is in progress.
-            var isWanted = snapshot.FindCollection(segment.Collection) is { State: DdlState.Created } collection
+            var isPartitionLive = snapshot.FindCollection(segment.Collection) is { State: DdlState.Created } collection
                 && collection.Partitions.Any(p => p.Id == segment.Partition && p.State != DdlState.Dropping);
-            if (isWanted && now is { State: SegmentState.Flushed } && now.ManifestPath == segment.ManifestPath)
+            if (isPartitionLive && current is { State: SegmentState.Flushed } && current.ManifestPath == segment.ManifestPath)
             {
                 throw MiniMilvusException.Corrupted(
                     $"segment {segment.Id}: the catalog references {segment.ManifestPath}, but: {e.Message}", e);
@@ -94,7 +95,8 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         (Column column, IDisposable? view) = field.IsVector
             ? await reader.ViewColumnAsync(field.Id, ct)
             : (await reader.ReadColumnAsync(field.Id, ct), default(IDisposable));
-        using (view) // A started pool job always finishes before its task completes, so none outlives the view.
+        // Disposing is safe even after cancellation: awaiting a compute job returns only once the job has stopped using the view.
+        using (view)
         {
             var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer };
             if (field.Type != DataType.FloatVector)
@@ -121,7 +123,8 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         }
         catch (MiniMilvusException e)
         {
-            // Older releases stored parameters that they did not support. That must fail this build, not the node.
+            // Older releases accepted unsupported analyzer parameters. Change the exception type so that only this build fails: a
+            // MiniMilvusException would stop the data node.
             throw new NotSupportedException(e.Message, e);
         }
     }

@@ -13,16 +13,19 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
-/// Follows the catalog and builds the missing indexes of this node's flushed segments, lowest segment first. A segment with damaged or
+/// Follows the catalog and builds the missing indexes of this node's flushed segments, in segment id order. A segment with damaged or
 /// lost files is skipped until they are repaired (<see cref="Flush.FileRepair"/>).
 /// </summary>
 internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBuildJob build, Retry retry,
     TimeProvider time, ILogger log, DataNodeOptions options)
 {
-    /// <summary>Builds that each shrink by this factor together need at most a third more memory than the largest.</summary>
+    /// <summary>
+    /// A build may exceed the concurrency limit if every running build is at least this many times larger. Such extra builds together need
+    /// at most 1/4 + 1/16 + ... = 1/3 of the memory of the largest build.
+    /// </summary>
     private const int SizeRatioMin = 4;
 
-    private sealed record Build(MissingIndex Index, CancellationTokenSource Stop, Task Ended);
+    private sealed record Build(MissingIndex Index, CancellationTokenSource Stop, Task Completion);
 
     private readonly ConcurrentDictionary<(string Manifest, long Index), bool> _excluded = [];
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
@@ -44,29 +47,29 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                     changed = catalog.ChangedAsync(catalog.Current.Revision, stop.Token).AsTask();
                 }
 
-                foreach (var unwanted in running.Values.Where(b => !IsWanted(b.Index)))
+                foreach (var obsolete in running.Values.Where(b => !IsStillNeeded(b.Index)))
                 {
-                    unwanted.Stop.Cancel(); // The segment was compacted or the index dropped, so free the slot.
+                    obsolete.Stop.Cancel(); // The segment was compacted or the index dropped, so free the slot.
                 }
 
-                // Text postings come last, because query nodes can build them in memory.
-                var missing = Missing(catalog.Current).OrderBy(m => m.Format == IndexFormat.Text).ToList();
-                var untilDue = _postponed.TakeOutOf(missing);
-                foreach (var one in missing)
+                // Build text indexes last, because query nodes can build them in memory in the meantime.
+                var missing = FindMissingIndexes(catalog.Current).OrderBy(m => m.Format == IndexFormat.Text).ToList();
+                var untilDue = _postponed.RemovePostponedFrom(missing);
+                foreach (var candidate in missing)
                 {
-                    var key = (one.Segment.Id, one.Index.Id);
-                    if (!running.ContainsKey(key) && CanStart(one, running.Values))
+                    var key = (candidate.Segment.Id, candidate.Index.Id);
+                    if (!running.ContainsKey(key) && CanStart(candidate, running.Values))
                     {
-                        var own = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
-                        running.Add(key, new Build(one, own, BuildAsync(one, own.Token, stop.Token)));
+                        var buildStop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
+                        running.Add(key, new Build(candidate, buildStop, BuildAsync(candidate, buildStop.Token, stop.Token)));
                     }
                 }
 
                 using (var wait = CancellationTokenSource.CreateLinkedTokenSource(stop.Token))
                 {
                     await Task.WhenAny(
-                        [changed, added, .. running.Values.Select(b => b.Ended),
-                            .. _dying.IsAnyRecent ? [Task.Delay(DyingSegments.Patience, time, wait.Token)] : Array.Empty<Task>(),
+                        [changed, added, .. running.Values.Select(b => b.Completion),
+                            .. _dying.IsAnyDeferred ? [Task.Delay(DyingSegments.DelayMax, time, wait.Token)] : Array.Empty<Task>(),
                             .. untilDue is { } due ? [Task.Delay(due, time, wait.Token)] : Array.Empty<Task>()]);
                     wait.Cancel();
                 }
@@ -78,26 +81,29 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                     changed = null;
                 }
 
-                foreach (var (key, ended) in running.Where(r => r.Value.Ended.IsCompleted).ToArray())
+                foreach (var (key, completed) in running.Where(r => r.Value.Completion.IsCompleted).ToArray())
                 {
                     running.Remove(key);
-                    ended.Stop.Dispose();
-                    await ended.Ended;
+                    completed.Stop.Dispose();
+                    await completed.Completion;
                 }
             }
         }
         finally
         {
             stop.Cancel();
-            await EndAsync(running.Values.Select(b => b.Ended));
+            await AwaitBuildsAsync(running.Values.Select(b => b.Completion));
         }
     }
 
-    /// <summary>A build needs a free slot, unless it is much smaller than every running one and would otherwise wait for those.</summary>
+    /// <summary>
+    /// A build needs a free slot, unless it is much smaller than all running builds. This keeps small builds from queuing behind large
+    /// ones.
+    /// </summary>
     private bool CanStart(MissingIndex missing, IReadOnlyCollection<Build> running) =>
-        running.Count < options.IndexConcurrency || running.All(b => SizeRatioMin * missing.Values <= b.Index.Values);
+        running.Count < options.IndexConcurrency || running.All(b => SizeRatioMin * missing.EstimatedCost <= b.Index.EstimatedCost);
 
-    private static async Task EndAsync(IEnumerable<Task> builds)
+    private static async Task AwaitBuildsAsync(IEnumerable<Task> builds)
     {
         foreach (var build in builds)
         {
@@ -112,19 +118,19 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
         }
     }
 
-    private bool IsWanted(MissingIndex missing) =>
+    private bool IsStillNeeded(MissingIndex missing) =>
         catalog.Current.FindCollection(missing.Collection.Id)?.AllIndexes().Any(i => i.Id == missing.Index.Id) == true
         && catalog.Current.FindSegment(missing.Collection.Id, missing.Segment.Id) is { State: SegmentState.Flushed };
 
-    /// <param name="own">Cancels only this build.</param>
-    private async Task BuildAsync(MissingIndex missing, CancellationToken own, CancellationToken ct)
+    /// <param name="buildStop">Cancels only this build.</param>
+    private async Task BuildAsync(MissingIndex missing, CancellationToken buildStop, CancellationToken ct)
     {
         try
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(own, missing.Lease.Lost);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(buildStop, missing.Lease.Lost);
             try
             {
-                await build.BuildAsync(missing, either.Token);
+                await build.BuildAsync(missing, linked.Token);
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
@@ -133,7 +139,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 Log.IndexNotBuilt(log, segment.Id, missing.Index.Id, e.Message);
                 await missing.Lease.CommitAsync(
                     new ReportDamage(segment.Channel, missing.Lease.Term, segment.Id, segment.Collection, segment.ManifestPath),
-                    either.Token);
+                    linked.Token);
                 return;
             }
             catch (OutOfMemoryException)
@@ -150,12 +156,13 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 return;
             }
 
-            // Refresh to avoid building it twice. If the index is still missing, a reader has already reported the new file as damaged.
-            await retry.RunAsync("reading the catalog", catalog.RefreshAsync, either.Token);
+            // Refresh the catalog view, so that the loop sees the new index and does not build it again. If the index is still missing
+            // afterwards, a reader has reported the new file as damaged, and a rebuild is correct.
+            await retry.RunAsync("reading the catalog", catalog.RefreshAsync, linked.Token);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
         {
-            missing.Lease.Lose(); // The channel's worker logs this and exits.
+            missing.Lease.MarkLost(); // The channel's worker logs this and exits.
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -163,13 +170,16 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
         }
     }
 
-    /// <summary>Until a compaction output is indexed, query nodes keep its inputs and it is not compacted again.</summary>
-    private static bool IsAwaited(CollectionRecord collection, SegmentRecord segment) =>
+    /// <summary>
+    /// Whether query nodes need this compaction output's index before they can release its inputs. Such a build is never deferred for a
+    /// purge, because the segment is not compacted again until it is indexed.
+    /// </summary>
+    private static bool BlocksHandoff(CollectionRecord collection, SegmentRecord segment) =>
         collection.IsLoaded && !segment.CompactedFrom.IsEmpty;
 
-    private IEnumerable<MissingIndex> Missing(CatalogSnapshot snapshot)
+    private IEnumerable<MissingIndex> FindMissingIndexes(CatalogSnapshot snapshot)
     {
-        _dying.Keep(snapshot);
+        _dying.Prune(snapshot);
         foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created && c.AllIndexes().Any())
             .OrderBy(c => c.Id))
         {
@@ -182,7 +192,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 {
                     if (lease is not null && MissingIndex.IsMissing(collection.Schema, segment, index)
                         && !_excluded.ContainsKey((segment.ManifestPath, index.Id))
-                            && !(options.Compaction.IsAutomatic && !IsAwaited(collection, segment)
+                            && !(options.Compaction.IsAutomatic && !BlocksHandoff(collection, segment)
                                 && _dying.Contains(segment, snapshot.DeleteFilesOf(segment.Channel).Values)))
                     {
                         yield return new MissingIndex(lease, collection, segment, index);

@@ -13,12 +13,15 @@ internal sealed record MissingIndex(ChannelLease Lease, CollectionRecord Collect
     public IndexFormat Format => IndexFormat.Of(Field, Index)!;
 
     /// <summary>
-    /// Rows times dimensions, as an estimate of the build's time and memory. Sparse vectors and text have no dimension, so the segment's
-    /// size is used, at 8 bytes per element.
+    /// The relative time and memory cost of the build: rows times dimensions. Sparse vectors and text have no dimension, so their element
+    /// count is estimated as the segment's size divided by 8 bytes.
     /// </summary>
-    public long Values => Field.Dim is > 0 and var dim ? Segment.Rows * dim : 1 + (Segment.Bytes / 8);
+    public long EstimatedCost => Field.Dim is > 0 and var dim ? Segment.Rows * dim : 1 + (Segment.Bytes / 8);
 
-    /// <summary>Whether the index needs a file that the segment lacks. A segment that is older than the field gets none.</summary>
+    /// <summary>
+    /// Whether a file for this index must still be built for the segment. False if the index type has no file, or if the segment was
+    /// written before the field was added.
+    /// </summary>
     public static bool IsMissing(CollectionSchema schema, SegmentRecord segment, IndexRecord index) =>
         segment.Indexes.All(i => i.IndexId != index.Id)
         && schema.Find(index.Field) is { } field && field.Since <= segment.SchemaVersion && IndexFormat.Of(field, index) is not null;
