@@ -7,8 +7,11 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Reads a file that may have bad sectors. Unreadable pages are returned as filler bytes that fail validation. They are not read again,
 /// because each failed read may take seconds.
 /// </summary>
-/// <param name="file">Null when the disk cannot even open it.</param>
-/// <param name="isRemote">On a network file system, errors are rethrown, because they may only mean an outage.</param>
+/// <param name="file">The underlying file; null if disk damage prevents it from being opened.</param>
+/// <param name="isRemote">
+/// Whether the file is on a network file system. If so, read errors are rethrown, because they may indicate an outage rather than a bad
+/// sector.
+/// </param>
 internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
 {
     private const int PageBytes = 4096; // The operating system's smallest read.
@@ -19,7 +22,7 @@ internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
     public long Length => file?.Length ?? 0;
 
     /// <summary>Returns the first offset in the range that is known to be unreadable, or null.</summary>
-    public long? FindBad(long offset, long bytes)
+    public long? FindUnreadableOffset(long offset, long bytes)
     {
         if (file is null)
         {
@@ -42,7 +45,7 @@ internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
             return 0;
         }
 
-        if (FindBad(offset, buffer.Length) is null)
+        if (FindUnreadableOffset(offset, buffer.Length) is null)
         {
             try
             {
@@ -50,39 +53,39 @@ internal sealed class BadSectorFile(IDiskFile? file, bool isRemote) : IDiskFile
             }
             catch (IOException e) when (DiskErrors.IsDamage(e, isRemote))
             {
-                // Bisect the range below to find the bad pages.
+                // Fall through: the code below bisects the range to find the bad pages.
             }
         }
 
-        var (first, last) = (offset / PageBytes, (offset + buffer.Length - 1) / PageBytes);
-        if (first == last)
+        var (firstPage, lastPage) = (offset / PageBytes, (offset + buffer.Length - 1) / PageBytes);
+        if (firstPage == lastPage)
         {
             lock (_lock)
             {
-                _badPages.Add(first);
+                _badPages.Add(firstPage);
             }
 
-            var lost = (int)Math.Clamp(file.Length - offset, 0, buffer.Length);
-            buffer.Span[..lost].Fill(FillByte);
-            return lost;
+            var filledBytes = (int)Math.Clamp(file.Length - offset, 0, buffer.Length);
+            buffer.Span[..filledBytes].Fill(FillByte);
+            return filledBytes;
         }
 
-        var half = (int)(((first + last + 1) / 2 * PageBytes) - offset);
+        var half = (int)(((firstPage + lastPage + 1) / 2 * PageBytes) - offset);
         var read = await ReadAtAsync(offset, buffer[..half], ct);
         return read < half ? read : half + await ReadAtAsync(offset + half, buffer[half..], ct);
     }
 
     public ValueTask DisposeAsync() => file?.DisposeAsync() ?? default;
 
-    public ValueTask WriteAtAsync(long offset, ReadOnlyMemory<byte> bytes, CancellationToken ct) => throw ReadOnly();
+    public ValueTask WriteAtAsync(long offset, ReadOnlyMemory<byte> bytes, CancellationToken ct) => throw ReadOnlyError();
 
-    public ValueTask WriteAtAsync(long offset, IReadOnlyList<ReadOnlyMemory<byte>> bytes, CancellationToken ct) => throw ReadOnly();
+    public ValueTask WriteAtAsync(long offset, IReadOnlyList<ReadOnlyMemory<byte>> bytes, CancellationToken ct) => throw ReadOnlyError();
 
-    public ValueTask FlushAsync(CancellationToken ct) => throw ReadOnly();
+    public ValueTask FlushAsync(CancellationToken ct) => throw ReadOnlyError();
 
-    public ValueTask PreallocateAsync(long length, CancellationToken ct) => throw ReadOnly();
+    public ValueTask PreallocateAsync(long length, CancellationToken ct) => throw ReadOnlyError();
 
-    public ValueTask SetLengthAsync(long length, CancellationToken ct) => throw ReadOnly();
+    public ValueTask SetLengthAsync(long length, CancellationToken ct) => throw ReadOnlyError();
 
-    private static MiniMilvusException ReadOnly() => MiniMilvusException.Internal("a file with bad sectors is read-only");
+    private static MiniMilvusException ReadOnlyError() => MiniMilvusException.Internal("a file with bad sectors is read-only");
 }

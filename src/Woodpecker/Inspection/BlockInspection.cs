@@ -3,12 +3,14 @@ using MiniMilvus.Core;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>The result of inspecting one block.</summary>
-/// <param name="Number">Zero-based. It may be too low after a damaged header.</param>
+/// <param name="Number">
+/// The zero-based block number. It may be too low after a damaged header, because skipped blocks cannot be counted.
+/// </param>
 /// <param name="Offset">The offset in the segment file or sealed part; 0 if the block is a separate object.</param>
-/// <param name="Problem">Null when intact.</param>
-/// <param name="IsFooter">The segment's end; it has no entries.</param>
+/// <param name="Problem">A description of the damage; null if the block is intact.</param>
+/// <param name="IsFooter">Whether the block is the footer, which ends the segment and has no entries.</param>
 /// <param name="First">The first entry's position, or the expected one if the header is invalid.</param>
-/// <param name="EntryCount">0 if the header is invalid.</param>
+/// <param name="EntryCount">The number of entries; 0 if the header is invalid.</param>
 /// <param name="Confirmed">The confirmed position (exclusive) when the block was written.</param>
 /// <param name="Header">The 64 raw header bytes; fewer at the end of the file.</param>
 /// <param name="Entries">Empty unless payloads were asked for and the block is intact.</param>
@@ -20,8 +22,8 @@ public sealed record BlockInspection(
     /// <summary>The key of the object that contains the block; null if it is in a file.</summary>
     public string? Key { get; init; }
 
-    /// <summary>Log, segment, block and offset or object.</summary>
-    public string Where => FormattableString.Invariant($"log '{Log}', segment {Segment}, block {Number}, {Place}");
+    /// <summary>The block's location for use in messages: log, segment, block number, and offset or object key.</summary>
+    public string Where => FormattableString.Invariant($"log '{Log}', segment {Segment}, block {Number}, {Location}");
 
-    private string Place => Key is null ? $"offset {Offset}" : Offset == 0 ? $"object {Key}" : $"offset {Offset} of object {Key}";
+    private string Location => Key is null ? $"offset {Offset}" : Offset == 0 ? $"object {Key}" : $"offset {Offset} of object {Key}";
 }

@@ -7,6 +7,9 @@ public enum BlockVerdict
     Intact,
     /// <summary>The block is invalid, and there is evidence that it was confirmed (W16).</summary>
     Damaged,
-    /// <summary>The block is invalid, with no evidence of an ack: it is partly written, in flight, or the log's last block.</summary>
+    /// <summary>
+    /// The block is invalid, but nothing shows that it was acknowledged. Its write may have been interrupted or may still be in progress.
+    /// Damage to the log's last block looks the same, because no later block confirms it.
+    /// </summary>
     TornTail,
 }

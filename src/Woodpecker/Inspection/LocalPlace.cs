@@ -4,20 +4,20 @@ using MiniMilvus.Woodpecker.Local;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>Logs in a folder: one file per segment, plus the epoch file.</summary>
+/// <summary>Inspects logs in a folder. Each log has one file per segment, and an epoch file that fences outdated writers.</summary>
 internal sealed class LocalPlace(IDisk disk) : ILogPlace
 {
     private readonly ReadOnlyDisk _disk = new(disk);
 
-    public string Kept => "a file";
+    public string SegmentStorageName => "a file";
 
     public async ValueTask<IReadOnlyCollection<string>> ListAsync(CancellationToken ct) =>
-        await GuardAsync("list of logs", () => _disk.ListFoldersAsync(LocalPaths.Root, ct));
+        await TranslateErrorsAsync("list of logs", () => _disk.ListFoldersAsync(LocalPaths.Root, ct));
 
-    public async ValueTask<SortedDictionary<long, long>?> SegmentsAsync(string log, CancellationToken ct)
+    public async ValueTask<SortedDictionary<long, long>?> ListSegmentsAsync(string log, CancellationToken ct)
     {
         var files = new SortedDictionary<long, long>();
-        foreach (var name in await GuardAsync($"list of log '{log}'", () => _disk.ListFilesAsync(LocalPaths.Folder(log), ct)))
+        foreach (var name in await TranslateErrorsAsync($"list of log '{log}'", () => _disk.ListFilesAsync(LocalPaths.Folder(log), ct)))
         {
             if (LocalPaths.ParseSegment(name) is { } number)
             {
@@ -35,55 +35,59 @@ internal sealed class LocalPlace(IDisk disk) : ILogPlace
     public async ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct) =>
         await OpenAsync(LocalPaths.Segment(log, segment), ct) is { } file ? new LocalSegmentScan(file, log, segment, request) : null;
 
-    public async ValueTask<LogPosition> ClaimAsync(string log, long segment, CancellationToken ct)
+    public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
     {
-        var claimed = LogPosition.Beginning;
+        var confirmed = LogPosition.Beginning;
         if (await OpenAsync(log, segment,
-            new ScanRequest(LogPosition.Beginning, IsFinished: false, Payloads: false, IsKnown: false, SealedAs: null), ct) is { } scan)
+            new ScanRequest(LogPosition.Beginning, IsFinished: false, ReadPayloads: false, HasMetadata: false, SealedAs: null),
+            ct) is { } scan)
         {
             await using (scan)
             {
                 await foreach (var block in scan.ReadAsync(ct))
                 {
                     var reported = block.IsFooter ? block.First : block.Confirmed;
-                    claimed = reported > claimed ? reported : claimed;
+                    confirmed = reported > confirmed ? reported : confirmed;
                 }
             }
         }
 
-        return claimed;
+        return confirmed;
     }
 
-    /// <summary>Writers fence before creating a segment, so the epoch file must exist unless the log is being deleted.</summary>
+    /// <summary>
+    /// Reports a missing or damaged epoch file. A writer creates that file before its first segment, so a log that has segments must have
+    /// one unless it is being deleted.
+    /// </summary>
     public async ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct)
     {
-        if (await SegmentsAsync(log, ct) is not { Count: > 0 })
+        if (await ListSegmentsAsync(log, ct) is not { Count: > 0 })
         {
             return null;
         }
 
         // Use the newest epoch file. An older one belongs to an unfinished deletion.
-        var fences = await GuardAsync($"list of log '{log}'", () => _disk.ListFilesAsync(LocalPaths.Folder(log), ct));
-        var path = LocalPaths.Epoch(log, fences.Max(LocalPaths.ParseEpoch) ?? 0);
+        var fileNames = await TranslateErrorsAsync($"list of log '{log}'", () => _disk.ListFilesAsync(LocalPaths.Folder(log), ct));
+        var path = LocalPaths.Epoch(log, fileNames.Max(LocalPaths.ParseEpoch) ?? 0);
 
         await using var file = await OpenAsync(path, ct);
         if (file is null)
         {
-            return await SegmentsAsync(log, ct) is { Count: > 0 }
+            return await ListSegmentsAsync(log, ct) is { Count: > 0 }
                 ? $"log '{log}': expected the file {path}, which fences its writers, found none"
                 : null;
         }
 
         var bytes = new byte[EpochFile.Bytes + 1];
-        var read = await GuardAsync($"read of {path}", () => file.ReadAtAsync(0, bytes, ct));
-        return file.FindBad(0, bytes.Length) is not null ? $"log '{log}', file {path}: the disk cannot read it"
+        var read = await TranslateErrorsAsync($"read of {path}", () => file.ReadAtAsync(0, bytes, ct));
+        return file.FindUnreadableOffset(0, bytes.Length) is not null ? $"log '{log}', file {path}: the disk cannot read it"
             : EpochFile.Decode(bytes.AsSpan(0, read)) is null
             ? $"log '{log}', file {path}: expected {EpochFile.Bytes} valid bytes, "
                 + $"found {(read > EpochFile.Bytes ? "more" : $"{read}")} invalid bytes; the log's next writer recreates the file"
             : null;
     }
 
-    private ValueTask<BadSectorFile?> OpenAsync(string path, CancellationToken ct) => GuardAsync($"open of {path}", async () =>
+    private ValueTask<BadSectorFile?> OpenAsync(string path, CancellationToken ct) => TranslateErrorsAsync($"open of {path}", async () =>
     {
         try
         {
@@ -99,7 +103,7 @@ internal sealed class LocalPlace(IDisk disk) : ILogPlace
         }
     });
 
-    private static async ValueTask<T> GuardAsync<T>(string what, Func<ValueTask<T>> call)
+    private static async ValueTask<T> TranslateErrorsAsync<T>(string operation, Func<ValueTask<T>> call)
     {
         try
         {
@@ -107,7 +111,7 @@ internal sealed class LocalPlace(IDisk disk) : ILogPlace
         }
         catch (IOException e)
         {
-            throw DiskErrors.ToUnavailable(e, what);
+            throw DiskErrors.ToUnavailable(e, operation);
         }
     }
 }

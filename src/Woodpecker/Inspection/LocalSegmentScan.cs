@@ -9,27 +9,27 @@ using MiniMilvus.Woodpecker.Local;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Scans a segment file, continuing past damage. Invalid blocks are classified by the confirmed position in later blocks and the metadata
-/// (W16). A writer may be active, so an invalid block is read again after that position is known.
+/// Scans a segment file, continuing past damage. An invalid block is damaged, rather than torn, if the metadata or a later block shows that
+/// it was confirmed (W16). The block is read again after that check, because an active writer may have completed it in the meantime.
 /// </summary>
 internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segment, ScanRequest request) : ISegmentScan
 {
     private const int ReadBytes = 1024 * 1024;
     private const int ReadAheadBytes = 8 * ReadBytes;
     private readonly LocalSegmentReader _reader = new(file, log, segment, ReadBytes, new MemoryQuota(ReadAheadBytes));
-    private LogPosition _known = request.Known;
+    private LogPosition _confirmed = request.Confirmed;
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
         if (!await _reader.HasHeaderAsync(ct))
         {
             await AdvanceConfirmedAsync(ct);
-            var isUnreadable = file.FindBad(0, SegmentHeader.Bytes) is not null;
-            var lost = isUnreadable || _known > new LogPosition(segment, 0);
-            yield return await DescribeAsync(default, lost ? BlockVerdict.Damaged : BlockVerdict.TornTail,
+            var isUnreadable = file.FindUnreadableOffset(0, SegmentHeader.Bytes) is not null;
+            var isDamaged = isUnreadable || _confirmed > new LogPosition(segment, 0);
+            yield return await DescribeAsync(default, isDamaged ? BlockVerdict.Damaged : BlockVerdict.TornTail,
                 isUnreadable ? "the disk cannot read the header of the segment's file" : "the header of the segment's file is corrupt",
                 0, ct);
-            if (!lost)
+            if (!isDamaged)
             {
                 yield break;
             }
@@ -50,21 +50,23 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             }
 
             var next = new LogPosition(segment, _reader.NextEntry);
-            // A bad sector prevents writers from opening the log, even in unwritten space.
-            var bad = file.FindBad(offset, _known > next ? BlockHeader.Bytes + read.Header.PayloadBytes : file.Length - offset);
-            var found = bad is not null ? $"bytes that the disk cannot read, starting at offset {bad}"
+            // Past the confirmed position, check the rest of the file: even in unwritten space, a bad sector prevents writers from
+            // opening the log.
+            var badOffset = file.FindUnreadableOffset(
+                offset, _confirmed > next ? BlockHeader.Bytes + read.Header.PayloadBytes : file.Length - offset);
+            var found = badOffset is not null ? $"bytes that the disk cannot read, starting at offset {badOffset}"
                 : read.Kind == BlockReadKind.NotYet ? "zeros or the end of the file" : "corrupt bytes";
-            if (_known > next)
+            if (_confirmed > next)
             {
                 yield return await DescribeAsync(read, BlockVerdict.Damaged,
-                    $"expected entry {next.Entry}, found {found}; entries below {_known} had been confirmed", offset, ct);
+                    $"expected entry {next.Entry}, found {found}; entries below {_confirmed} had been confirmed", offset, ct);
             }
             else if (request.IsFinished)
             {
                 yield return await DescribeAsync(
                     read, BlockVerdict.Damaged, $"expected a block or the footer, found {found}; the segment was finished", offset, ct);
             }
-            else if (bad is not null)
+            else if (badOffset is not null)
             {
                 yield return await DescribeAsync(
                     read, BlockVerdict.Damaged, $"expected entry {next.Entry} or nothing, found {found}", offset, ct);
@@ -75,7 +77,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
                     read, BlockVerdict.TornTail, "is corrupt, and there is no evidence that it was confirmed", offset, ct);
             }
 
-            if (_known <= next || !await _reader.SkipDamageAsync(ct))
+            if (_confirmed <= next || !await _reader.SkipDamageAsync(ct))
             {
                 yield break;
             }
@@ -98,12 +100,12 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
         return (number, offset, read);
     }
 
-    private ValueTask<BlockRead> ReadBlockAsync(CancellationToken ct) => _reader.NextAsync(request.Payloads ? 0 : long.MaxValue, ct);
+    private ValueTask<BlockRead> ReadBlockAsync(CancellationToken ct) => _reader.NextAsync(request.ReadPayloads ? 0 : long.MaxValue, ct);
 
     private async ValueTask AdvanceConfirmedAsync(CancellationToken ct)
     {
-        var ahead = await _reader.FindConfirmedAheadAsync(ct);
-        _known = ahead > _known ? ahead : _known;
+        var confirmedAhead = await _reader.FindConfirmedAheadAsync(ct);
+        _confirmed = confirmedAhead > _confirmed ? confirmedAhead : _confirmed;
     }
 
     private async ValueTask<BlockInspection> DescribeAsync(
@@ -112,12 +114,13 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
         var bytes = new byte[BlockHeader.Bytes];
         var count = await file.ReadAtAsync(offset, bytes, ct);
         var header = read.Header;
-        var isKnown = header.Type is BlockType.Data or BlockType.Footer && header.Segment == segment;
+        var hasHeader = header.Type is BlockType.Data or BlockType.Footer && header.Segment == segment;
         return new BlockInspection(
-            log, segment, _reader.BlockNumber, offset, verdict, problem, header.Type == BlockType.Footer, isKnown ? header.PayloadBytes : 0,
-            isKnown
+            log, segment, _reader.BlockNumber, offset, verdict, problem, header.Type == BlockType.Footer,
+            hasHeader ? header.PayloadBytes : 0,
+            hasHeader
                 ? header.First
-                : new LogPosition(segment, _reader.NextEntry), isKnown
+                : new LogPosition(segment, _reader.NextEntry), hasHeader
                 ? header.EntryCount
                 : 0, header.Epoch, header.Confirmed,
             bytes.AsMemory(0, count), read.Block is { } block ? [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])] : []);

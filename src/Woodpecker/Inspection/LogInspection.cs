@@ -9,7 +9,7 @@ public sealed record LogInspection(
     string Name, long? Epoch, string? WriterId, bool IsDeleted, LogPosition? TruncatedUntil, LogPosition Confirmed,
     IReadOnlyList<SegmentInspection> Segments, IReadOnlyList<string> Problems)
 {
-    /// <summary>The term that holds the log's metadata lock; null if the log has no lock.</summary>
+    /// <summary>The term (epoch) of the writer that holds the log's metadata lock; null if the log has no lock.</summary>
     public long? LockTerm { get; init; }
 
     /// <summary>

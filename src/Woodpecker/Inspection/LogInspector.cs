@@ -15,15 +15,15 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// </summary>
 public sealed class LogInspector
 {
-    private readonly ILogPlace _place;
-    private readonly Func<CancellationToken, ValueTask<MetaRange?>> _metadata;
-    private readonly Func<MetaRange, string, LogPosition> _consumed;
+    private readonly ILogPlace _storage;
+    private readonly Func<CancellationToken, ValueTask<MetaRange?>> _readMetadata;
+    private readonly Func<MetaRange, string, LogPosition> _getConsumedPosition;
 
     private LogInspector(
-        ILogPlace place, Func<CancellationToken, ValueTask<MetaRange?>> metadata, Func<MetaRange, string, LogPosition>? consumed) =>
-        (_place, _metadata, _consumed) = (place, metadata, consumed ?? (static (_, _) => LogPosition.Beginning));
+        ILogPlace storage, Func<CancellationToken, ValueTask<MetaRange?>> metadata, Func<MetaRange, string, LogPosition>? consumed) =>
+        (_storage, _readMetadata, _getConsumedPosition) = (storage, metadata, consumed ?? (static (_, _) => LogPosition.Beginning));
 
-    /// <param name="disk">The data folder, whose <c>logs</c> are read.</param>
+    /// <param name="disk">The data folder. Logs are read from its <c>logs</c> subfolder.</param>
     /// <param name="metadata">Returns a metadata snapshot that includes the logs' keys, or null if it is unavailable.</param>
     /// <param name="consumed">Returns the consumers' position (exclusive) in that snapshot. Consumed entries count as confirmed.</param>
     public LogInspector(
@@ -32,10 +32,10 @@ public sealed class LogInspector
     {
     }
 
-    /// <param name="objects">The store, whose <c>logs/</c> are read.</param>
-    /// <param name="metadata">See the constructor for a data folder.</param>
+    /// <param name="objects">The object store. Logs are read from its <c>logs/</c> prefix.</param>
+    /// <param name="metadata">Returns a metadata snapshot that includes the logs' keys, or null if it is unavailable.</param>
     /// <param name="options">Timeout and retry settings.</param>
-    /// <param name="consumed">See the constructor for a data folder.</param>
+    /// <param name="consumed">Returns the consumers' position (exclusive) in that snapshot. Consumed entries count as confirmed.</param>
     public LogInspector(
         IObjectStore objects, Func<CancellationToken, ValueTask<MetaRange?>> metadata, WoodpeckerOptions options, TimeProvider time,
         Func<MetaRange, string, LogPosition>? consumed = null)
@@ -45,28 +45,28 @@ public sealed class LogInspector
 
     /// <summary>Inspects a deployment with log stores.</summary>
     /// <param name="disk">The data folder; null if the deployment uses only log stores and the object store.</param>
-    /// <param name="objects">The store, whose <c>logs/</c> are read.</param>
-    /// <param name="metadata">See the constructor for a data folder.</param>
+    /// <param name="objects">The object store. Logs are read from its <c>logs/</c> prefix.</param>
+    /// <param name="metadata">Returns a metadata snapshot that includes the logs' keys, or null if it is unavailable.</param>
     /// <param name="options">Timeout and retry settings.</param>
-    /// <param name="consumed">See the constructor for a data folder.</param>
+    /// <param name="consumed">Returns the consumers' position (exclusive) in that snapshot. Consumed entries count as confirmed.</param>
     public LogInspector(
         IDisk? disk, IObjectStore objects, ILogStores stores, Func<CancellationToken, ValueTask<MetaRange?>> metadata,
         WoodpeckerOptions options, TimeProvider time,
         Func<MetaRange, string, LogPosition>? consumed = null)
-        : this(Of(disk, new ObjectPlace(objects, options, time), stores, options, time), metadata, consumed)
+        : this(CreateReplicatedPlace(disk, new ObjectPlace(objects, options, time), stores, options, time), metadata, consumed)
     {
     }
 
     /// <summary>Lists the logs that have metadata or stored data, in ordinal order.</summary>
-    public async ValueTask<IReadOnlyList<string>> ListAsync(CancellationToken ct) => await ListAsync(await _metadata(ct), ct);
+    public async ValueTask<IReadOnlyList<string>> ListAsync(CancellationToken ct) => await ListAsync(await _readMetadata(ct), ct);
 
     /// <summary>Summarizes all logs from one metadata snapshot, skipping any that disappear in the meantime.</summary>
     public async IAsyncEnumerable<LogInspection> InspectAllAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        var known = await _metadata(ct);
-        foreach (var name in await ListAsync(known, ct))
+        var snapshot = await _readMetadata(ct);
+        foreach (var name in await ListAsync(snapshot, ct))
         {
-            if (await TryInspectAsync(name, known, ct) is { } found)
+            if (await TryInspectAsync(name, snapshot, ct) is { } found)
             {
                 yield return found;
             }
@@ -75,7 +75,7 @@ public sealed class LogInspector
 
     /// <summary>Summarizes a log without reading payloads. Throws NotFound if it has neither metadata nor stored data.</summary>
     public async ValueTask<LogInspection> InspectAsync(string log, CancellationToken ct) =>
-        await TryInspectAsync(LogKeys.Check(log), await _metadata(ct), ct)
+        await TryInspectAsync(LogKeys.Check(log), await _readMetadata(ct), ct)
             ?? throw MiniMilvusException.NotFound(ErrorReason.ChannelNotFound, $"log '{log}' does not exist");
 
     /// <summary>Returns a segment's blocks in order, continuing past damage, up to the footer, torn tail or end of data.</summary>
@@ -83,25 +83,26 @@ public sealed class LogInspector
     public async IAsyncEnumerable<BlockInspection> BlocksAsync(
         LogInspection log, SegmentInspection segment, bool payloads, [EnumeratorCancellation] CancellationToken ct)
     {
-        // A footer is durable before the next segment is made, but not always when the metadata completes the segment.
+        // Require a footer only if a later segment exists. The metadata may mark a segment completed before its footer is durable.
         var isFinished = log.Segments.Any(s => s.Number > segment.Number);
-        var known = segment.End ?? (log.Confirmed.Segment == segment.Number ? log.Confirmed : LogPosition.Beginning);
-        var scan = await _place.OpenAsync(log.Name, segment.Number,
-            new ScanRequest(known, isFinished, payloads, segment.State is not null, segment.SealedAs, segment.Replicas), ct);
+        var confirmed = segment.End ?? (log.Confirmed.Segment == segment.Number ? log.Confirmed : LogPosition.Beginning);
+        var scan = await _storage.OpenAsync(log.Name, segment.Number,
+            new ScanRequest(confirmed, isFinished, payloads, segment.State is not null, segment.SealedAs, segment.Replicas), ct);
         if (scan is null)
         {
-            if (segment.SealedAs is null && await SealedSinceAsync(log, segment, ct) is { } sealedSince)
+            if (segment.SealedAs is null && await ReloadIfSealedAsync(log, segment, ct) is { } sealedSegment)
             {
-                await foreach (var block in BlocksAsync(log, sealedSince, payloads, ct))
+                await foreach (var block in BlocksAsync(log, sealedSegment, payloads, ct))
                 {
                     yield return block;
                 }
             }
-            else if (known.Entry > 0 && !await IsDiscardedAsync(log, segment, ct))
+            else if (confirmed.Entry > 0 && !await IsDiscardedAsync(log, segment, ct))
             {
                 yield return new BlockInspection(
                     log.Name, segment.Number, 0, 0, BlockVerdict.Damaged,
-                    $"expected {_place.Kept}, found none; metadata says {segment.State}, and entries below {known} had been confirmed",
+                    $"expected {_storage.SegmentStorageName}, found none; metadata says {segment.State}, "
+                    + $"and entries below {confirmed} had been confirmed",
                     false, 0,
                     new LogPosition(segment.Number, 0), 0, 0, LogPosition.Beginning, default, []);
             }
@@ -120,12 +121,12 @@ public sealed class LogInspector
                         yield break; // Truncated or deleted during the scan.
                     }
 
-                    if (segment.SealedAs is null && await SealedSinceAsync(log, segment, ct) is { } sealedSince)
+                    if (segment.SealedAs is null && await ReloadIfSealedAsync(log, segment, ct) is { } sealedSegment)
                     {
-                        // The blocks were swept during the scan. Read the sealed copy instead.
-                        await foreach (var rest in BlocksAsync(log, sealedSince, payloads, ct))
+                        // Compaction deleted the original blocks during the scan. Read the sealed copy instead.
+                        await foreach (var sealedBlock in BlocksAsync(log, sealedSegment, payloads, ct))
                         {
-                            yield return rest;
+                            yield return sealedBlock;
                         }
 
                         yield break;
@@ -137,42 +138,43 @@ public sealed class LogInspector
         }
     }
 
-    private static ReplicatedPlace Of(IDisk? disk, ObjectPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) =>
+    private static ReplicatedPlace CreateReplicatedPlace(
+        IDisk? disk, ObjectPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) =>
         new(disk is null ? objects : new LocalPlace(disk), objects, stores, options, time);
 
-    private async ValueTask<IReadOnlyList<string>> ListAsync(MetaRange? known, CancellationToken ct)
+    private async ValueTask<IReadOnlyList<string>> ListAsync(MetaRange? snapshot, CancellationToken ct)
     {
-        var names = new SortedSet<string>(await _place.ListAsync(ct), StringComparer.Ordinal);
-        if (known is not null)
+        var names = new SortedSet<string>(await _storage.ListAsync(ct), StringComparer.Ordinal);
+        if (snapshot is not null)
         {
-            names.UnionWith(known.Entries.Where(
+            names.UnionWith(snapshot.Entries.Where(
                 e => e.Key.StartsWith(LogKeys.Logs, StringComparison.Ordinal)).Select(e => LogKeys.NameOf(e.Key)).OfType<string>());
         }
 
         return [.. names];
     }
 
-    private async ValueTask<LogInspection?> TryInspectAsync(string log, MetaRange? known, CancellationToken ct)
+    private async ValueTask<LogInspection?> TryInspectAsync(string log, MetaRange? snapshot, CancellationToken ct)
     {
-        var records = LogRecords.Of(log, known);
-        var kept = await _place.SegmentsAsync(log, ct);
-        if (records.Log is null && kept is null)
+        var records = LogRecords.Of(log, snapshot);
+        var storedSizes = await _storage.ListSegmentsAsync(log, ct);
+        if (records.Log is null && storedSizes is null)
         {
             return null;
         }
 
-        var confirmed = known is null ? LogPosition.Beginning : _consumed(known, log);
+        var confirmed = snapshot is null ? LogPosition.Beginning : _getConsumedPosition(snapshot, log);
         confirmed = records.Log?.TruncatedUntil > confirmed ? records.Log.TruncatedUntil : confirmed;
         confirmed = records.Lock?.Confirmed > confirmed ? records.Lock.Confirmed : confirmed;
         var found = new List<SegmentInspection>();
-        foreach (var number in records.Segments.Keys.Union(kept?.Keys ?? Enumerable.Empty<long>()).Order())
+        foreach (var number in records.Segments.Keys.Union(storedSizes?.Keys ?? Enumerable.Empty<long>()).Order())
         {
             var segment = records.Segments.GetValueOrDefault(number);
             var end = segment is { State: not LogSegmentState.Active } ? segment.End : (LogPosition?)null;
             confirmed = end > confirmed ? end.Value : confirmed;
             long? bytes = segment is { Replicas: { } replicas, SealedAs: null }
-                ? await _place.SizeAsync(log, number, replicas, ct)
-                : kept is not null && kept.TryGetValue(number, out var size) ? (long?)size : null;
+                ? await _storage.GetReplicaSizeAsync(log, number, replicas, ct)
+                : storedSizes is not null && storedSizes.TryGetValue(number, out var size) ? (long?)size : null;
             found.Add(new SegmentInspection(number, segment?.State.ToString(), end, bytes)
             {
                 SealedAs = segment?.SealedAs, Replicas = segment?.Replicas, IsSwept = segment?.IsSwept ?? false,
@@ -180,11 +182,11 @@ public sealed class LogInspector
             });
         }
 
-        var claimed = await ClaimedAsync(log, found, confirmed, ct);
-        var problems = new[] { records.Problem, records.Log is { Deleted: true } ? null : await _place.FindFenceProblemAsync(log, ct) };
+        var recorded = await ReadNewestConfirmedAsync(log, found, confirmed, ct);
+        var problems = new[] { records.Problem, records.Log is { Deleted: true } ? null : await _storage.FindFenceProblemAsync(log, ct) };
         return new LogInspection(
-            log, records.Log?.Epoch, records.Log?.WriterId, records.Log?.Deleted ?? false, records.Log?.TruncatedUntil, claimed > confirmed
-                ? claimed
+            log, records.Log?.Epoch, records.Log?.WriterId, records.Log?.Deleted ?? false, records.Log?.TruncatedUntil, recorded > confirmed
+                ? recorded
                 : confirmed, found,
             [.. problems.OfType<string>()]) { LockTerm = records.Lock?.Epoch, Readers = records.Readers };
     }
@@ -197,32 +199,32 @@ public sealed class LogInspector
             return true;
         }
 
-        if (await _metadata(ct) is not { } known)
+        if (await _readMetadata(ct) is not { } snapshot)
         {
-            return await _place.SegmentsAsync(log.Name, ct) is not { } kept || !kept.ContainsKey(segment.Number);
+            return await _storage.ListSegmentsAsync(log.Name, ct) is not { } storedSizes || !storedSizes.ContainsKey(segment.Number);
         }
 
-        var records = LogRecords.Of(log.Name, known);
-        return records.Log is null or { Deleted: true } || !records.Segments.TryGetValue(segment.Number, out var now)
-            || (now.State != LogSegmentState.Active && now.End <= records.Log.TruncatedUntil);
+        var records = LogRecords.Of(log.Name, snapshot);
+        return records.Log is null or { Deleted: true } || !records.Segments.TryGetValue(segment.Number, out var current)
+            || (current.State != LogSegmentState.Active && current.End <= records.Log.TruncatedUntil);
     }
 
     /// <summary>Returns the updated segment if it has been sealed in the meantime, otherwise null.</summary>
-    private async ValueTask<SegmentInspection?> SealedSinceAsync(LogInspection log, SegmentInspection segment, CancellationToken ct) =>
-        await _metadata(ct) is { } known && LogRecords.Of(log.Name, known).Segments.TryGetValue(segment.Number, out var now)
-            && now.SealedAs is { } name
-            ? segment with { State = now.State.ToString(), End = now.End, SealedAs = name }
+    private async ValueTask<SegmentInspection?> ReloadIfSealedAsync(LogInspection log, SegmentInspection segment, CancellationToken ct) =>
+        await _readMetadata(ct) is { } snapshot && LogRecords.Of(log.Name, snapshot).Segments.TryGetValue(segment.Number, out var current)
+            && current.SealedAs is { } name
+            ? segment with { State = current.State.ToString(), End = current.End, SealedAs = name }
             : null;
 
     /// <summary>Reads the confirmed position from the block headers of the newest segment that records one.</summary>
-    private async ValueTask<LogPosition> ClaimedAsync(
+    private async ValueTask<LogPosition> ReadNewestConfirmedAsync(
         string log, List<SegmentInspection> segments, LogPosition confirmed, CancellationToken ct)
     {
         foreach (var segment in segments.AsEnumerable().Reverse().TakeWhile(s => s.Number >= confirmed.Segment))
         {
-            if (await _place.ClaimAsync(log, segment.Number, ct) is var claimed && claimed > LogPosition.Beginning)
+            if (await _storage.ReadConfirmedAsync(log, segment.Number, ct) is var recorded && recorded > LogPosition.Beginning)
             {
-                return claimed;
+                return recorded;
             }
         }
 

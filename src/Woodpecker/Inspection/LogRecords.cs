@@ -11,34 +11,35 @@ internal sealed record LogRecords(
     /// <summary>Leases of remote readers.</summary>
     public IReadOnlyList<(string Process, long Segment)> Readers { get; private init; } = [];
 
-    public static LogRecords Of(string log, MetaRange? known)
+    public static LogRecords Of(string log, MetaRange? snapshot)
     {
         LogRecord? record = null;
-        LogLockRecord? held = null;
+        LogLockRecord? lockRecord = null;
         string? problem = null;
         var segments = new Dictionary<long, LogSegmentRecord>();
         var readers = new List<(string Process, long Segment)>();
-        var (own, below, leased) = (LogKeys.Log(log), LogKeys.Segments(log), LogKeys.Readers(log));
-        foreach (var entry in known?.Entries ?? [])
+        var (logKey, segmentPrefix, readerPrefix) = (LogKeys.Log(log), LogKeys.Segments(log), LogKeys.Readers(log));
+        foreach (var entry in snapshot?.Entries ?? [])
         {
             try
             {
-                if (entry.Key == own)
+                if (entry.Key == logKey)
                 {
                     record = RecordJson.ReadLog(entry.Key, entry.Value.Span);
                 }
                 else if (entry.Key == LogKeys.Lock(log))
                 {
-                    held = LockJson.Read(entry.Key, entry.Value.Span);
+                    lockRecord = LockJson.Read(entry.Key, entry.Value.Span);
                 }
-                else if (entry.Key.StartsWith(below, StringComparison.Ordinal))
+                else if (entry.Key.StartsWith(segmentPrefix, StringComparison.Ordinal))
                 {
                     var segment = RecordJson.ReadSegment(entry.Key, entry.Value.Span);
                     segments[segment.Number] = segment;
                 }
-                else if (entry.Key.StartsWith(leased, StringComparison.Ordinal))
+                else if (entry.Key.StartsWith(readerPrefix, StringComparison.Ordinal))
                 {
-                    readers.Add((Uri.UnescapeDataString(entry.Key[leased.Length..]), ReaderJson.Read(entry.Key, entry.Value.Span).Segment));
+                    readers.Add(
+                        (Uri.UnescapeDataString(entry.Key[readerPrefix.Length..]), ReaderJson.Read(entry.Key, entry.Value.Span).Segment));
                 }
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
@@ -47,15 +48,17 @@ internal sealed record LogRecords(
             }
         }
 
-        return new LogRecords(record, segments, held, problem ?? Contradiction(log, record, segments, held)) { Readers = readers };
+        return new LogRecords(record, segments, lockRecord, problem ?? FindLockInconsistency(
+            log, record, segments, lockRecord)) { Readers = readers };
     }
 
     /// <summary>Detects a lock that is inconsistent with its log, as after a partial restore or a lost record.</summary>
-    private static string? Contradiction(string log, LogRecord? record, Dictionary<long, LogSegmentRecord> segments, LogLockRecord? held) =>
+    private static string? FindLockInconsistency(
+        string log, LogRecord? record, Dictionary<long, LogSegmentRecord> segments, LogLockRecord? lockRecord) =>
         record is null or { Deleted: true } ? null
-        : held is null && segments.Values.FirstOrDefault(s => s.FencingToken is not null) is { } locked
+        : lockRecord is null && segments.Values.FirstOrDefault(s => s.FencingToken is not null) is { } locked
             ? $"metadata {LogKeys.Lock(log)}: expected a lock, because segment {locked.Number} uses one, found none"
-        : held?.Epoch > record.Epoch
-            ? $"metadata {LogKeys.Lock(log)}: expected a term up to {record.Epoch}, the log's epoch, found {held.Epoch}"
+        : lockRecord?.Epoch > record.Epoch
+            ? $"metadata {LogKeys.Lock(log)}: expected a term up to {record.Epoch}, the log's epoch, found {lockRecord.Epoch}"
         : null;
 }

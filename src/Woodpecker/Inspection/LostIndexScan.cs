@@ -2,7 +2,10 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>Reports a missing or corrupt index as one damaged block: without it, the sealed entries cannot be located.</summary>
+/// <summary>
+/// The scan of a sealed segment whose index is missing or corrupt. The segment's blocks cannot be located without the index, so the scan
+/// reports a single damaged block.
+/// </summary>
 internal sealed class LostIndexScan(string log, long segment, string key, string problem, ReadOnlyMemory<byte> bytes) : ISegmentScan
 {
     public async IAsyncEnumerable<BlockInspection> ReadAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken ct)

@@ -10,15 +10,15 @@ using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Logs in an object store: one object per block, or a sealed copy. There is no epoch file, because fencing uses block numbers or a
-/// metadata lock.
+/// Inspects logs in an object store. A segment is stored as one object per block until compaction rewrites it as a sealed copy. There is no
+/// epoch file: a new writer fences the old one by occupying its next block number or by taking a metadata lock.
 /// </summary>
 internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options, TimeProvider time) : ILogPlace
 {
     private readonly ReadOnlyObjectStore _store = new(store);
     private readonly BlockObjects _objects = new(new ReadOnlyObjectStore(store), options, time);
 
-    public string Kept => "objects";
+    public string SegmentStorageName => "objects";
 
     public async ValueTask<IReadOnlyCollection<string>> ListAsync(CancellationToken ct)
     {
@@ -34,7 +34,7 @@ internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options,
         return names;
     }
 
-    public async ValueTask<SortedDictionary<long, long>?> SegmentsAsync(string log, CancellationToken ct)
+    public async ValueTask<SortedDictionary<long, long>?> ListSegmentsAsync(string log, CancellationToken ct)
     {
         var segments = new SortedDictionary<long, long>();
         await foreach (var info in _store.ListAsync(LogObjectKeys.Log(log), ct))
@@ -49,41 +49,41 @@ internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options,
     }
 
     /// <summary>
-    /// Opens the copy that the metadata names. Without metadata, prefers a complete sealed copy, because the original blocks may have been
-    /// swept.
+    /// Opens the sealed copy that the metadata names, or else the original blocks. If the segment has no metadata, a complete sealed copy
+    /// is preferred, because compaction may have deleted the original blocks.
     /// </summary>
     public async ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct)
     {
-        var forms = await FormsAsync(log, segment, ct);
+        var listing = await ListObjectsAsync(log, segment, ct);
         if (request.SealedAs is { } name)
         {
             var key = LogObjectKeys.SealedIndex(log, segment, name);
             return await TryGetAsync(key, ct) is not { } bytes
                 ? new LostIndexScan(log, segment, key, "expected an index, found no object", default)
                 : TryDecode(bytes, log, segment, key, out var problem) is { } index
-                    ? new SealedSegmentScan(this, log, index, name, bytes, request, forms.PartsOf(name))
+                    ? new SealedSegmentScan(this, log, index, name, bytes, request, listing.PartsOf(name))
                 : new LostIndexScan(log, segment, key, problem!, bytes);
         }
 
-        if (!request.IsKnown && await forms.FindWholeAsync(this, ct) is { } whole)
+        if (!request.HasMetadata && await listing.FindCompleteCopyAsync(this, ct) is { } copy)
         {
-            return new SealedSegmentScan(this, log, whole.Index, whole.Name, whole.Bytes, request, forms.PartsOf(whole.Name));
+            return new SealedSegmentScan(this, log, copy.Index, copy.Name, copy.Bytes, request, listing.PartsOf(copy.Name));
         }
 
-        return forms.Blocks.Count > 0 ? new ObjectSegmentScan(this, log, segment, request, forms.Blocks) : null;
+        return listing.Blocks.Count > 0 ? new ObjectSegmentScan(this, log, segment, request, listing.Blocks) : null;
     }
 
-    public async ValueTask<LogPosition> ClaimAsync(string log, long segment, CancellationToken ct)
+    public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
     {
-        var forms = await FormsAsync(log, segment, ct);
-        if (await forms.FindWholeAsync(this, ct) is { } whole)
+        var listing = await ListObjectsAsync(log, segment, ct);
+        if (await listing.FindCompleteCopyAsync(this, ct) is { } copy)
         {
-            return new LogPosition(segment, whole.Index.Entries);
+            return new LogPosition(segment, copy.Index.Entries);
         }
 
-        foreach (var number in forms.Blocks.NumbersThatSayMost)
+        foreach (var number in listing.Blocks.NumbersNewestFirst)
         {
-            if (await GetAsync(forms.Blocks.KeyOf(number), payload: false, ct) is { } bytes
+            if (await GetAsync(listing.Blocks.KeyOf(number), payload: false, ct) is { } bytes
                 && BlockHeader.TryRead(bytes.Span, log, number, out var header) && header.Segment == segment)
             {
                 return header.Type == BlockType.Footer ? header.First : header.Confirmed;
@@ -99,22 +99,22 @@ internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options,
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, bool payload, CancellationToken ct) =>
         payload ? TryGetAsync(key, ct) : GetRangeAsync(key, 0, BlockHeader.Bytes, ct);
 
-    /// <summary>Null when absent.</summary>
+    /// <summary>Reads an object; null if it does not exist.</summary>
     public ValueTask<ReadOnlyMemory<byte>?> TryGetAsync(string key, CancellationToken ct) => _objects.GetAsync(key, ct);
 
-    /// <summary>Null when absent.</summary>
+    /// <summary>Reads a byte range of an object; null if the object does not exist.</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetRangeAsync(string key, long offset, int bytes, CancellationToken ct) =>
         _objects.GetRangeAsync(key, offset, bytes, ct);
 
-    private async ValueTask<SealedForms> FormsAsync(string log, long segment, CancellationToken ct)
+    private async ValueTask<SealedForms> ListObjectsAsync(string log, long segment, CancellationToken ct)
     {
-        var forms = new SealedForms(log, segment);
+        var listing = new SealedForms(log, segment);
         await foreach (var info in _store.ListAsync(LogObjectKeys.Segment(log, segment), ct))
         {
-            forms.Add(info.Key, info.Bytes);
+            listing.Add(info.Key, info.Bytes);
         }
 
-        return forms;
+        return listing;
     }
 
     private static SealedIndex? TryDecode(ReadOnlyMemory<byte> bytes, string log, long segment, string key, out string? problem)

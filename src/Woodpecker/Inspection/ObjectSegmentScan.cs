@@ -6,22 +6,22 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Scans a segment's block objects in order. Puts are atomic, so an invalid object is corrupt, never torn. A missing block is damage if its
-/// entries are known to be confirmed; otherwise the blocks after it were never acked. Blocks after a footer come from a fenced writer and
-/// were never acked either.
+/// Scans a segment's block objects in order. Objects are written atomically, so an invalid one is corrupt, never torn. A missing block
+/// counts as damage if its entries are known to be confirmed; otherwise the blocks after it are reported as a torn tail. Blocks after the
+/// footer were written by a fenced writer and were never acknowledged.
 /// </summary>
 internal sealed class ObjectSegmentScan(
-    ObjectPlace place, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
+    ObjectPlace storage, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
 {
     /// <summary>The maximum number of concurrent requests.</summary>
     private const int PrefetchesMax = 8;
     private readonly Dictionary<long, Task<ReadOnlyMemory<byte>?>> _prefetches = [];
-    private readonly Queue<long> _wanted = new(blocks.Numbers);
-    private LogPosition _known = request.Known;
-    private long _entry;
+    private readonly Queue<long> _numbersToPrefetch = new(blocks.Numbers);
+    private LogPosition _confirmed = request.Confirmed;
+    private long _nextEntry;
     private bool _hasScannedAhead;
     // The previous object was invalid or missing, so its last entry is unknown. It may have been the footer.
-    private bool _isLost;
+    private bool _isPreviousLost;
 
     public async IAsyncEnumerable<BlockInspection> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
@@ -32,7 +32,7 @@ internal sealed class ObjectSegmentScan(
             {
                 // Read the block again: it may have been written and confirmed since the first read.
                 await AdvanceConfirmedAsync(number, ct);
-                bytes = IsNextConfirmed ? await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct) : null;
+                bytes = IsNextConfirmed ? await storage.GetAsync(blocks.KeyOf(number), request.ReadPayloads, ct) : null;
             }
 
             if (bytes is null)
@@ -48,7 +48,7 @@ internal sealed class ObjectSegmentScan(
                     yield break;
                 }
 
-                (_isLost, number) = (true, next - 1);
+                (_isPreviousLost, number) = (true, next - 1);
                 continue;
             }
 
@@ -56,10 +56,10 @@ internal sealed class ObjectSegmentScan(
             yield return found;
             if (found is { IsFooter: true, Verdict: BlockVerdict.Intact })
             {
-                foreach (var (late, key) in blocks.ShutOut.Where(b => b.Number == number)
+                foreach (var (unacked, key) in blocks.Superseded.Where(b => b.Number == number)
                     .Concat(blocks.Numbers.Where(k => k > number).Select(k => (k, blocks.KeyOf(k)))))
                 {
-                    yield return Describe(late, BlockVerdict.TornTail,
+                    yield return Describe(unacked, BlockVerdict.TornTail,
                         "follows the footer: written by a fenced writer and never acknowledged", default, default) with { Key = key };
                 }
 
@@ -77,7 +77,7 @@ internal sealed class ObjectSegmentScan(
         }
     }
 
-    private bool IsNextConfirmed => _known > new LogPosition(segment, _entry);
+    private bool IsNextConfirmed => _confirmed > new LogPosition(segment, _nextEntry);
 
     private IEnumerable<BlockInspection> DescribeGap(long number)
     {
@@ -85,17 +85,17 @@ internal sealed class ObjectSegmentScan(
         {
             return [
                 Describe(number, BlockVerdict.Damaged,
-                    $"expected entry {_entry}, found no object; entries below {_known} had been confirmed", default, default)];
+                    $"expected entry {_nextEntry}, found no object; entries below {_confirmed} had been confirmed", default, default)];
         }
 
         return request.IsFinished
-            ? _isLost
+            ? _isPreviousLost
                 ? []
                 : [
                     Describe(number, BlockVerdict.Damaged, "expected a block or the footer, found no object; the segment was finished",
                         default, default)]
-            : blocks.Numbers.Where(k => k > number).Select(late =>
-                Describe(late, BlockVerdict.TornTail,
+            : blocks.Numbers.Where(k => k > number).Select(unacked =>
+                Describe(unacked, BlockVerdict.TornTail,
                     $"follows the missing block {number}; there is no evidence that either was confirmed", default, default));
     }
 
@@ -103,27 +103,27 @@ internal sealed class ObjectSegmentScan(
     {
         if (!BlockHeader.TryRead(bytes.Span, log, number, out var header))
         {
-            _isLost = true;
+            _isPreviousLost = true;
             return Describe(number, BlockVerdict.Damaged,
                 $"expected a valid header, found {Math.Min(bytes.Length, BlockHeader.Bytes)} invalid bytes", default, bytes);
         }
 
-        _known = header.Confirmed > _known ? header.Confirmed : _known;
-        var expected = _isLost ? Math.Max(_entry, header.FirstEntry) : _entry;
-        (_isLost, _entry) = (false, Math.Max(expected, header.EndEntry));
+        _confirmed = header.Confirmed > _confirmed ? header.Confirmed : _confirmed;
+        var expected = _isPreviousLost ? Math.Max(_nextEntry, header.FirstEntry) : _nextEntry;
+        (_isPreviousLost, _nextEntry) = (false, Math.Max(expected, header.EndEntry));
         if (header.Segment != segment || header.FirstEntry != expected)
         {
             return Describe(number, BlockVerdict.Damaged, $"expected entry {segment}/{expected}, found {header.First}", header, bytes);
         }
 
         var bytesExpected = BlockHeader.Bytes + header.PayloadBytes;
-        var bytesFound = request.Payloads ? bytes.Length : blocks.BytesOf(number, bytesExpected);
+        var bytesFound = request.ReadPayloads ? bytes.Length : blocks.BytesOf(number, bytesExpected);
         if (bytesFound != bytesExpected)
         {
             return Describe(number, BlockVerdict.Damaged, $"expected {bytesExpected} bytes, found {bytesFound}", header, bytes);
         }
 
-        if (!request.Payloads || header.Type == BlockType.Footer)
+        if (!request.ReadPayloads || header.Type == BlockType.Footer)
         {
             return Describe(number, BlockVerdict.Intact, null, header, bytes);
         }
@@ -135,16 +135,19 @@ internal sealed class ObjectSegmentScan(
                 number, BlockVerdict.Damaged, $"expected a payload with checksum {header.PayloadCrc:x8}, found other bytes", header, bytes);
     }
 
-    /// <summary>Advances the confirmed position from the last valid block after a gap, which records the highest one.</summary>
+    /// <summary>
+    /// Advances the confirmed position using the blocks after a gap. Only the last valid block is needed, because it records the highest
+    /// position.
+    /// </summary>
     private async ValueTask AdvanceConfirmedAsync(long gap, CancellationToken ct)
     {
         foreach (var number in blocks.Numbers.Where(k => k > gap && !_hasScannedAhead).Reverse().ToList())
         {
-            if (await place.GetAsync(blocks.KeyOf(number), payload: false, ct) is { } bytes
+            if (await storage.GetAsync(blocks.KeyOf(number), payload: false, ct) is { } bytes
                 && BlockHeader.TryRead(bytes.Span, log, number, out var header) && header.Segment == segment)
             {
                 var reported = header.Type == BlockType.Footer ? header.First : header.Confirmed;
-                _known = reported > _known ? reported : _known;
+                _confirmed = reported > _confirmed ? reported : _confirmed;
                 break;
             }
         }
@@ -154,21 +157,22 @@ internal sealed class ObjectSegmentScan(
 
     private async ValueTask<ReadOnlyMemory<byte>?> GetAsync(long number, CancellationToken ct)
     {
-        while (_prefetches.Count < PrefetchesMax && _wanted.TryDequeue(out var next))
+        while (_prefetches.Count < PrefetchesMax && _numbersToPrefetch.TryDequeue(out var next))
         {
-            _prefetches[next] = place.GetAsync(blocks.KeyOf(next), request.Payloads, ct).AsTask();
+            _prefetches[next] = storage.GetAsync(blocks.KeyOf(next), request.ReadPayloads, ct).AsTask();
         }
 
         // An unlisted block may have been written since the listing.
-        return _prefetches.Remove(number, out var get) ? await get : await place.GetAsync(blocks.KeyOf(number), request.Payloads, ct);
+        return _prefetches.Remove(number, out var get) ? await get : await storage.GetAsync(blocks.KeyOf(number), request.ReadPayloads, ct);
     }
 
     private BlockInspection Describe(long number, BlockVerdict verdict, string? problem, BlockHeader header, ReadOnlyMemory<byte> bytes)
     {
-        var isKnown = header.Type is BlockType.Data or BlockType.Footer && header.Segment == segment;
+        var hasHeader = header.Type is BlockType.Data or BlockType.Footer && header.Segment == segment;
         return new BlockInspection(
-            log, segment, number, 0, verdict, problem, header.Type == BlockType.Footer, isKnown ? header.PayloadBytes : 0,
-            isKnown ? header.First : new LogPosition(segment, _entry), isKnown ? header.EntryCount : 0, header.Epoch, header.Confirmed,
+            log, segment, number, 0, verdict, problem, header.Type == BlockType.Footer, hasHeader ? header.PayloadBytes : 0,
+            hasHeader ? header.First : new LogPosition(segment, _nextEntry), hasHeader ? header.EntryCount : 0,
+            header.Epoch, header.Confirmed,
             bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)], []) { Key = blocks.KeyOf(number) };
     }
 }

@@ -6,53 +6,57 @@ using MiniMilvus.Woodpecker.Quorum;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// Logs of a deployment with log stores. Recent segments are on the log stores and sealed ones in the object store. Segments written in
-/// another mode stay in their original storage.
+/// Inspects the logs of a deployment with log stores. Recent segments are on the log stores and sealed ones in the object store. Segments
+/// written while replication was off stay in their original folder or bucket, <paramref name="unreplicated"/>.
 /// </summary>
 internal sealed class ReplicatedPlace(
-    ILogPlace others, ILogPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) : ILogPlace
+    ILogPlace unreplicated, ILogPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) : ILogPlace
 {
     private readonly StoreHealth _health = new(stores, options, time);
 
-    public string Kept => others.Kept;
+    public string SegmentStorageName => unreplicated.SegmentStorageName;
 
     public async ValueTask<IReadOnlyCollection<string>> ListAsync(CancellationToken ct) =>
-        others == objects
-            ? await others.ListAsync(ct)
-            : [.. (await others.ListAsync(ct)).Union(await objects.ListAsync(ct), StringComparer.Ordinal)];
+        unreplicated == objects
+            ? await unreplicated.ListAsync(ct)
+            : [.. (await unreplicated.ListAsync(ct)).Union(await objects.ListAsync(ct), StringComparer.Ordinal)];
 
-    public async ValueTask<SortedDictionary<long, long>?> SegmentsAsync(string log, CancellationToken ct)
+    public async ValueTask<SortedDictionary<long, long>?> ListSegmentsAsync(string log, CancellationToken ct)
     {
-        var (here, there) = (await others.SegmentsAsync(log, ct), others == objects ? null : await objects.SegmentsAsync(log, ct));
-        foreach (var (number, bytes) in there ?? [])
+        var sizes = await unreplicated.ListSegmentsAsync(log, ct);
+        var objectSizes = unreplicated == objects ? null : await objects.ListSegmentsAsync(log, ct);
+        foreach (var (number, bytes) in objectSizes ?? [])
         {
-            (here ??= [])[number] = here.GetValueOrDefault(number) + bytes;
+            (sizes ??= [])[number] = sizes.GetValueOrDefault(number) + bytes;
         }
 
-        return here;
+        return sizes;
     }
 
-    public async ValueTask<long?> SizeAsync(string log, long segment, string replicas, CancellationToken ct)
+    public async ValueTask<long?> GetReplicaSizeAsync(string log, long segment, string replicas, CancellationToken ct)
     {
         var id = new ReplicaId(log, segment);
         long? size = null;
-        foreach (var store in ReplicaSet.Parse(log, segment, replicas).Stores.Where(s => !_health.IsSilent(s)))
+        foreach (var store in ReplicaSet.Parse(log, segment, replicas).Stores.Where(s => !_health.IsSuspected(s)))
         {
             try
             {
-                var end = (await _health.TryAsync(store, 1, (s, token) => s.ReadAsync(id, 0, 1, token), ct)).End;
+                var end = (await _health.CallOnceAsync(store, 1, (s, token) => s.ReadAsync(id, 0, 1, token), ct)).End;
                 size = Math.Max(size ?? 0, end);
             }
             catch (MiniMilvusException)
             {
-                continue; // Another one may tell.
+                continue; // Try the next replica.
             }
         }
 
         return size;
     }
 
-    /// <summary>Replicas need no footer: after a takeover it is best effort, and the metadata records the end.</summary>
+    /// <summary>
+    /// Opens the segment wherever it is stored. A replica without a footer is not damaged: a takeover records the segment's end in the
+    /// metadata, and writes the footer only on a best-effort basis.
+    /// </summary>
     public ValueTask<ISegmentScan?> OpenAsync(string log, long segment, ScanRequest request, CancellationToken ct)
     {
         if (request.SealedAs is not null)
@@ -62,7 +66,7 @@ internal sealed class ReplicatedPlace(
 
         if (request.Replicas is null)
         {
-            return others.OpenAsync(log, segment, request, ct);
+            return unreplicated.OpenAsync(log, segment, request, ct);
         }
 
         var id = new ReplicaId(log, segment);
@@ -70,13 +74,14 @@ internal sealed class ReplicatedPlace(
         return new(new LocalSegmentScan(new BadSectorFile(file, isRemote: true), log, segment, request with { IsFinished = false }));
     }
 
-    public async ValueTask<LogPosition> ClaimAsync(string log, long segment, CancellationToken ct)
+    public async ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct)
     {
-        var (here, there) = (await others.ClaimAsync(log, segment, ct), others == objects ? LogPosition.Beginning
-            : await objects.ClaimAsync(log, segment, ct));
-        return here > there ? here : there;
+        var original = await unreplicated.ReadConfirmedAsync(log, segment, ct);
+        var compacted = unreplicated == objects ? LogPosition.Beginning : await objects.ReadConfirmedAsync(log, segment, ct);
+        return original > compacted ? original : compacted;
     }
 
+    /// <summary>Only unreplicated segments need an epoch file, because log stores fence each replica separately.</summary>
     public async ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct) =>
-        (await others.SegmentsAsync(log, ct))?.Count > 0 ? await others.FindFenceProblemAsync(log, ct) : null; // stores fence each segment
+        (await unreplicated.ListSegmentsAsync(log, ct))?.Count > 0 ? await unreplicated.FindFenceProblemAsync(log, ct) : null;
 }

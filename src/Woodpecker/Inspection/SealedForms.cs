@@ -5,45 +5,52 @@ using LogObjectKeys = MiniMilvus.Woodpecker.Objects.LogObjectKeys;
 
 namespace MiniMilvus.Woodpecker.Inspection;
 
-/// <summary>A segment's original blocks and sealed copies. A copy without an index is incomplete and is ignored.</summary>
+/// <summary>
+/// A listing of one segment's objects: its original blocks, and the sealed copies that compaction wrote. A sealed copy consists of numbered
+/// parts and an index. A copy without an index is incomplete and is ignored.
+/// </summary>
 internal sealed class SealedForms(string log, long segment)
 {
-    private readonly SortedDictionary<string, Dictionary<int, long>> _parts = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _indexes = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Dictionary<int, long>> _partSizesByCopy = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _copiesWithIndex = new(StringComparer.Ordinal);
 
     public SegmentObjects Blocks { get; } = new(log, segment);
 
-    public IEnumerable<string> Names => _indexes;
+    public IEnumerable<string> Names => _copiesWithIndex;
 
+    /// <summary>Returns the size of each part of the named copy, by part number.</summary>
     public IReadOnlyDictionary<int, long> PartsOf(string name) =>
-        _parts.TryGetValue(name, out var parts) ? parts : new Dictionary<int, long>();
+        _partSizesByCopy.TryGetValue(name, out var parts) ? parts : new Dictionary<int, long>();
 
     public void Add(string key, long bytes)
     {
         Blocks.Add(key, bytes);
-        if (LogObjectKeys.ParseSealed(key) is { Name: LogObjectKeys.IndexName } form)
+        if (LogObjectKeys.ParseSealed(key) is { Name: LogObjectKeys.IndexName } indexKey)
         {
-            _indexes.Add(form.Copy);
+            _copiesWithIndex.Add(indexKey.Copy);
         }
         else if (LogObjectKeys.ParseSealed(key) is { } part
             && int.TryParse(part.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
-            if (!_parts.TryGetValue(part.Copy, out var parts))
+            if (!_partSizesByCopy.TryGetValue(part.Copy, out var parts))
             {
-                _parts[part.Copy] = parts = [];
+                _partSizesByCopy[part.Copy] = parts = [];
             }
 
             parts[number] = bytes;
         }
     }
 
-    /// <summary>Finds the first copy whose parts all exist with the sizes in its index. Complete copies hold the same entries.</summary>
-    public async ValueTask<(string Name, SealedIndex Index, ReadOnlyMemory<byte> Bytes)?> FindWholeAsync(
-        ObjectPlace place, CancellationToken ct)
+    /// <summary>
+    /// Finds the first copy whose parts all exist and have the sizes recorded in its index. Any such copy will do, because they all hold
+    /// the same entries.
+    /// </summary>
+    public async ValueTask<(string Name, SealedIndex Index, ReadOnlyMemory<byte> Bytes)?> FindCompleteCopyAsync(
+        ObjectPlace storage, CancellationToken ct)
     {
-        foreach (var name in _indexes)
+        foreach (var name in _copiesWithIndex)
         {
-            if (await place.TryGetAsync(LogObjectKeys.SealedIndex(log, segment, name), ct) is not { } bytes)
+            if (await storage.TryGetAsync(LogObjectKeys.SealedIndex(log, segment, name), ct) is not { } bytes)
             {
                 continue;
             }

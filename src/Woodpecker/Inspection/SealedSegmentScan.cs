@@ -10,8 +10,9 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Scans the blocks of a sealed segment, then reports the index as its footer. The segment is immutable, so any mismatch with the index is
 /// damage.
 /// </summary>
-internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedIndex index, string copy, ReadOnlyMemory<byte> indexBytes,
-    ScanRequest request, IReadOnlyDictionary<int, long> parts) : ISegmentScan
+internal sealed class SealedSegmentScan(
+    ObjectPlace storage, string log, SealedIndex index, string copyName, ReadOnlyMemory<byte> indexBytes,
+    ScanRequest request, IReadOnlyDictionary<int, long> partSizes) : ISegmentScan
 {
     /// <summary>The maximum number of concurrent requests.</summary>
     private const int PrefetchesMax = 8;
@@ -26,30 +27,30 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
             {
                 var next = index.Blocks[requested++];
                 _prefetches.Enqueue(
-                    place.GetRangeAsync(KeyOf(next), next.Offset, request.Payloads ? next.Bytes : BlockHeader.Bytes, ct).AsTask());
+                    storage.GetRangeAsync(KeyOf(next), next.Offset, request.ReadPayloads ? next.Bytes : BlockHeader.Bytes, ct).AsTask());
             }
 
             yield return Classify(number, await _prefetches.Dequeue());
         }
 
         var end = new LogPosition(index.Segment, index.Entries);
-        var lost = request.Known > end && request.Known.Segment == index.Segment;
+        var endsEarly = request.Confirmed > end && request.Confirmed.Segment == index.Segment;
         yield return new BlockInspection(
-            log, index.Segment, index.Blocks.Count, 0, lost
+            log, index.Segment, index.Blocks.Count, 0, endsEarly
                 ? BlockVerdict.Damaged
-                : BlockVerdict.Intact, lost
-                ? $"expected entries up to {request.Known}, found an index that ends at {end}"
+                : BlockVerdict.Intact, endsEarly
+                ? $"expected entries up to {request.Confirmed}, found an index that ends at {end}"
                 : null,
             true, 0, end, 0, index.Epoch, end, indexBytes[..BlockHeader.Bytes],
-            []) { Key = LogObjectKeys.SealedIndex(log, index.Segment, copy) };
+            []) { Key = LogObjectKeys.SealedIndex(log, index.Segment, copyName) };
     }
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var get in _prefetches)
+        foreach (var prefetch in _prefetches)
         {
-            await Task.WhenAny(get);
-            _ = get.Exception; // Ignore errors of unused prefetches.
+            await Task.WhenAny(prefetch);
+            _ = prefetch.Exception; // Ignore errors of unused prefetches.
         }
     }
 
@@ -61,8 +62,8 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
             return Describe(number, "expected a part, found no object", default, default, null);
         }
 
-        var isLast = number + 1 == index.Blocks.Count || index.Blocks[number + 1].Part > expected.Part;
-        if (isLast && parts.TryGetValue(expected.Part, out var size) && size != expected.Offset + expected.Bytes)
+        var isLastInPart = number + 1 == index.Blocks.Count || index.Blocks[number + 1].Part > expected.Part;
+        if (isLastInPart && partSizes.TryGetValue(expected.Part, out var size) && size != expected.Offset + expected.Bytes)
         {
             return Describe(number, $"expected a part of {expected.Offset + expected.Bytes} bytes, found {size}", default, found, null);
         }
@@ -81,7 +82,7 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
                 + $"{header.PayloadCrc:x8}", header, found, null);
         }
 
-        if (!request.Payloads)
+        if (!request.ReadPayloads)
         {
             return Describe(number, null, header, found, null);
         }
@@ -104,5 +105,5 @@ internal sealed class SealedSegmentScan(ObjectPlace place, string log, SealedInd
             block is null ? [] : [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])]) { Key = KeyOf(expected) };
     }
 
-    private string KeyOf(SealedBlock block) => LogObjectKeys.SealedPart(log, index.Segment, copy, block.Part);
+    private string KeyOf(SealedBlock block) => LogObjectKeys.SealedPart(log, index.Segment, copyName, block.Part);
 }

@@ -4,8 +4,11 @@ namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>A summary of a log segment.</summary>
 /// <param name="State">Active, Completed, Sealed or Truncated; null if the segment has no metadata.</param>
-/// <param name="End">The exclusive end that metadata decided (W4); null while it is open or unknown.</param>
-/// <param name="FileBytes">The size of the file (including preallocation), objects or longest replica; null if absent.</param>
+/// <param name="End">The exclusive end recorded in the metadata (W4); null if the segment is active or has no metadata.</param>
+/// <param name="FileBytes">
+/// The stored size: that of the segment's file (including preallocated space), of its objects, or of its longest replica. Null if no stored
+/// data was found.
+/// </param>
 public sealed record SegmentInspection(long Number, string? State, LogPosition? End, long? FileBytes)
 {
     /// <summary>The epoch of the segment's writer; null if the segment has no metadata.</summary>

@@ -3,25 +3,28 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>
-/// A segment's objects by block number. With lock fencing, a fenced writer's block and a later term's footer may share a number; the footer
-/// wins.
+/// A segment's objects by block number. If the log is fenced by a metadata lock, two objects may have the same number: a block from the
+/// fenced writer, and the footer from its successor. The footer takes precedence, because it has the higher fencing token.
 /// </summary>
 internal sealed class SegmentObjects(string log, long segment)
 {
-    private readonly SortedDictionary<long, (string Key, long Bytes, long Revision)> _blocks = [];
-    private readonly List<(long Number, string Key)> _fenced = [];
-    private (string Suffix, long Revision) _writer = ("", long.MaxValue);
+    private readonly SortedDictionary<long, (string Key, long Bytes, long FencingToken)> _blocks = [];
+    private readonly List<(long Number, string Key)> _superseded = [];
+    private (string Suffix, long FencingToken) _originalWriter = ("", long.MaxValue);
 
     public int Count => _blocks.Count;
 
     public IEnumerable<long> Numbers => _blocks.Keys;
 
     /// <summary>Blocks superseded by a later term's footer.</summary>
-    public IEnumerable<(long Number, string Key)> ShutOut => _fenced;
+    public IEnumerable<(long Number, string Key)> Superseded => _superseded;
 
-    /// <summary>Block numbers by descending term, then number, so the highest confirmed position comes first.</summary>
-    public IEnumerable<long> NumbersThatSayMost =>
-        _blocks.OrderByDescending(b => b.Value.Revision).ThenByDescending(b => b.Key).Select(b => b.Key);
+    /// <summary>
+    /// Block numbers, ordered by descending fencing token and then by descending number. The block that records the highest confirmed
+    /// position comes first.
+    /// </summary>
+    public IEnumerable<long> NumbersNewestFirst =>
+        _blocks.OrderByDescending(b => b.Value.FencingToken).ThenByDescending(b => b.Key).Select(b => b.Key);
 
     public void Add(string key, long bytes)
     {
@@ -30,28 +33,30 @@ internal sealed class SegmentObjects(string log, long segment)
             return;
         }
 
-        if (block.FencingToken > 0 && block.FencingToken < _writer.Revision)
+        if (block.FencingToken > 0 && block.FencingToken < _originalWriter.FencingToken)
         {
-            _writer = (key[key.IndexOf('.', key.LastIndexOf('/'))..], block.FencingToken);
+            _originalWriter = (key[key.IndexOf('.', key.LastIndexOf('/'))..], block.FencingToken);
         }
 
-        if (!_blocks.TryGetValue(block.Number, out var other) || other.Revision < block.FencingToken)
+        if (!_blocks.TryGetValue(block.Number, out var existing) || existing.FencingToken < block.FencingToken)
         {
             _blocks[block.Number] = (key, bytes, block.FencingToken);
-            if (other.Key is not null)
+            if (existing.Key is not null)
             {
-                _fenced.Add((block.Number, other.Key));
+                _superseded.Add((block.Number, existing.Key));
             }
 
             return;
         }
 
-        _fenced.Add((block.Number, key));
+        _superseded.Add((block.Number, key));
     }
 
-    /// <summary>For an unlisted number, returns the key that the segment's writer would use.</summary>
+    /// <summary>
+    /// Returns a block's object key. If the block was not listed, returns the key that the segment's original writer would use.
+    /// </summary>
     public string KeyOf(long number) =>
-        _blocks.TryGetValue(number, out var block) ? block.Key : LogObjectKeys.Block(log, segment, number) + _writer.Suffix;
+        _blocks.TryGetValue(number, out var block) ? block.Key : LogObjectKeys.Block(log, segment, number) + _originalWriter.Suffix;
 
-    public long BytesOf(long number, long otherwise) => _blocks.TryGetValue(number, out var block) ? block.Bytes : otherwise;
+    public long BytesOf(long number, long defaultBytes) => _blocks.TryGetValue(number, out var block) ? block.Bytes : defaultBytes;
 }

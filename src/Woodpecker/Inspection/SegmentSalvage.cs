@@ -23,8 +23,8 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// </summary>
 public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
 {
-    private const int LostPerBlock = 4096;
-    private const int CopyBytes = 1024 * 1024;
+    private const int PlaceholdersPerBlock = 4096;
+    private const int CopyBufferBytes = 1024 * 1024;
 
     /// <summary>Returns the surviving and lost ranges in order, up to the segment's end or the confirmed position.</summary>
     public async IAsyncEnumerable<SalvagedStretch> ReadAsync(
@@ -41,7 +41,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
 
             if (block.First > next)
             {
-                yield return Lost(next, block.First);
+                yield return LostRange(next, block.First);
                 next = block.First;
             }
 
@@ -52,14 +52,17 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
             }
         }
 
-        var known = segment.End ?? log.Confirmed;
-        if (known.Segment == segment.Number && known > next)
+        var confirmedEnd = segment.End ?? log.Confirmed;
+        if (confirmedEnd.Segment == segment.Number && confirmedEnd > next)
         {
-            yield return Lost(next, known);
+            yield return LostRange(next, confirmedEnd);
         }
     }
 
-    /// <param name="replace">Returns the new entry for a position, or null to keep a surviving one. Lost entries need a value.</param>
+    /// <summary>Replaces the segment's file with a repaired one, and keeps a backup of the damaged file.</summary>
+    /// <param name="replace">
+    /// Returns the replacement for the entry at a position, or null to keep the entry. Must not return null for a lost entry.
+    /// </param>
     /// <returns>The path of the damaged file's backup, relative to the disk's root; null if the file was missing.</returns>
     public async ValueTask<string?> RewriteAsync(
         LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, CancellationToken ct)
@@ -68,20 +71,20 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         try
         {
             await WriteAsync(path + ".new", log, segment, replace, ct);
-            var kept = await disk.ExistsAsync(path, ct) ? await BackUpAsync(path, ct) : null;
+            var backupPath = await disk.ExistsAsync(path, ct) ? await BackUpAsync(path, ct) : null;
             await disk.RenameAsync(path + ".new", path, ct);
             await disk.FlushDirectoryAsync(LocalPaths.Folder(log.Name), ct);
-            return kept;
+            return backupPath;
         }
         catch (IOException e)
         {
-            await DiscardAsync(path);
+            await DeletePartialFilesAsync(path);
             throw DiskErrors.ToUnavailable(e, $"repair of {path}");
         }
     }
 
-    /// <summary>Deletes partial files, which may occupy the last free space.</summary>
-    private async ValueTask DiscardAsync(string path)
+    /// <summary>Cleans up after a failed rewrite, whose partial files may have filled the disk.</summary>
+    private async ValueTask DeletePartialFilesAsync(string path)
     {
         var folder = path[..path.LastIndexOf('/')];
         try
@@ -110,7 +113,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         }
     }
 
-    private static SalvagedStretch Lost(LogPosition from, LogPosition until) => new(from, until.Entry - from.Entry, null);
+    private static SalvagedStretch LostRange(LogPosition from, LogPosition until) => new(from, until.Entry - from.Entry, null);
 
     private async ValueTask WriteAsync(
         string path, LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, CancellationToken ct)
@@ -126,13 +129,13 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
             confirmed = stretch.Block?.Confirmed ?? confirmed;
             for (var done = 0L; done < stretch.Count;)
             {
-                var count = stretch.Block is null ? (int)Math.Min(LostPerBlock, stretch.Count - done) : (int)stretch.Count;
+                var count = stretch.Block is null ? (int)Math.Min(PlaceholdersPerBlock, stretch.Count - done) : (int)stretch.Count;
                 var entries = new ReadOnlyMemory<byte>[count];
                 for (var i = 0; i < count; i++)
                 {
                     var at = next with { Entry = next.Entry + i };
-                    entries[i] = replace(at) is { } other ? other
-                        : stretch.Block is { } left ? left.Entries[i].Bytes
+                    entries[i] = replace(at) is { } replacement ? replacement
+                        : stretch.Block is { } surviving ? surviving.Entries[i].Bytes
                         : throw MiniMilvusException.Internal($"log '{log.Name}': no replacement was provided for the lost entry {at}");
                 }
 
@@ -158,7 +161,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
     private async ValueTask VerifyAsync(
         string path, string log, long segment, LogPosition end, bool isFinished, CancellationToken ct)
     {
-        var request = new ScanRequest(end, isFinished, Payloads: true, IsKnown: true, SealedAs: null);
+        var request = new ScanRequest(end, isFinished, ReadPayloads: true, HasMetadata: true, SealedAs: null);
         await using var scan = new LocalSegmentScan(await OpenAsync(path, ct), log, segment, request);
         var entries = 0L;
         await foreach (var block in scan.ReadAsync(ct))
@@ -179,16 +182,16 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
     {
         for (var number = 1; ; number++)
         {
-            var kept = number == 1 ? $"{path}.damaged" : FormattableString.Invariant($"{path}.damaged-{number}");
-            if (!await disk.ExistsAsync(kept, ct))
+            var backupPath = number == 1 ? $"{path}.damaged" : FormattableString.Invariant($"{path}.damaged-{number}");
+            if (!await disk.ExistsAsync(backupPath, ct))
             {
-                await CopyAsync(path, kept, ct);
-                return kept;
+                await CopyAsync(path, backupPath, ct);
+                return backupPath;
             }
 
-            if (await IsSameAsync(path, kept, ct))
+            if (await HaveSameContentAsync(path, backupPath, ct))
             {
-                return kept;
+                return backupPath;
             }
         }
     }
@@ -199,7 +202,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         await using (var copy = await disk.OpenAsync(to + ".new", DiskOpenMode.OpenOrCreate, ct))
         {
             await copy.SetLengthAsync(0, ct);
-            var buffer = new byte[CopyBytes];
+            var buffer = new byte[CopyBufferBytes];
             for (var at = 0L; await from.ReadAtAsync(at, buffer, ct) is > 0 and var read; at += read)
             {
                 await copy.WriteAtAsync(at, buffer.AsMemory(0, read), ct);
@@ -212,15 +215,15 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         await disk.FlushDirectoryAsync(to[..to.LastIndexOf('/')], ct);
     }
 
-    private async ValueTask<bool> IsSameAsync(string path, string other, CancellationToken ct)
+    private async ValueTask<bool> HaveSameContentAsync(string path, string other, CancellationToken ct)
     {
         await using var a = await OpenAsync(path, ct);
         await using var b = await OpenAsync(other, ct);
-        var (one, two) = (new byte[CopyBytes], new byte[CopyBytes]);
-        for (var at = 0L; a.Length == b.Length && at < a.Length; at += CopyBytes)
+        var (bufferA, bufferB) = (new byte[CopyBufferBytes], new byte[CopyBufferBytes]);
+        for (var at = 0L; a.Length == b.Length && at < a.Length; at += CopyBufferBytes)
         {
-            var (read, same) = (await a.ReadAtAsync(at, one, ct), await b.ReadAtAsync(at, two, ct));
-            if (!one.AsSpan(0, read).SequenceEqual(two.AsSpan(0, same)))
+            var (readA, readB) = (await a.ReadAtAsync(at, bufferA, ct), await b.ReadAtAsync(at, bufferB, ct));
+            if (!bufferA.AsSpan(0, readA).SequenceEqual(bufferB.AsSpan(0, readB)))
             {
                 return false;
             }

@@ -6,16 +6,18 @@ using MiniMilvus.Woodpecker.Local;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// A log store in a dedicated folder. Replicas are opened on first use, and fences survive restarts. The layout is that of a local log,
-/// with fence files beside the segments.
+/// A log store in a dedicated folder. Replicas are opened on first use. Segment files are laid out as in a local log; a fence file beside a
+/// segment records the lowest epoch that may still write to it, so fencing survives restarts.
 /// </summary>
 public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProvider time) : ILogStore, IAsyncDisposable
 {
     private const int ConcurrentFlushesMax = 4;
     private readonly Lock _lock = new();
     private readonly Dictionary<ReplicaId, Task<Replica>> _replicas = [];
+
+    /// <summary>The floor of each log: all segments with a lower number are permanently deleted.</summary>
     private readonly Dictionary<string, long> _floors = new(StringComparer.Ordinal);
-    private readonly AsyncGate _opening = new();
+    private readonly AsyncGate _openGate = new();
     private readonly FlushScheduler _flushes = new(ConcurrentFlushesMax);
     private readonly DiskSpaceGuard _space = new(disk, options, time);
 
@@ -23,7 +25,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     public string? Refusal => _space.Headroom.Refusal;
 
     /// <inheritdoc/>
-    public async ValueTask CreateAsync(ReplicaId replica, long epoch, CancellationToken ct) => await WithAsync(replica, async r =>
+    public async ValueTask CreateAsync(ReplicaId replica, long epoch, CancellationToken ct) => await WithReplicaAsync(replica, async r =>
     {
         ThrowIfFull();
         await r.CreateAsync(epoch, ct);
@@ -41,7 +43,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     /// <inheritdoc/>
     public async ValueTask AppendAsync(
         ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> blocks, bool hasMore, Action written, CancellationToken ct) =>
-        await WithAsync(replica, async r =>
+        await WithReplicaAsync(replica, async r =>
         {
             ThrowIfFull();
             await r.AppendAsync(epoch, offset, blocks, hasMore, written, ct);
@@ -50,11 +52,11 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
 
     /// <inheritdoc/>
     public ValueTask<ReplicaEnd> FenceAsync(ReplicaId replica, long epoch, CancellationToken ct) =>
-        WithAsync(replica, r => r.FenceAsync(epoch, ct), ct);
+        WithReplicaAsync(replica, r => r.FenceAsync(epoch, ct), ct);
 
     /// <inheritdoc/>
     public async ValueTask FinishAsync(ReplicaId replica, long epoch, long offset, ReadOnlyMemory<byte> footer, CancellationToken ct) =>
-        await WithAsync(replica, async r =>
+        await WithReplicaAsync(replica, async r =>
         {
             await r.FinishAsync(epoch, offset, footer, ct);
             return true;
@@ -62,18 +64,18 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
 
     /// <inheritdoc/>
     public ValueTask<ReplicaBytes> ReadAsync(ReplicaId replica, long offset, int bytesMax, CancellationToken ct) =>
-        WithAsync(replica, r => r.ReadAsync(offset, bytesMax, ct), ct);
+        WithReplicaAsync(replica, r => r.ReadAsync(offset, bytesMax, ct), ct);
 
     /// <inheritdoc/>
     public ValueTask<ReplicaEnd> LocateAsync(ReplicaId replica, long entry, CancellationToken ct) =>
-        WithAsync(replica, r => new ValueTask<ReplicaEnd>(r.Locate(entry)), ct);
+        WithReplicaAsync(replica, r => new ValueTask<ReplicaEnd>(r.Locate(entry)), ct);
 
     /// <inheritdoc/>
     public async ValueTask RemoveAsync(ReplicaId replica, CancellationToken ct)
     {
         try
         {
-            await WithAsync(replica, async r =>
+            await WithReplicaAsync(replica, async r =>
             {
                 await r.RemoveAsync(ct);
                 return true;
@@ -86,13 +88,13 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     }
 
     /// <inheritdoc/>
-    public async ValueTask RemoveBelowAsync(string log, long segment, CancellationToken ct) => await GuardAsync(
+    public async ValueTask RemoveBelowAsync(string log, long segment, CancellationToken ct) => await TranslateErrorsAsync(
         $"delete of log '{log}' below segment {segment}", async () =>
     {
-        using var turn = await _opening.EnterAsync(ct);
+        using var gateLock = await _openGate.EnterAsync(ct);
         var folder = ReplicaPaths.Folder(log);
         await disk.CreateFolderAsync(folder, ct);
-        if (await FloorAsync(log, ct) < segment)
+        if (await GetFloorAsync(log, ct) < segment)
         {
             await EpochMark.WriteAsync(disk, folder, ReplicaPaths.Floor(log), segment, CancellationToken.None);
             _floors[log] = segment;
@@ -102,9 +104,9 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         lock (_lock)
         {
             open = [.. _replicas.Where(r => r.Key.Log == log && r.Key.Segment < segment).Select(r => r.Value)];
-            foreach (var gone in _replicas.Keys.Where(r => r.Log == log && r.Segment < segment).ToList())
+            foreach (var removedId in _replicas.Keys.Where(r => r.Log == log && r.Segment < segment).ToList())
             {
-                _replicas.Remove(gone);
+                _replicas.Remove(removedId);
             }
         }
 
@@ -129,8 +131,8 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         return true;
     });
 
-    /// <summary>Lists the stored segments by log, excluding tombstones.</summary>
-    internal ValueTask<IReadOnlyList<(string Log, IReadOnlyList<long> Segments)>> ListAsync(CancellationToken ct) => GuardAsync(
+    /// <summary>Lists the stored segments by log. Deleted replicas, of which only a fence file remains, are not listed.</summary>
+    internal ValueTask<IReadOnlyList<(string Log, IReadOnlyList<long> Segments)>> ListAsync(CancellationToken ct) => TranslateErrorsAsync(
         "list of log segments", async () =>
     {
         var found = new List<(string, IReadOnlyList<long>)>();
@@ -163,10 +165,11 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         }
     }
 
-    private async ValueTask RemoveUnopenedAsync(ReplicaId replica, CancellationToken ct) => await GuardAsync(
+    /// <summary>Deletes a replica that cannot be opened. Fencing it at the maximum epoch prevents it from being created again.</summary>
+    private async ValueTask RemoveUnopenedAsync(ReplicaId replica, CancellationToken ct) => await TranslateErrorsAsync(
         $"delete of log segment {replica}", async () =>
     {
-        using var turn = await _opening.EnterAsync(ct);
+        using var gateLock = await _openGate.EnterAsync(ct);
         var folder = ReplicaPaths.Folder(replica.Log);
         await EpochMark.WriteAsync(disk, folder, ReplicaPaths.Fence(replica), long.MaxValue, CancellationToken.None);
         await disk.DeleteFileAsync(ReplicaPaths.Segment(replica), CancellationToken.None);
@@ -176,14 +179,14 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
 
     private void ThrowIfFull()
     {
-        if (Refusal is { } refusal)
+        if (Refusal is { } reason)
         {
-            throw MiniMilvusException.Unavailable(ErrorReason.DiskFull, refusal);
+            throw MiniMilvusException.Unavailable(ErrorReason.DiskFull, reason);
         }
     }
 
-    private ValueTask<T> WithAsync<T>(ReplicaId id, Func<Replica, ValueTask<T>> call, CancellationToken ct) =>
-        GuardAsync($"log segment {id}", async () => await call(await OpenAsync(id, ct)));
+    private ValueTask<T> WithReplicaAsync<T>(ReplicaId id, Func<Replica, ValueTask<T>> call, CancellationToken ct) =>
+        TranslateErrorsAsync($"log segment {id}", async () => await call(await OpenAsync(id, ct)));
 
     private async ValueTask<Replica> OpenAsync(ReplicaId id, CancellationToken ct)
     {
@@ -200,8 +203,8 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
 
     private async ValueTask<Task<Replica>> BeginOpenAsync(ReplicaId id, CancellationToken ct)
     {
-        using var turn = await _opening.EnterAsync(ct);
-        if (id.Segment < await FloorAsync(id.Log, ct))
+        using var gateLock = await _openGate.EnterAsync(ct);
+        if (id.Segment < await GetFloorAsync(id.Log, ct))
         {
             throw MiniMilvusException.Fenced($"log segment {id}: it has been deleted");
         }
@@ -223,10 +226,10 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         return await Replica.OpenAsync(disk, id, options, _flushes, time, CancellationToken.None);
     }
 
-    private async ValueTask<long> FloorAsync(string log, CancellationToken ct) =>
+    private async ValueTask<long> GetFloorAsync(string log, CancellationToken ct) =>
         _floors.TryGetValue(log, out var floor) ? floor : _floors[log] = await EpochMark.ReadAsync(disk, ReplicaPaths.Floor(log), ct);
 
-    private static async ValueTask<T> GuardAsync<T>(string what, Func<ValueTask<T>> call)
+    private static async ValueTask<T> TranslateErrorsAsync<T>(string operation, Func<ValueTask<T>> call)
     {
         try
         {
@@ -234,11 +237,11 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         }
         catch (IOException e)
         {
-            throw DiskErrors.ToUnavailable(e, what);
+            throw DiskErrors.ToUnavailable(e, operation);
         }
         catch (ObjectDisposedException e)
         {
-            throw MiniMilvusException.Unavailable($"{what}: it was closed concurrently", e);
+            throw MiniMilvusException.Unavailable($"{operation}: it was closed concurrently", e);
         }
     }
 }

@@ -5,7 +5,10 @@ using MiniMilvus.Woodpecker.Local;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>A durable number in an atomically replaced file: a replica's fence epoch or a log's floor.</summary>
+/// <summary>
+/// Stores one number in a file that is replaced atomically. The number is either the epoch at which a replica is fenced, or the segment
+/// number below which a log's replicas have been deleted.
+/// </summary>
 internal static class EpochMark
 {
     /// <summary>Returns 0 if the file does not exist. Throws Corrupted if it is invalid, because no default is safe.</summary>
@@ -26,14 +29,14 @@ internal static class EpochMark
     /// <summary>Writes the number durably. A crash leaves either the old or the new value.</summary>
     public static async ValueTask WriteAsync(IDisk disk, string folder, string path, long value, CancellationToken ct)
     {
-        var next = path + ".next";
-        await using (var file = await disk.OpenAsync(next, DiskOpenMode.OpenOrCreate, ct))
+        var temporaryPath = path + ".next";
+        await using (var file = await disk.OpenAsync(temporaryPath, DiskOpenMode.OpenOrCreate, ct))
         {
             await file.WriteAtAsync(0, EpochFile.Encode(new Term(value)), ct);
             await file.FlushAsync(ct);
         }
 
-        await disk.RenameAsync(next, path, ct);
+        await disk.RenameAsync(temporaryPath, path, ct);
         await disk.FlushDirectoryAsync(folder, ct);
     }
 }

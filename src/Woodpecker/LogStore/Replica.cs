@@ -6,8 +6,8 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// One segment at a log store: applies the decisions of <see cref="ReplicaLedger"/> to its data and fence files. Appends run concurrently;
-/// create, fence, finish and remove are serialized.
+/// A log store's copy of one segment. <see cref="ReplicaLedger"/> decides which appends to accept; this class writes the data file and the
+/// fence file. Appends run concurrently; create, fence, finish and remove are serialized.
 /// </summary>
 internal sealed class Replica : IAsyncDisposable
 {
@@ -17,20 +17,21 @@ internal sealed class Replica : IAsyncDisposable
     private readonly IDisk _disk;
     private readonly ReplicaId _id;
     private readonly ReplicaFile _file;
-    private readonly TimeSpan _gapTimeMax;
+    private readonly TimeSpan _gapTimeout;
     private readonly TimeProvider _time;
     private readonly ReplicaIndex _index;
     private ReplicaLedger _ledger;
     private long _fenceOnDisk;
-    private long _entries;
+    private long _entryCount;
     private bool _isFinished;
 
-    private Replica(IDisk disk, ReplicaId id, ReplicaFile file, TimeSpan gapTimeMax, TimeProvider time, long fence, RecoveredReplica found)
+    private Replica(
+        IDisk disk, ReplicaId id, ReplicaFile file, TimeSpan gapTimeout, TimeProvider time, long fence, RecoveredReplica recovered)
     {
-        (_disk, _id, _file, _gapTimeMax, _time, _fenceOnDisk) = (disk, id, file, gapTimeMax, time, fence);
-        var end = found.End is { } there ? there.Offset + (found.IsFinished ? BlockHeader.Bytes : 0) : 0;
-        (_ledger, _entries, _isFinished) = (new ReplicaLedger(fence, end), found.End?.Entries ?? 0, found.IsFinished);
-        _index = found.Index ?? new ReplicaIndex();
+        (_disk, _id, _file, _gapTimeout, _time, _fenceOnDisk) = (disk, id, file, gapTimeout, time, fence);
+        var end = recovered.End is { } recoveredEnd ? recoveredEnd.Offset + (recovered.IsFinished ? BlockHeader.Bytes : 0) : 0;
+        (_ledger, _entryCount, _isFinished) = (new ReplicaLedger(fence, end), recovered.End?.Entries ?? 0, recovered.IsFinished);
+        _index = recovered.Index ?? new ReplicaIndex();
     }
 
     /// <summary>Whether a disk error requires the replica to be reopened.</summary>
@@ -40,15 +41,15 @@ internal sealed class Replica : IAsyncDisposable
         IDisk disk, ReplicaId id, WoodpeckerOptions options, FlushScheduler flushes, TimeProvider time, CancellationToken ct)
     {
         var fence = await EpochMark.ReadAsync(disk, ReplicaPaths.Fence(id), ct);
-        var found = fence == long.MaxValue ? default : await ReplicaRecovery.RecoverAsync(disk, id, options, ct);
-        return new(disk, id, new ReplicaFile(disk, id, options, flushes), options.StoreTimeMax, time, fence, found);
+        var recovered = fence == long.MaxValue ? default : await ReplicaRecovery.RecoverAsync(disk, id, options, ct);
+        return new(disk, id, new ReplicaFile(disk, id, options, flushes), options.StoreTimeMax, time, fence, recovered);
     }
 
     public async ValueTask CreateAsync(long epoch, CancellationToken ct)
     {
-        using var turn = await _gate.EnterAsync(ct);
-        Fence(epoch);
-        if (_ledger.Next == 0)
+        using var gateLock = await _gate.EnterAsync(ct);
+        RaiseFence(epoch);
+        if (_ledger.AcceptedEnd == 0)
         {
             await _file.CreateAsync(epoch);
             lock (_lock)
@@ -60,19 +61,19 @@ internal sealed class Replica : IAsyncDisposable
         }
         else if (!_file.IsOpen && !_isFinished)
         {
-            await _file.ContinueAsync(_ledger.Next);
+            await _file.ContinueAsync(_ledger.AcceptedEnd);
         }
     }
 
     /// <param name="blocks">Must stay unchanged until <paramref name="written"/> is called.</param>
-    /// <param name="hasMore">More blocks of the group follow and can share the flush.</param>
-    /// <param name="written">Called when the blocks are in the file, and perhaps not yet on disk.</param>
+    /// <param name="hasMore">More blocks of the same group commit follow and can share the flush.</param>
+    /// <param name="written">Called once the blocks have been written to the file, which may be before they are flushed.</param>
     public async ValueTask AppendAsync(
         long epoch, long offset, ReadOnlyMemory<byte> blocks, bool hasMore, Action written, CancellationToken ct)
     {
         var (first, end) = ReplicaBlocks.Verify(_id, offset, blocks.Span);
-        var until = offset + blocks.Length;
-        if (!_file.IsOpen && !_isFinished && _ledger.Next > 0)
+        var endOffset = offset + blocks.Length;
+        if (!_file.IsOpen && !_isFinished && _ledger.AcceptedEnd > 0)
         {
             await CreateAsync(epoch, ct); // Reopen the file after a restart.
         }
@@ -80,10 +81,10 @@ internal sealed class Replica : IAsyncDisposable
         Task? flushed;
         for (var arrived = _arrived.Next; !TryAccept(epoch, offset, blocks, first, end, hasMore, out flushed); arrived = _arrived.Next)
         {
-            await WaitForGapAsync(arrived, offset, ct);
+            await WaitForPrecedingBlocksAsync(arrived, offset, ct);
         }
 
-        var isWritten = _file.HasWritten;
+        var isWritten = _file.AreWritesComplete;
         if (isWritten)
         {
             written(); // The usual case: the write completed synchronously.
@@ -93,9 +94,9 @@ internal sealed class Replica : IAsyncDisposable
         await (flushed?.WaitAsync(ct) ?? _file.FlushAsync()); // Cancellation does not stop the flush.
         lock (_lock)
         {
-            if (!_ledger.SetDurable(epoch, until))
+            if (!_ledger.SetDurable(epoch, endOffset))
             {
-                throw Fenced(epoch);
+                throw FencedError(epoch);
             }
         }
 
@@ -108,8 +109,8 @@ internal sealed class Replica : IAsyncDisposable
     /// <summary>Flushes all accepted appends before returning, so the reported end is final.</summary>
     public async ValueTask<ReplicaEnd> FenceAsync(long epoch, CancellationToken ct)
     {
-        using var turn = await _gate.EnterAsync(ct);
-        Fence(epoch);
+        using var gateLock = await _gate.EnterAsync(ct);
+        RaiseFence(epoch);
         if (epoch > _fenceOnDisk) // Also true if an earlier attempt failed to persist the fence (W3).
         {
             await EpochMark.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), epoch, CancellationToken.None);
@@ -119,8 +120,8 @@ internal sealed class Replica : IAsyncDisposable
         await _file.FlushAsync();
         lock (_lock)
         {
-            _ledger.SetDurable(epoch, _ledger.Next);
-            return new ReplicaEnd(_entries, _ledger.Durable - (_isFinished ? BlockHeader.Bytes : 0));
+            _ledger.SetDurable(epoch, _ledger.AcceptedEnd);
+            return new ReplicaEnd(_entryCount, _ledger.DurableEnd - (_isFinished ? BlockHeader.Bytes : 0));
         }
     }
 
@@ -133,8 +134,8 @@ internal sealed class Replica : IAsyncDisposable
                 $"log segment {_id}, offset {offset}: expected a footer of the segment, found {footer.Length} invalid bytes");
         }
 
-        using var turn = await _gate.EnterAsync(ct);
-        Fence(epoch);
+        using var gateLock = await _gate.EnterAsync(ct);
+        RaiseFence(epoch);
         await _file.FlushAsync();
         lock (_lock)
         {
@@ -143,10 +144,10 @@ internal sealed class Replica : IAsyncDisposable
                 return;
             }
 
-            if (_ledger.Next < offset)
+            if (_ledger.AcceptedEnd < offset)
             {
                 throw MiniMilvusException.NotFound(
-                    ErrorReason.Unspecified, $"log segment {_id}: expected bytes up to {offset}, found {_ledger.Next}");
+                    ErrorReason.Unspecified, $"log segment {_id}: expected bytes up to {offset}, found {_ledger.AcceptedEnd}");
             }
 
             _isFinished = true; // Rejects further appends.
@@ -155,7 +156,7 @@ internal sealed class Replica : IAsyncDisposable
         await _file.FinishAsync(offset, header);
         lock (_lock)
         {
-            (_ledger, _entries) = (new ReplicaLedger(_ledger.Fence, offset + footer.Length), header.FirstEntry);
+            (_ledger, _entryCount) = (new ReplicaLedger(_ledger.Fence, offset + footer.Length), header.FirstEntry);
         }
     }
 
@@ -164,7 +165,7 @@ internal sealed class Replica : IAsyncDisposable
         long end;
         lock (_lock)
         {
-            end = _ledger.Durable;
+            end = _ledger.DurableEnd;
         }
 
         var bytes = (int)Math.Clamp(end - offset, 0, bytesMax);
@@ -179,14 +180,16 @@ internal sealed class Replica : IAsyncDisposable
         }
     }
 
-    /// <summary>Deletes the file and leaves a fence above every term as a tombstone.</summary>
+    /// <summary>
+    /// Deletes the data file. The fence file remains, set to the maximum epoch, so that no writer can create the replica again.
+    /// </summary>
     public async ValueTask RemoveAsync(CancellationToken ct)
     {
-        using var turn = await _gate.EnterAsync(ct);
+        using var gateLock = await _gate.EnterAsync(ct);
         lock (_lock)
         {
             _ledger = new ReplicaLedger(long.MaxValue, 0);
-            _entries = 0;
+            _entryCount = 0;
         }
 
         await EpochMark.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), long.MaxValue, CancellationToken.None);
@@ -195,41 +198,42 @@ internal sealed class Replica : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        using var turn = await _gate.EnterAsync(CancellationToken.None);
+        using var gateLock = await _gate.EnterAsync(CancellationToken.None);
         await _file.DisposeAsync();
     }
 
     /// <summary>The wait is bounded (W13), because the sender of the missing blocks may have crashed.</summary>
-    private async ValueTask WaitForGapAsync(Task arrived, long offset, CancellationToken ct)
+    private async ValueTask WaitForPrecedingBlocksAsync(Task arrived, long offset, CancellationToken ct)
     {
         try
         {
-            await arrived.WaitAsync(_gapTimeMax, _time, ct);
+            await arrived.WaitAsync(_gapTimeout, _time, ct);
         }
         catch (TimeoutException e)
         {
             throw MiniMilvusException.Unavailable(
-                $"log segment {_id}, offset {offset}: expected the preceding bytes within {_gapTimeMax}, received none", e);
+                $"log segment {_id}, offset {offset}: expected the preceding bytes within {_gapTimeout}, received none", e);
         }
     }
 
     /// <summary>Raises the fence in memory only.</summary>
-    private void Fence(long epoch)
+    private void RaiseFence(long epoch)
     {
         lock (_lock)
         {
             _file.ThrowIfFailed();
             if (!_ledger.TryFence(epoch))
             {
-                throw Fenced(epoch);
+                throw FencedError(epoch);
             }
         }
     }
 
-    /// <summary>Returns false if preceding blocks have not arrived yet.</summary>
+    /// <summary>Starts writing the blocks, unless they are duplicates. Returns false if preceding blocks have not arrived yet.</summary>
     /// <param name="flushed">
-    /// The flush that the rest of the group will trigger, joined under the lock so that it cannot be missed. Null if the caller must flush,
-    /// as for a retransmission, which may have no later blocks to trigger one.
+    /// If more blocks follow, a task for the flush that they will trigger. The task is obtained under the lock, so that this flush cannot
+    /// be missed. Null if the caller must request a flush itself. Always null for a duplicate, because the later blocks may already have
+    /// been flushed.
     /// </param>
     private bool TryAccept(
         long epoch, long offset, ReadOnlyMemory<byte> blocks, long first, long end, bool hasMore, out Task? flushed)
@@ -240,34 +244,34 @@ internal sealed class Replica : IAsyncDisposable
             _file.ThrowIfFailed();
             if (epoch < _ledger.Fence || _isFinished)
             {
-                throw Fenced(epoch);
+                throw FencedError(epoch);
             }
 
-            var next = _ledger.Next;
+            var next = _ledger.AcceptedEnd;
             if (next == 0)
             {
                 throw MiniMilvusException.NotFound(ErrorReason.Unspecified, $"log segment {_id}: this store has no replica of it");
             }
 
-            if (offset == next && first != _entries)
+            if (offset == next && first != _entryCount)
             {
-                throw MiniMilvusException.Invalid($"log segment {_id}, offset {offset}: expected entry {_entries}, found entry {first}");
+                throw MiniMilvusException.Invalid($"log segment {_id}, offset {offset}: expected entry {_entryCount}, found entry {first}");
             }
 
             var admission = _ledger.Admit(epoch, offset, offset + blocks.Length);
-            if (admission == Admission.Taken)
+            if (admission == Admission.Accepted)
             {
                 _file.Write(blocks[(int)(next - offset)..]);
                 _index.Add(new ReplicaEnd(first, offset));
-                _entries = end;
-                flushed = hasMore ? _file.FlushedAsync() : null;
+                _entryCount = end;
+                flushed = hasMore ? _file.WaitForNextFlushAsync() : null;
             }
 
-            return admission != Admission.Early;
+            return admission != Admission.OutOfOrder;
         }
     }
 
-    private MiniMilvusException Fenced(long epoch) => MiniMilvusException.Fenced(
+    private MiniMilvusException FencedError(long epoch) => MiniMilvusException.Fenced(
         _ledger.Fence == long.MaxValue ? $"log segment {_id}: it has been deleted"
         : _ledger.Fence > epoch ? $"log segment {_id}: expected term {_ledger.Fence}, which has fenced it, or a newer one, found {epoch}"
         : $"log segment {_id}: expected an open segment, found a finished one");

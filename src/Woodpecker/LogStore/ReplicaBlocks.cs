@@ -10,26 +10,30 @@ internal static class ReplicaBlocks
     /// <summary>Returns the blocks' entry range. Throws Invalid unless they are complete, consecutive and valid at this offset.</summary>
     public static (long First, long End) Verify(ReplicaId replica, long offset, ReadOnlySpan<byte> bytes)
     {
-        var (first, end, at) = (-1L, -1L, 0);
+        var (firstEntry, endEntry, at) = (-1L, -1L, 0);
         while (at < bytes.Length)
         {
             if (!BlockHeader.TryRead(bytes[at..], replica.Log, offset + at, out var header)
                 || header.Type != BlockType.Data || header.Segment != replica.Segment
-                || (end >= 0 && header.FirstEntry != end) || header.PayloadBytes > bytes.Length - at - BlockHeader.Bytes
+                || (endEntry >= 0 && header.FirstEntry != endEntry) || header.PayloadBytes > bytes.Length - at - BlockHeader.Bytes
                 || Crc32C.Of(bytes.Slice(at + BlockHeader.Bytes, header.PayloadBytes)) != header.PayloadCrc)
             {
                 throw MiniMilvusException.Invalid($"log segment {replica}, offset {offset + at}: "
                     + $"expected a whole block of the segment, found {bytes.Length - at} invalid bytes");
             }
 
-            (first, end, at) = (first < 0 ? header.FirstEntry : first, header.EndEntry, at + BlockHeader.Bytes + header.PayloadBytes);
+            (firstEntry, endEntry, at) =
+                (firstEntry < 0 ? header.FirstEntry : firstEntry, header.EndEntry, at + BlockHeader.Bytes + header.PayloadBytes);
         }
 
-        return (first, end);
+        return (firstEntry, endEntry);
     }
 
-    /// <summary>Returns the length of the leading complete blocks, and the full size of a partial block that follows them.</summary>
-    public static (int Whole, int Needed) Measure(ReplicaId replica, long offset, ReadOnlySpan<byte> bytes)
+    /// <summary>
+    /// Returns the total size of the complete blocks at the start of the buffer. If the buffer ends within the payload of the next block,
+    /// also returns the full size of that block; otherwise 0.
+    /// </summary>
+    public static (int CompleteBytes, int NextBlockBytes) Measure(ReplicaId replica, long offset, ReadOnlySpan<byte> bytes)
     {
         var at = 0;
         while (BlockHeader.TryRead(bytes[at..], replica.Log, offset + at, out var header) && header.Type == BlockType.Data)

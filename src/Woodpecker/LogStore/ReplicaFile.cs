@@ -18,16 +18,16 @@ internal sealed class ReplicaFile : IAsyncDisposable
     private readonly WoodpeckerOptions _options;
     private readonly SharedFlush _flush;
     private LocalSegmentWriter? _writer;
-    private Task<IDiskFile>? _reading;
-    private Task _written = Task.CompletedTask;
+    private Task<IDiskFile>? _readHandle;
+    private Task _lastWrite = Task.CompletedTask;
     private Exception? _failure;
 
     public ReplicaFile(IDisk disk, ReplicaId id, WoodpeckerOptions options, FlushScheduler flushes)
     {
         (_disk, _id, _options) = (disk, id, options);
-        _flush = new SharedFlush(() => RunAsync(async () =>
+        _flush = new SharedFlush(() => RunAndRecordFailureAsync(async () =>
         {
-            await Written;
+            await LastWrite;
             await (_writer is { } writer ? flushes.RunAsync(writer.FlushAsync, CancellationToken.None) : Task.CompletedTask);
         }));
     }
@@ -38,24 +38,25 @@ internal sealed class ReplicaFile : IAsyncDisposable
     public bool IsOpen => _writer is not null;
 
     /// <summary>Whether all writes have completed, so that their buffers can be reused.</summary>
-    public bool HasWritten => Written.IsCompletedSuccessfully;
+    public bool AreWritesComplete => LastWrite.IsCompletedSuccessfully;
 
-    private Task Written
+    private Task LastWrite
     {
         get
         {
             lock (_lock)
             {
-                return _written;
+                return _lastWrite;
             }
         }
     }
 
-    public Task CreateAsync(long epoch) => RunAsync(async () =>
+    public Task CreateAsync(long epoch) => RunAndRecordFailureAsync(async () =>
         _writer = await LocalSegmentWriter.CreateAsync(
             _disk, _id.Log, _id.Segment, new Term(epoch), _options, isSpare: false, CancellationToken.None));
 
-    public Task ContinueAsync(long offset) => RunAsync(async () =>
+    /// <summary>Reopens the existing file for appending at an offset.</summary>
+    public Task ContinueAsync(long offset) => RunAndRecordFailureAsync(async () =>
         _writer = await LocalSegmentWriter.ContinueAsync(_disk, _id.Log, _id.Segment, offset, _options, CancellationToken.None));
 
     /// <summary>Appends blocks. The caller must serialize its calls.</summary>
@@ -63,7 +64,7 @@ internal sealed class ReplicaFile : IAsyncDisposable
     {
         lock (_lock)
         {
-            _written = _writer!.WriteAsync(blocks, CancellationToken.None).AsTask();
+            _lastWrite = _writer!.WriteAsync(blocks, CancellationToken.None).AsTask();
         }
     }
 
@@ -71,10 +72,10 @@ internal sealed class ReplicaFile : IAsyncDisposable
     public Task FlushAsync() => _flush.RunAsync();
 
     /// <summary>Waits for the next flush without requesting one.</summary>
-    public Task FlushedAsync() => _flush.JoinAsync();
+    public Task WaitForNextFlushAsync() => _flush.JoinAsync();
 
-    /// <summary>Cuts the file at an offset, puts the footer there, and closes it for writing.</summary>
-    public Task FinishAsync(long offset, BlockHeader footer) => RunAsync(async () =>
+    /// <summary>Truncates the file at an offset, writes the footer there, and closes the file for writing.</summary>
+    public Task FinishAsync(long offset, BlockHeader footer) => RunAndRecordFailureAsync(async () =>
     {
         await (_writer?.DisposeAsync() ?? default);
         _writer = await LocalSegmentWriter.ContinueAsync(_disk, _id.Log, _id.Segment, offset, _options, CancellationToken.None);
@@ -86,17 +87,17 @@ internal sealed class ReplicaFile : IAsyncDisposable
     public async ValueTask<ReadOnlyMemory<byte>> ReadAsync(long offset, int bytes, CancellationToken ct)
     {
         ThrowIfFailed();
-        Task<IDiskFile> reading;
+        Task<IDiskFile> readHandle;
         lock (_lock)
         {
-            _reading = _reading is { IsFaulted: false }
-                ? _reading
+            _readHandle = _readHandle is { IsFaulted: false }
+                ? _readHandle
                 : _disk.OpenAsync(ReplicaPaths.Segment(_id), DiskOpenMode.Read, CancellationToken.None).AsTask();
-            reading = _reading;
+            readHandle = _readHandle;
         }
 
         var buffer = new byte[bytes];
-        return buffer.AsMemory(0, await (await reading).ReadAtAsync(offset, buffer, ct));
+        return buffer.AsMemory(0, await (await readHandle).ReadAtAsync(offset, buffer, ct));
     }
 
     public async ValueTask DeleteAsync()
@@ -108,13 +109,13 @@ internal sealed class ReplicaFile : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var (writer, reading) = (_writer, _reading);
-        (_writer, _reading) = (null, null);
+        await LastWrite.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var (writer, readHandle) = (_writer, _readHandle);
+        (_writer, _readHandle) = (null, null);
         await (writer?.DisposeAsync() ?? default);
-        if (reading is { IsFaulted: false })
+        if (readHandle is { IsFaulted: false })
         {
-            await (await reading).DisposeAsync();
+            await (await readHandle).DisposeAsync();
         }
     }
 
@@ -128,7 +129,7 @@ internal sealed class ReplicaFile : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(Func<Task> write)
+    private async Task RunAndRecordFailureAsync(Func<Task> write)
     {
         ThrowIfFailed();
         try

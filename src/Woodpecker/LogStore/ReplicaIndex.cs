@@ -9,7 +9,9 @@ internal sealed class ReplicaIndex
     public const int SpacingBytes = 256 * 1024;
     private readonly List<ReplicaEnd> _boundaries = [];
 
-    /// <summary>Boundaries are added in file order.</summary>
+    /// <summary>
+    /// Records a boundary if it is at least <see cref="SpacingBytes"/> past the last recorded one. Must be called in file order.
+    /// </summary>
     public void Add(ReplicaEnd boundary)
     {
         if (boundary.Offset - _boundaries.LastOrDefault().Offset >= SpacingBytes)

@@ -1,16 +1,18 @@
 namespace MiniMilvus.Woodpecker.LogStore;
 
+/// <summary>A replica's decision about an incoming append.</summary>
 internal enum Admission
 {
-    /// <summary>Accepted. Write the bytes from the previous <see cref="ReplicaLedger.Next"/> onward; earlier ones are duplicates.</summary>
-    Taken,
+    /// <summary>The append contains new bytes. The caller writes them, skipping any prefix that was accepted earlier.</summary>
+    Accepted,
 
-    /// <summary>A duplicate, which is durable as soon as the original is.</summary>
-    Known,
+    /// <summary>All bytes were accepted earlier. They are durable once the earlier append is flushed.</summary>
+    Duplicate,
 
     /// <summary>Preceding bytes have not arrived yet.</summary>
-    Early,
+    OutOfOrder,
 
+    /// <summary>A newer epoch has fenced the replica.</summary>
     Fenced,
 }
 
@@ -18,17 +20,18 @@ internal enum Admission
 /// Decides which appends a replica accepts; performs no I/O. Replicas are byte-identical, so the file offset alone identifies a duplicate
 /// or delayed append (W14).
 /// </summary>
-/// <param name="fence">The newest epoch that has written or fenced.</param>
+/// <param name="fence">The newest epoch that has written to or fenced the replica.</param>
 /// <param name="end">The end offset of the durable bytes.</param>
 internal sealed class ReplicaLedger(long fence, long end)
 {
+    /// <summary>The lowest epoch that may still append.</summary>
     public long Fence { get; private set; } = fence;
 
     /// <summary>The end offset of the accepted bytes.</summary>
-    public long Next { get; private set; } = end;
+    public long AcceptedEnd { get; private set; } = end;
 
     /// <summary>The end offset of the durable bytes.</summary>
-    public long Durable { get; private set; } = end;
+    public long DurableEnd { get; private set; } = end;
 
     public Admission Admit(long epoch, long from, long until)
     {
@@ -37,28 +40,28 @@ internal sealed class ReplicaLedger(long fence, long end)
             return Admission.Fenced;
         }
 
-        if (until <= Next)
+        if (until <= AcceptedEnd)
         {
-            return Admission.Known;
+            return Admission.Duplicate;
         }
 
-        if (from > Next)
+        if (from > AcceptedEnd)
         {
-            return Admission.Early;
+            return Admission.OutOfOrder;
         }
 
-        Next = until;
-        return Admission.Taken;
+        AcceptedEnd = until;
+        return Admission.Accepted;
     }
 
     /// <summary>Records a flush, then checks the epoch (W1). Returns false if the append was fenced and must not be acked.</summary>
     public bool SetDurable(long epoch, long until)
     {
-        Durable = Math.Max(Durable, until);
+        DurableEnd = Math.Max(DurableEnd, until);
         return epoch >= Fence;
     }
 
-    /// <summary>False when a newer epoch has fenced already.</summary>
+    /// <summary>Raises the fence to the epoch. Returns false if a newer epoch has already fenced the replica.</summary>
     public bool TryFence(long epoch)
     {
         if (epoch < Fence)

@@ -9,13 +9,13 @@ using MiniMilvus.Woodpecker.Metadata;
 
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>What a replica's file held when the store started.</summary>
+/// <summary>The state recovered from a replica's file.</summary>
 /// <param name="End">Null if the file is missing or a crash interrupted its creation.</param>
 internal readonly record struct RecoveredReplica(ReplicaEnd? End, bool IsFinished, ReplicaIndex? Index);
 
 /// <summary>
-/// Finds a replica's durable end after a restart, as for a local log (W16). Valid blocks are made durable and a torn tail is cut. Damage
-/// below the confirmed position throws Corrupted, because the replica's true end is then unknown.
+/// Finds a replica's durable end after a restart, using the recovery of local logs (W16). Valid blocks are flushed and a torn tail is
+/// truncated. Throws Corrupted if a confirmed block is damaged, because the replica's true end is then unknown.
 /// </summary>
 internal static class ReplicaRecovery
 {

@@ -5,43 +5,46 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// Deletes obsolete replicas whose removal the store missed, for example while it was down. The metadata must show that the log was
-/// deleted, or that the segment was collected (records are removed oldest first) or moved to the object store.
+/// Deletes obsolete replicas whose removal the store missed, for example while it was down. A replica is obsolete if its log was deleted,
+/// or if its segment was moved to the object store or garbage-collected. Garbage collection removes metadata records oldest first, so any
+/// segment older than the oldest record has been collected.
 /// </summary>
 public sealed class ReplicaSweep(DiskLogStore store, IMetaStore meta)
 {
-    /// <summary>Returns the number of remaining segments.</summary>
+    /// <summary>Runs one sweep and returns the number of replicas that remain on the store.</summary>
     public async ValueTask<int> RunAsync(CancellationToken ct)
     {
-        var left = 0;
-        foreach (var (log, segments) in await store.ListAsync(ct)) // List first: a record is created before its replicas.
+        var remaining = 0;
+        // List the replicas before reading the metadata. A segment's record is created before its replicas, so a new replica is never
+        // mistaken for an obsolete one.
+        foreach (var (log, segments) in await store.ListAsync(ct))
         {
             try
             {
-                left += await SweepAsync(log, segments, ct);
+                remaining += await SweepAsync(log, segments, ct);
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
-                left += segments.Count; // Keep everything. The log's readers report the corruption.
+                remaining += segments.Count; // Keep all replicas of this log. The log's readers report the corruption.
             }
         }
 
-        return left;
+        return remaining;
     }
 
     private async ValueTask<int> SweepAsync(string log, IReadOnlyList<long> segments, CancellationToken ct)
     {
-        var left = 0;
+        var remaining = 0;
         var range = await meta.RangeAsync(LogKeys.Segments(log), ct);
         var records = range.Entries.Select(e => RecordJson.ReadSegment(e.Key, e.Value.Span)).ToDictionary(r => r.Number);
-        var isGone = await meta.GetAsync(LogKeys.Log(log), ct) is null;
-        var first = isGone ? segments.Max() + 1 : records.Count == 0 ? 0 : records.Keys.Min();
-        if (segments.Any(s => s < first))
+        var isLogDeleted = await meta.GetAsync(LogKeys.Log(log), ct) is null;
+        var firstRetained = isLogDeleted ? segments.Max() + 1 : records.Count == 0 ? 0 : records.Keys.Min();
+        if (segments.Any(s => s < firstRetained))
         {
-            await store.RemoveBelowAsync(log, first, ct);
+            await store.RemoveBelowAsync(log, firstRetained, ct);
         }
 
-        foreach (var segment in segments.Where(s => s >= first))
+        foreach (var segment in segments.Where(s => s >= firstRetained))
         {
             if (records.TryGetValue(segment, out var record) && record.IsSwept)
             {
@@ -49,10 +52,10 @@ public sealed class ReplicaSweep(DiskLogStore store, IMetaStore meta)
             }
             else
             {
-                left++;
+                remaining++;
             }
         }
 
-        return left;
+        return remaining;
     }
 }

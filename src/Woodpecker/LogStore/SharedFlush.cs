@@ -1,29 +1,31 @@
 namespace MiniMilvus.Woodpecker.LogStore;
 
-/// <summary>Coalesces flushes. A flush starts immediately if none is running; callers that arrive during one share the next.</summary>
+/// <summary>
+/// Coalesces flushes. A flush starts immediately if none is running; all callers that arrive while one is running share the next flush.
+/// </summary>
 internal sealed class SharedFlush(Func<Task> flush)
 {
     private readonly Lock _lock = new();
-    private TaskCompletionSource? _next;
-    private bool _isRequested;
+    private TaskCompletionSource? _nextFlush;
+    private bool _isNextRequested;
     private bool _isRunning;
 
     /// <summary>Requests and awaits a flush that starts after this call.</summary>
     public Task RunAsync()
     {
-        TaskCompletionSource? joined;
+        TaskCompletionSource? waiters;
         lock (_lock)
         {
             if (_isRunning)
             {
-                _isRequested = true;
-                return (_next ??= New()).Task;
+                _isNextRequested = true;
+                return (_nextFlush ??= NewCompletion()).Task;
             }
 
-            (_isRunning, joined, _next) = (true, _next, null);
+            (_isRunning, waiters, _nextFlush) = (true, _nextFlush, null);
         }
 
-        return RunFirstAsync(joined);
+        return RunFirstAsync(waiters);
     }
 
     /// <summary>Awaits the next flush that starts after this call, without requesting one.</summary>
@@ -31,29 +33,29 @@ internal sealed class SharedFlush(Func<Task> flush)
     {
         lock (_lock)
         {
-            return (_next ??= New()).Task;
+            return (_nextFlush ??= NewCompletion()).Task;
         }
     }
 
-    private async Task RunFirstAsync(TaskCompletionSource? joined)
+    private async Task RunFirstAsync(TaskCompletionSource? waiters)
     {
         try
         {
             await flush();
-            joined?.SetResult();
+            waiters?.SetResult();
         }
         catch (Exception e)
         {
-            Fail(joined, e);
+            Fail(waiters, e);
             throw;
         }
         finally
         {
-            _ = RunNextAsync();
+            _ = RunRequestedFlushesAsync();
         }
     }
 
-    private async Task RunNextAsync()
+    private async Task RunRequestedFlushesAsync()
     {
         while (TakeNext() is { } next)
         {
@@ -73,22 +75,22 @@ internal sealed class SharedFlush(Func<Task> flush)
     {
         lock (_lock)
         {
-            if (!_isRequested)
+            if (!_isNextRequested)
             {
                 _isRunning = false;
                 return null;
             }
 
-            (_isRequested, var next, _next) = (false, _next, null);
+            (_isNextRequested, var next, _nextFlush) = (false, _nextFlush, null);
             return next;
         }
     }
 
-    private static void Fail(TaskCompletionSource? waiting, Exception why)
+    private static void Fail(TaskCompletionSource? waiters, Exception error)
     {
-        waiting?.SetException(why);
-        _ = waiting?.Task.Exception; // The waiters may have been canceled.
+        waiters?.SetException(error);
+        _ = waiters?.Task.Exception; // Mark the exception as observed, because all waiters may have been canceled.
     }
 
-    private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource NewCompletion() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -7,8 +7,9 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>
-/// A log store's identity: an id stored on its disk, and an epoch that is raised first on disk and then in the metadata. A wiped disk
-/// therefore becomes a new store, and a disk that was rolled back is detected and rejected.
+/// A log store's identity: an id and an epoch, both stored on its disk. A wiped disk has no id, so it becomes a new store. The epoch is
+/// raised first on disk and then in the metadata, so a disk with a lower epoch than the metadata must have been rolled back, and is
+/// rejected.
 /// </summary>
 public sealed class StoreIdentity
 {
@@ -25,6 +26,7 @@ public sealed class StoreIdentity
     /// <summary>The metadata key of the store's session.</summary>
     public string SessionKey => StoreJson.Sessions + Id;
 
+    /// <summary>Loads the identity from the disk and checks it against the metadata, or creates an identity if the disk is new.</summary>
     /// <param name="newId">The id to assign if the disk has none.</param>
     /// <exception cref="MiniMilvusException">
     /// Invalid: the disk belongs to another deployment or a removed store. Corrupted: the disk was rolled back.
@@ -53,15 +55,15 @@ public sealed class StoreIdentity
                 $"log store {file.Id}: its folder belongs to deployment {file.Deployment}, expected {deployment} (from the metadata)");
         }
 
-        var known = await FindAsync(meta, file.Id, ct);
-        if (known is null && file.Epoch > 1)
+        var registered = await FindAsync(meta, file.Id, ct);
+        if (registered is null && file.Epoch > 1)
         {
             throw MiniMilvusException.Invalid($"log store {file.Id}: no longer registered in the metadata: "
                 + $"expected a record of epoch {file.Epoch} or below; with an empty folder it starts as a new store");
         }
 
-        return known?.Epoch > file.Epoch
-            ? throw MiniMilvusException.Corrupted($"log store {file.Id}: expected epoch {known.Epoch} or later on its disk, "
+        return registered?.Epoch > file.Epoch
+            ? throw MiniMilvusException.Corrupted($"log store {file.Id}: expected epoch {registered.Epoch} or later on its disk, "
                 + $"found {file.Epoch}: the disk was rolled back, and acknowledged entries may be lost. "
                 + "With an empty folder it starts as a new store; the other stores hold copies of its data")
             : new StoreIdentity(disk, meta, file);
@@ -73,11 +75,11 @@ public sealed class StoreIdentity
         var next = _file with { Epoch = _file.Epoch + 1 };
         try
         {
-            await WriteAsync(next, ct); // Disk first, so that it lags the metadata only after a rollback.
+            await WriteAsync(next, ct); // Write to disk first, so that only a rollback can leave the disk's epoch behind the metadata's.
         }
         catch (IOException e)
         {
-            throw DiskErrors.ToUnavailable(e, $"log store {Id}"); // The disk may be full but still readable.
+            throw DiskErrors.ToUnavailable(e, $"log store {Id}"); // A store with a full disk can still serve reads.
         }
 
         var key = StoreJson.Stores + Id;
@@ -113,15 +115,15 @@ public sealed class StoreIdentity
 
     private async ValueTask WriteAsync(StoreFile next, CancellationToken ct)
     {
-        const string Next = FileName + ".next";
-        await using (var file = await _disk.OpenAsync(Next, DiskOpenMode.OpenOrCreate, ct))
+        const string TemporaryName = FileName + ".next";
+        await using (var file = await _disk.OpenAsync(TemporaryName, DiskOpenMode.OpenOrCreate, ct))
         {
             await file.SetLengthAsync(0, ct);
             await file.WriteAtAsync(0, StoreJson.Write(next), ct);
             await file.FlushAsync(ct);
         }
 
-        await _disk.RenameAsync(Next, FileName, ct);
+        await _disk.RenameAsync(TemporaryName, FileName, ct);
         await _disk.FlushDirectoryAsync("", ct);
     }
 }

@@ -6,7 +6,9 @@ namespace MiniMilvus.Woodpecker.LogStore;
 
 /// <summary>A log store's registration, kept as long as its data may be needed. A separate session key tracks liveness.</summary>
 /// <param name="Address">HOST:PORT.</param>
-/// <param name="Epoch">Raised on disk first, so a disk with a lower epoch has lost data.</param>
+/// <param name="Epoch">
+/// A counter that the store raises on its disk before it updates this record. A disk with a lower value has lost data.
+/// </param>
 /// <param name="IsFull">The store currently rejects writes.</param>
 /// <param name="IsDraining">The store is being decommissioned and gets no new segments.</param>
 internal sealed record StoreRecord(string Id, string Address, string Zone, long Epoch, bool IsFull, bool IsDraining) : DurableRecord

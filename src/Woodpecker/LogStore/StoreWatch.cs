@@ -13,7 +13,7 @@ public sealed record StoreStatus(string Id, string Address, bool HasSession, boo
     public int Version { get; init; } = ProtocolVersion.Current;
 }
 
-/// <summary>Follows the records and sessions of the log stores, so that listing them needs no call to the metadata store.</summary>
+/// <summary>Watches the records and sessions of the log stores, so that listing them needs no call to the metadata store.</summary>
 /// <param name="sessionChanged">Called when a store's session begins or ends.</param>
 public sealed class StoreWatch(IMetaStore meta, TimeProvider time, Action<StoreStatus> sessionChanged)
 {
@@ -25,7 +25,7 @@ public sealed class StoreWatch(IMetaStore meta, TimeProvider time, Action<StoreS
     /// <summary>The most recently observed status of each store.</summary>
     public IReadOnlyList<StoreStatus> Current => _current ?? [];
 
-    /// <summary>Follows the stores' metadata until cancelled.</summary>
+    /// <summary>Watches the stores' metadata until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var backoff = new Backoff(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(2));
@@ -53,14 +53,15 @@ public sealed class StoreWatch(IMetaStore meta, TimeProvider time, Action<StoreS
             }
             catch (MiniMilvusException e) when (e.IsRetriable || e.Kind is ErrorKind.Conflict or ErrorKind.Corrupted)
             {
-                await backoff.WaitAsync(ct); // Writers of the log report a corrupt record; it must not stop the coordinator.
+                // Retry on a corrupt record too: it must not stop the coordinator that runs this watch. Log writers report the corruption.
+                await backoff.WaitAsync(ct);
             }
         }
     }
 
     private void Publish(SortedDictionary<string, MetaEntry> entries)
     {
-        var before = _current;
+        var previous = _current;
         _current =
         [
             .. from entry in entries.Values
@@ -72,7 +73,8 @@ public sealed class StoreWatch(IMetaStore meta, TimeProvider time, Action<StoreS
                    Version = store.Protocol ?? ProtocolVersion.First,
                },
         ];
-        foreach (var store in _current.Where(s => before is not null && s.HasSession != before.Exists(b => b.Id == s.Id && b.HasSession)))
+        foreach (var store in _current.Where(
+            s => previous is not null && s.HasSession != previous.Exists(b => b.Id == s.Id && b.HasSession)))
         {
             sessionChanged(store);
         }

@@ -1,8 +1,10 @@
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// The result of fencing a segment (W5). At most <c>replicas − acks</c> replicas lack an acked entry, so the reply at that index in
-/// ascending order covers all acked entries. A replica that did not reply is left out: counting it as empty would cut off acked entries.
+/// Where a segment ends, decided from the entry counts that its fenced replicas report (W5). At most <c>replicas − acks</c> replicas can
+/// lack an acked entry. After skipping that many of the lowest counts, the next count therefore includes every acked entry. For example,
+/// with 3 replicas and 2 acks, the counts 1, 3 and 4
+/// give an end of 3. A replica that did not reply is left out: counting it as empty would cut off acked entries.
 /// </summary>
 /// <param name="End">The number of entries that the segment keeps: all acked entries, and possibly some unacked ones.</param>
 /// <param name="Holders">The replicas that hold all of these entries.</param>
@@ -13,7 +15,7 @@ internal sealed record FenceDecision(long End, IReadOnlyList<int> Holders, IRead
 {
     /// <summary>Returns null if too few replicas have replied.</summary>
     /// <param name="size">The segment's quorum size.</param>
-    /// <param name="replies">The number of durable entries on each replica; null if it did not reply or cannot vouch for its disk.</param>
+    /// <param name="replies">The number of durable entries on each replica; null if it did not reply or may have lost data.</param>
     public static FenceDecision? TryMake(QuorumSize size, IReadOnlyList<long?> replies)
     {
         var replied = Enumerable.Range(0, replies.Count).Where(r => replies[r] is not null).OrderBy(r => replies[r]).ToList();

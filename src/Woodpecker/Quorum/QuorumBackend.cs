@@ -19,37 +19,40 @@ namespace MiniMilvus.Woodpecker.Quorum;
 //             +--> store C: 0
 
 /// <summary>
-/// Keeps recent segments on log stores and sealed ones in the object store. Each segment's record gives its location, so a deployment can
-/// switch modes: older segments are read, recovered and deleted in place.
+/// Keeps recent segments on log stores and sealed ones in the object store. Each segment's metadata record says where it is stored, so a
+/// deployment can turn replication on or off: older segments are still read, recovered and deleted where they were written.
 /// </summary>
-/// <param name="others">The backend for unreplicated segments.</param>
-/// <param name="sealedForms">The backend for sealed copies; may be the same instance.</param>
+/// <param name="unreplicated">The backend for unreplicated segments.</param>
+/// <param name="sealedCopies">The backend for sealed copies; may be the same instance as <paramref name="unreplicated"/>.</param>
 internal sealed class QuorumBackend(
-    ILogStores stores, IObjectStore objects, ILogBackend others, ObjectBackend sealedForms, LogMetadata metadata, WoodpeckerOptions options,
-    TimeProvider time) : ILogBackend
+    ILogStores stores, IObjectStore objects, ILogBackend unreplicated, ObjectBackend sealedCopies, LogMetadata metadata,
+    WoodpeckerOptions options, TimeProvider time) : ILogBackend
 {
     private readonly StoreHealth _health = new(stores, options, time);
     private readonly MemoryQuota _readAhead = options.NewQuota(options.ReadAheadBytesMax);
 
-    public int GroupsInFlightMax => options.IsReplicated ? 8 : others.GroupsInFlightMax;
+    public int GroupsInFlightMax => options.IsReplicated ? 8 : unreplicated.GroupsInFlightMax;
 
-    public int EarlyGroupBytesMin => options.IsReplicated ? options.EarlyGroupBytesMin / 4 : others.EarlyGroupBytesMin;
+    public int EarlyGroupBytesMin => options.IsReplicated ? options.EarlyGroupBytesMin / 4 : unreplicated.EarlyGroupBytesMin;
 
-    public TimeSpan GroupInterval => options.IsReplicated ? TimeSpan.Zero : others.GroupInterval;
+    public TimeSpan GroupInterval => options.IsReplicated ? TimeSpan.Zero : unreplicated.GroupInterval;
 
-    public int BlockBytesMax => options.IsReplicated ? Math.Min(options.BlockBytesMax, options.FileBlockBytesMax) : others.BlockBytesMax;
+    public int BlockBytesMax =>
+        options.IsReplicated ? Math.Min(options.BlockBytesMax, options.FileBlockBytesMax) : unreplicated.BlockBytesMax;
 
-    public DiskHeadroom Headroom => options.IsReplicated ? default : others.Headroom;
+    public DiskHeadroom Headroom => options.IsReplicated ? default : unreplicated.Headroom;
 
     public Func<CompactionMetrics, ISegmentSealer>? Sealer => metrics => new QuorumSealer(
         new SegmentCompactor(new CompactionStore(objects, metrics), options, time, (_, log, segment) => OpenReplicas(log, segment)),
-        others.Sealer?.Invoke(metrics),
+        unreplicated.Sealer?.Invoke(metrics),
         (log, segment, ct) => BroadcastAsync(log, segment, static (store, id, token) => store.RemoveAsync(id, token), ct));
 
-    public bool HasLateWrites => others.HasLateWrites;
+    public bool HasLateWrites => unreplicated.HasLateWrites;
 
     public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct) =>
-        options.IsReplicated ? new(new StoresGuard(token => others.FenceAsync(log, raised, token))) : others.FenceAsync(log, raised, ct);
+        options.IsReplicated
+            ? new(new ReplicatedEpochGuard(token => unreplicated.FenceAsync(log, raised, token)))
+            : unreplicated.FenceAsync(log, raised, ct);
 
     public async ValueTask<string?> PlaceSegmentAsync(string log, long segment, CancellationToken ct)
     {
@@ -59,7 +62,7 @@ internal sealed class QuorumBackend(
         }
 
         var size = new QuorumSize(options.Replicas, (options.Replicas / 2) + 1);
-        var candidates = await _health.ListForAsync(new ReplicaId(log, segment), size.Acks, ct);
+        var candidates = await _health.ListForNewSegmentAsync(new ReplicaId(log, segment), size.Acks, ct);
         return StoreSelection.Select(size, candidates, options.Zones, log, segment).ToString();
     }
 
@@ -68,8 +71,8 @@ internal sealed class QuorumBackend(
     {
         if (segment.Replicas is null)
         {
-            guard = guard is StoresGuard stores ? await stores.OthersAsync(ct) : guard;
-            return await others.RecoverSegmentAsync(log, segment, epoch, guard, ct);
+            guard = guard is ReplicatedEpochGuard stores ? await stores.FenceUnreplicatedAsync(ct) : guard;
+            return await unreplicated.RecoverSegmentAsync(log, segment, epoch, guard, ct);
         }
 
         var entries = await new QuorumRecovery(_health, time).RecoverAsync(log, segment, epoch, ct);
@@ -83,7 +86,7 @@ internal sealed class QuorumBackend(
     {
         if (segment.Replicas is null)
         {
-            return others.EndSegmentAsync(log, segment, epoch, ct);
+            return unreplicated.EndSegmentAsync(log, segment, epoch, ct);
         }
 
         if (segment.State == LogSegmentState.Completed)
@@ -98,7 +101,7 @@ internal sealed class QuorumBackend(
     {
         if (!options.IsReplicated)
         {
-            return await others.CreateSegmentAsync(log, segment, epoch, guard, ct);
+            return await unreplicated.CreateSegmentAsync(log, segment, epoch, guard, ct);
         }
 
         var record = (await metadata.FindSegmentAsync(log, segment, ct))?.Record;
@@ -107,9 +110,9 @@ internal sealed class QuorumBackend(
     }
 
     public async ValueTask<ISegmentReader?> OpenSegmentAsync(string log, LogSegmentRecord segment, CancellationToken ct) =>
-        segment.SealedAs is not null ? await sealedForms.OpenSegmentAsync(log, segment, ct)
+        segment.SealedAs is not null ? await sealedCopies.OpenSegmentAsync(log, segment, ct)
         : segment.Replicas is not null ? OpenReplicas(log, segment)
-        : await others.OpenSegmentAsync(log, segment, ct);
+        : await unreplicated.OpenSegmentAsync(log, segment, ct);
 
     public async ValueTask<bool> SegmentExistsAsync(string log, long segment, CancellationToken ct) =>
         await metadata.FindSegmentAsync(log, segment, ct) is not null;
@@ -117,31 +120,35 @@ internal sealed class QuorumBackend(
     public async ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct)
     {
         await BroadcastAsync(log, segment, static (store, id, token) => store.RemoveBelowAsync(id.Log, id.Segment + 1, token), ct);
-        await sealedForms.DeleteSegmentAsync(log, segment, ct);
-        if (others != sealedForms && await others.SegmentExistsAsync(log, segment, ct)) // The log may never have had a local folder.
+        await sealedCopies.DeleteSegmentAsync(log, segment, ct);
+        // Check that the segment exists first, because the log may never have had a local folder.
+        if (unreplicated != sealedCopies && await unreplicated.SegmentExistsAsync(log, segment, ct))
         {
-            await others.DeleteSegmentAsync(log, segment, ct);
+            await unreplicated.DeleteSegmentAsync(log, segment, ct);
         }
     }
 
-    /// <summary>Of the replicas, only the longest reachable one is counted.</summary>
+    /// <summary>Returns the segment's stored size across all backends, counting only the longest reachable replica.</summary>
     public async ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct)
     {
         var lengths = new ConcurrentBag<long>();
         await BroadcastAsync(log, segment, async (store, id, token) => lengths.Add((await store.ReadAsync(id, 0, 0, token)).End), ct);
-        return lengths.Append(0).Max() + await sealedForms.MeasureSegmentAsync(log, segment, ct)
-            + (others == sealedForms ? 0 : await others.MeasureSegmentAsync(log, segment, ct));
+        return lengths.Append(0).Max() + await sealedCopies.MeasureSegmentAsync(log, segment, ct)
+            + (unreplicated == sealedCopies ? 0 : await unreplicated.MeasureSegmentAsync(log, segment, ct));
     }
 
     public async ValueTask<IReadOnlyList<long>> ListSegmentsAsync(string log, long below, CancellationToken ct)
     {
-        var atStores = (await metadata.ListSegmentsAsync(log, ct)).Select(s => s.Record)
+        var onLogStores = (await metadata.ListSegmentsAsync(log, ct)).Select(s => s.Record)
             .Where(s => s is { Replicas: not null, IsSwept: false } && s.Number < below).Select(s => s.Number);
-        var elsewhere = others == sealedForms ? [] : await others.ListSegmentsAsync(log, below, ct);
-        return [.. atStores.Union(await sealedForms.ListSegmentsAsync(log, below, ct)).Union(elsewhere).Order()];
+        var elsewhere = unreplicated == sealedCopies ? [] : await unreplicated.ListSegmentsAsync(log, below, ct);
+        return [.. onLogStores.Union(await sealedCopies.ListSegmentsAsync(log, below, ct)).Union(elsewhere).Order()];
     }
 
-    /// <summary>The deletion must reach a fencing quorum of each active segment, so that its writer can ack nothing more.</summary>
+    /// <summary>
+    /// Deletes the log from all backends. For each active segment, enough stores must confirm the deletion that its writer can no longer
+    /// reach an ack quorum.
+    /// </summary>
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct)
     {
         var sets = (await metadata.ListSegmentsAsync(log.Name, ct)).Select(s => s.Record).Where(s => s.Replicas is not null && !s.IsSwept)
@@ -150,26 +157,27 @@ internal sealed class QuorumBackend(
             .ToDictionary(store => store, store => CallAsync(store, (s, token) => s.RemoveBelowAsync(log.Name, log.End, token), ct));
         foreach (var (state, set) in sets.Where(s => s.State == LogSegmentState.Active))
         {
-            await Replies.EnoughAsync([.. set.Stores.Select(s => removals[s])], set.Size.FenceReplies, $"delete of log '{log.Name}'");
+            await Replies.WaitForQuorumAsync(
+                [.. set.Stores.Select(s => removals[s])], set.Size.FenceReplies, $"delete of log '{log.Name}'");
         }
 
-        foreach (var other in removals.Values)
+        foreach (var removal in removals.Values)
         {
-            await Task.WhenAny(other);
-            _ = other.Exception; // A store that missed the deletion sweeps its replicas later.
+            await Task.WhenAny(removal);
+            _ = removal.Exception; // A store that missed the deletion removes its replicas in a later sweep.
         }
 
-        await sealedForms.DeleteLogAsync(log, ct);
-        if (others != sealedForms)
+        await sealedCopies.DeleteLogAsync(log, ct);
+        if (unreplicated != sealedCopies)
         {
-            await others.DeleteLogAsync(log, ct);
+            await unreplicated.DeleteLogAsync(log, ct);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        await others.DisposeAsync();
-        await sealedForms.DisposeAsync();
+        await unreplicated.DisposeAsync();
+        await sealedCopies.DisposeAsync();
     }
 
     private QuorumSegmentReader OpenReplicas(string log, LogSegmentRecord segment)
@@ -180,23 +188,23 @@ internal sealed class QuorumBackend(
     }
 
     /// <summary>
-    /// Calls the segment's responsive stores and ignores failures. A store that misses a deletion sweeps the replica later.
+    /// Calls the segment's responsive stores and ignores failures. A store that misses a deletion removes the replica in a later sweep.
     /// </summary>
     private async ValueTask BroadcastAsync(
-        string log, long segment, Func<ILogStore, ReplicaId, CancellationToken, ValueTask> ask, CancellationToken ct)
+        string log, long segment, Func<ILogStore, ReplicaId, CancellationToken, ValueTask> call, CancellationToken ct)
     {
         if ((await metadata.FindSegmentAsync(log, segment, ct))?.Record.Replicas is { } replicas)
         {
-            var responsive = ReplicaSet.Parse(log, segment, replicas).Stores.Where(store => !_health.IsSilent(store));
-            var calls = responsive.Select(store => _health.TryAsync(store, 0, async (s, token) =>
+            var responsive = ReplicaSet.Parse(log, segment, replicas).Stores.Where(store => !_health.IsSuspected(store));
+            var calls = responsive.Select(store => _health.CallOnceAsync(store, 0, async (s, token) =>
             {
-                await ask(s, new ReplicaId(log, segment), token);
+                await call(s, new ReplicaId(log, segment), token);
                 return true;
             }, ct).AsTask()).ToList();
-            foreach (var answer in calls)
+            foreach (var pendingCall in calls)
             {
-                await Task.WhenAny(answer);
-                _ = answer.Exception;
+                await Task.WhenAny(pendingCall);
+                _ = pendingCall.Exception;
             }
         }
     }
@@ -211,17 +219,18 @@ internal sealed class QuorumBackend(
     }
 
     /// <summary>
-    /// Log stores check the epoch themselves as part of each append (W1), so no separate check is needed. The other backend is fenced only
-    /// before one of its segments is recovered.
+    /// An epoch guard whose check does nothing, because log stores check the epoch on every append (W1). It fences the unreplicated backend
+    /// on demand, when a segment stored there must be recovered.
     /// </summary>
-    private sealed class StoresGuard(Func<CancellationToken, ValueTask<IEpochGuard>> fenceOthers) : IEpochGuard
+    private sealed class ReplicatedEpochGuard(Func<CancellationToken, ValueTask<IEpochGuard>> fenceUnreplicated) : IEpochGuard
     {
-        private IEpochGuard? _others;
+        private IEpochGuard? _unreplicatedGuard;
 
-        public async ValueTask<IEpochGuard> OthersAsync(CancellationToken ct) => _others ??= await fenceOthers(ct);
+        public async ValueTask<IEpochGuard> FenceUnreplicatedAsync(CancellationToken ct) =>
+            _unreplicatedGuard ??= await fenceUnreplicated(ct);
 
         public ValueTask CheckAsync(CancellationToken ct) => default;
 
-        public ValueTask DisposeAsync() => _others?.DisposeAsync() ?? default;
+        public ValueTask DisposeAsync() => _unreplicatedGuard?.DisposeAsync() ?? default;
     }
 }

@@ -7,16 +7,16 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// Takes over an unfinished segment: fences its stores, decides the end from their replies, and copies missing entries. Only then may the
-/// segment be completed in the metadata (W5, W6). Each step can be repeated, even by another term; nothing is cut until the end is recorded
-/// in the metadata.
+/// Takes over an unfinished segment: fences its stores, decides the segment's end from their replies, and copies missing entries to lagging
+/// replicas. Only then may the segment be completed in the metadata (W5, W6). Each step is safe to repeat, even for a later writer, because
+/// no replica is truncated until the end is recorded in the metadata.
 /// </summary>
 internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
 {
-    private const int CopyBytes = 1024 * 1024;
+    private const int CopyChunkBytes = 1024 * 1024;
 
     /// <summary>How long to wait for further replies that could make a copy unnecessary.</summary>
-    private static readonly TimeSpan s_grace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan s_lateReplyWait = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Returns the number of entries that the segment keeps. On return, an ack quorum of stores holds them.</summary>
     public async ValueTask<long> RecoverAsync(string log, LogSegmentRecord segment, Term epoch, CancellationToken ct)
@@ -28,8 +28,8 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
         if (decision.Targets.Count > 0)
         {
             var end = replies.First(r => r?.Entries == decision.End)!.Value.Offset;
-            await Task.WhenAll(decision.Targets.Select(to =>
-                CopyAsync(set, id, epoch, decision.Holders, to, replies[to]!.Value.Offset, end, ct)));
+            await Task.WhenAll(decision.Targets.Select(target =>
+                CopyAsync(set, id, epoch, decision.Holders, target, replies[target]!.Value.Offset, end, ct)));
         }
 
         return decision.End;
@@ -43,7 +43,7 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
     {
         var id = new ReplicaId(log, completed.Number);
         var set = ReplicaSet.Parse(log, completed.Number, completed.Replicas);
-        Replies.Forget(FinishAsync());
+        Replies.IgnoreFailure(FinishAsync());
 
         async Task FinishAsync()
         {
@@ -72,7 +72,7 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
             {
                 if (decision.Targets.Count > 0 && pending.Count > 0)
                 {
-                    await Task.WhenAny(Task.WhenAll(pending), Task.Delay(s_grace, time, ct));
+                    await Task.WhenAny(Task.WhenAll(pending), Task.Delay(s_lateReplyWait, time, ct));
                     foreach (var answered in pending.Where(a => a.IsCompleted).ToList())
                     {
                         await RecordReplyAsync(answered);
@@ -81,7 +81,7 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
                     decision = Decide()!;
                 }
 
-                pending.ForEach(Replies.Forget);
+                pending.ForEach(Replies.IgnoreFailure);
                 return decision;
             }
         }
@@ -93,58 +93,60 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
         FenceDecision? Decide() => FenceDecision.TryMake(set.Size, [.. replies.Select(r => r?.Entries)]);
 
         // Stores reply at any time and on any thread, so the decision uses only the replies collected here.
-        async Task RecordReplyAsync(Task<(int Place, ReplicaEnd? End, string Failure)> answered)
+        async Task RecordReplyAsync(Task<(int Replica, ReplicaEnd? End, string Failure)> answered)
         {
             pending.Remove(answered);
-            var (place, end, failure) = await answered;
-            replies[place] = end;
+            var (replica, end, failure) = await answered;
+            replies[replica] = end;
             if (end is null)
             {
                 failures.Add(failure);
             }
         }
 
-        async Task<(int Place, ReplicaEnd? End, string Failure)> FenceStoreAsync(string store, int place)
+        async Task<(int Replica, ReplicaEnd? End, string Failure)> FenceStoreAsync(string store, int replica)
         {
             try
             {
-                return (place, await health.CallAsync(store, 0, (s, token) => s.FenceAsync(id, epoch.Value, token), ct), "");
+                return (replica, await health.CallAsync(store, 0, (s, token) => s.FenceAsync(id, epoch.Value, token), ct), "");
             }
             catch (MiniMilvusException e) when (e.Kind != ErrorKind.Fenced)
             {
-                return (place, null, e.Message); // The store did not reply, or cannot vouch for its data (W5).
+                return (replica, null, e.Message); // The store did not reply, or may have lost data (W5).
             }
         }
     }
 
     /// <summary>Copies whole blocks, exactly as they are stored on a replica that has them.</summary>
     private async Task CopyAsync(
-        ReplicaSet set, ReplicaId id, Term epoch, IReadOnlyList<int> from, int to, long at, long end, CancellationToken ct)
+        ReplicaSet set, ReplicaId id, Term epoch, IReadOnlyList<int> holders, int target, long at, long end, CancellationToken ct)
     {
-        var source = set.Stores[from[0]];
-        await CallAsync(set.Stores[to], (s, token) => s.CreateAsync(id, epoch.Value, token), ct);
+        var source = set.Stores[holders[0]];
+        await CallAsync(set.Stores[target], (s, token) => s.CreateAsync(id, epoch.Value, token), ct);
         at = Math.Max(at, SegmentHeader.Bytes);
-        for (var bytes = CopyBytes; at < end;)
+        for (var bytes = CopyChunkBytes; at < end;)
         {
             var found = await health.CallAsync(source, bytes, (s, token) => s.ReadAsync(id, at, (int)Math.Min(bytes, end - at), token), ct);
-            var (whole, needed) = ReplicaBlocks.Measure(id, at, found.Bytes.Span);
+            var (completeBytes, nextBlockBytes) = ReplicaBlocks.Measure(id, at, found.Bytes.Span);
             if (found.End < end || (BlockHeader.TryRead(found.Bytes.Span, id.Log, at, out var header) && header.Type == BlockType.Footer))
             {
                 throw MiniMilvusException.Unavailable(
                     $"log segment {id}: log store {source} has a different end, decided by a newer term");
             }
 
-            if (whole == 0)
+            if (completeBytes == 0)
             {
-                bytes = needed > found.Bytes.Length ? needed : throw MiniMilvusException.Corrupted(
+                bytes = nextBlockBytes > found.Bytes.Length ? nextBlockBytes : throw MiniMilvusException.Corrupted(
                     $"log segment {id}, offset {at}: expected a valid block at log store {source}, "
                     + $"found {found.Bytes.Length} other bytes");
                 continue;
             }
 
-            var place = at;
-            await CallAsync(set.Stores[to], (s, token) => s.AppendAsync(id, epoch.Value, place, found.Bytes[..whole], token), ct, whole);
-            at += whole;
+            var writeOffset = at;
+            await CallAsync(
+                set.Stores[target], (s, token) => s.AppendAsync(id, epoch.Value, writeOffset, found.Bytes[..completeBytes], token),
+                ct, completeBytes);
+            at += completeBytes;
         }
     }
 

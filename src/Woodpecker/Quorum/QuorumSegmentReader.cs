@@ -10,46 +10,47 @@ namespace MiniMilvus.Woodpecker.Quorum;
 /// <summary>Reads a replicated segment like a local file. A block that is invalid on one replica is read from another.</summary>
 internal sealed class QuorumSegmentReader(ReplicaUnionFile file, ReplicaId id, int readBytes, MemoryQuota budget) : ISegmentReader
 {
-    private readonly LocalSegmentReader _blocks = new(file, id.Log, id.Segment, readBytes, budget);
+    private readonly LocalSegmentReader _reader = new(file, id.Log, id.Segment, readBytes, budget);
     private bool _isPositioned;
 
     public async ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct)
     {
         if (!_isPositioned && await file.LocateAsync(fromEntry, ct) is { Offset: > 0 } boundary)
         {
-            _blocks.Seek(boundary.Offset, boundary.Entries);
+            _reader.Seek(boundary.Offset, boundary.Entries);
         }
 
         _isPositioned = true;
         var read = await ReadWithRetryAsync(fromEntry, ct);
-        for (var other = 1; read.Kind == BlockReadKind.Bad && other < file.Replicas; other++)
+        for (var replicasTried = 1; read.Kind == BlockReadKind.Bad && replicasTried < file.Replicas; replicasTried++)
         {
-            file.LeaveReplica();
-            read = await _blocks.NextAsync(fromEntry, ct);
+            file.SwitchReplica();
+            read = await _reader.NextAsync(fromEntry, ct);
         }
 
         return read;
     }
 
     /// <summary>
-    /// Retries once: a replica may disappear between header and payload, while another replica or the sealed copy has both.
+    /// Reads the next block, retrying once. A replica may disappear after the block's header is read but before its payload is. The block
+    /// is then still available from another replica or from the segment's sealed copy.
     /// </summary>
     private async ValueTask<BlockRead> ReadWithRetryAsync(long fromEntry, CancellationToken ct)
     {
         try
         {
-            return await _blocks.NextAsync(fromEntry, ct);
+            return await _reader.NextAsync(fromEntry, ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {
-            _blocks.ReleaseReadAhead();
-            return await _blocks.NextAsync(fromEntry, ct);
+            _reader.ReleaseReadAhead();
+            return await _reader.NextAsync(fromEntry, ct);
         }
     }
 
-    public void ReleaseReadAhead() => _blocks.ReleaseReadAhead();
+    public void ReleaseReadAhead() => _reader.ReleaseReadAhead();
 
-    public ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct) => _blocks.FindConfirmedAheadAsync(ct);
+    public ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct) => _reader.FindConfirmedAheadAsync(ct);
 
-    public ValueTask DisposeAsync() => _blocks.DisposeAsync();
+    public ValueTask DisposeAsync() => _reader.DisposeAsync();
 }

@@ -15,25 +15,25 @@ namespace MiniMilvus.Woodpecker.Quorum;
 internal sealed class QuorumSegmentWriter : ISegmentWriter
 {
     private readonly Lock _lock = new();
-    private readonly AsyncSignal _moved = new();
+    private readonly AsyncSignal _acksChanged = new();
     private readonly ReplicaSet _set;
     private readonly ReplicaId _id;
     private readonly QuorumAcks _acks;
     private readonly ReplicaLane[] _lanes;
-    private readonly SuccessorWatch _successor;
-    private readonly List<string> _lost = [];
+    private readonly SuccessorWatch _rolloverWatch;
+    private readonly List<string> _exclusionReasons = [];
     private long _offset = SegmentHeader.Bytes;
-    private MiniMilvusException? _fenced;
+    private MiniMilvusException? _fencedError;
 
     private QuorumSegmentWriter(ReplicaSet set, ReplicaId id, Term epoch, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
     {
-        (_set, _id, _acks, _successor) = (set, id, new QuorumAcks(set.Size), new SuccessorWatch(set, id, health, options, time));
+        (_set, _id, _acks, _rolloverWatch) = (set, id, new QuorumAcks(set.Size), new SuccessorWatch(set, id, health, options, time));
         _lanes = [.. set.Stores.Select((store, i) => new ReplicaLane(
-            store, id, epoch.Value, health, options, () => Behind(i), end => SetDurable(i, end), why => SetLost(i, why)))];
+            store, id, epoch.Value, health, options, () => LagOf(i), end => SetDurable(i, end), error => MarkExcluded(i, error)))];
     }
 
     /// <inheritdoc/>
-    public Task SuccessorWanted => _successor.Wanted;
+    public Task SuccessorWanted => _rolloverWatch.RolloverRequested;
 
     public static async ValueTask<QuorumSegmentWriter> CreateAsync(
         ReplicaSet set, ReplicaId id, Term epoch, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
@@ -41,8 +41,9 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
         var writer = new QuorumSegmentWriter(set, id, epoch, health, options, time);
         try
         {
-            await Replies.EnoughAsync([.. writer._lanes.Select(lane => lane.OpenAsync())], set.Size.Acks, $"create of log segment {id}");
-            writer._successor.Start();
+            await Replies.WaitForQuorumAsync(
+                [.. writer._lanes.Select(lane => lane.OpenAsync())], set.Size.Acks, $"create of log segment {id}");
+            writer._rolloverWatch.Start();
             return writer;
         }
         catch
@@ -69,17 +70,17 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
 
     public async ValueTask FlushAsync(CancellationToken ct)
     {
-        for (var wanted = _offset; ;)
+        for (var targetOffset = _offset; ;)
         {
-            var moved = _moved.Next;
+            var acksChanged = _acksChanged.Next;
             lock (_lock)
             {
-                if (_acks.Acked >= wanted)
+                if (_acks.Acked >= targetOffset)
                 {
                     return;
                 }
 
-                if (_fenced is { } fenced)
+                if (_fencedError is { } fenced)
                 {
                     throw fenced;
                 }
@@ -88,11 +89,11 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
                 {
                     throw MiniMilvusException.Unavailable(
                         $"log segment {_id}: expected {_set.Size.Acks} of {_set.Size.Replicas} log stores to hold it, "
-                        + $"found {_set.Size.Replicas - _acks.Lost}: {string.Join("; ", _lost)}");
+                        + $"found {_set.Size.Replicas - _acks.ExcludedCount}: {string.Join("; ", _exclusionReasons)}");
                 }
             }
 
-            await moved.WaitAsync(ct);
+            await acksChanged.WaitAsync(ct);
         }
     }
 
@@ -101,17 +102,17 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
         var bytes = new byte[BlockHeader.Bytes];
         footer.WriteTo(bytes, _id.Log, _offset);
         var finished = _lanes.Select(lane => lane.FinishAsync(_offset, bytes)).ToList();
-        await Replies.EnoughAsync(finished, _set.Size.Acks, $"end of log segment {_id}");
+        await Replies.WaitForQuorumAsync(finished, _set.Size.Acks, $"end of log segment {_id}");
     }
 
-    /// <summary>Sends to a slow store continue in the background.</summary>
-    public ValueTask DisposeAsync() => _successor.DisposeAsync();
+    /// <summary>Stops the rollover watch. Pending writes to a slow store continue in the background.</summary>
+    public ValueTask DisposeAsync() => _rolloverWatch.DisposeAsync();
 
-    private long Behind(int replica)
+    private long LagOf(int replica)
     {
         lock (_lock)
         {
-            return _acks.Behind(replica);
+            return _acks.LagOf(replica);
         }
     }
 
@@ -125,19 +126,19 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
             }
         }
 
-        _moved.Pulse();
+        _acksChanged.Pulse();
     }
 
-    private void SetLost(int replica, Exception why)
+    private void MarkExcluded(int replica, Exception error)
     {
         lock (_lock)
         {
-            _acks.SetLost(replica);
-            _lost.Add(why.Message);
-            _fenced ??= why is MiniMilvusException { Kind: ErrorKind.Fenced } fenced ? fenced : null;
+            _acks.MarkExcluded(replica);
+            _exclusionReasons.Add(error.Message);
+            _fencedError ??= error is MiniMilvusException { Kind: ErrorKind.Fenced } fenced ? fenced : null;
         }
 
-        _moved.Pulse();
-        _successor.SetLost(_set.Stores[replica]);
+        _acksChanged.Pulse();
+        _rolloverWatch.MarkExcluded(_set.Stores[replica]);
     }
 }

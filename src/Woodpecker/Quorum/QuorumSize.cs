@@ -19,6 +19,9 @@ internal readonly record struct QuorumSize
 
     public int Acks { get; }
 
-    /// <summary>The fencing quorum. It intersects every ack quorum, so it covers all acked entries and prevents new acks (W5).</summary>
+    /// <summary>
+    /// The number of replicas that a new writer must fence. Any set of this size overlaps every ack quorum, so it holds every acked entry,
+    /// and the old writer can get no further entries acked (W5).
+    /// </summary>
     public int FenceReplies => Replicas - Acks + 1;
 }

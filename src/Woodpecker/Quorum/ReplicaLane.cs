@@ -8,19 +8,19 @@ namespace MiniMilvus.Woodpecker.Quorum;
 /// Pipelines blocks to one replica in order, with bounded retries. A replica that still fails, or lags too far, is excluded for the rest of
 /// the segment, because replicas must have no gaps.
 /// </summary>
-/// <param name="behind">Returns the replica's lag in bytes. Only acked data counts as lag.</param>
-/// <param name="durable">Called with the replica's durable offset.</param>
-/// <param name="lost">Called once, with the reason, when the replica is excluded.</param>
+/// <param name="getLag">Returns the number of bytes by which the replica lags behind the segment's acked position.</param>
+/// <param name="onDurable">Called with the replica's durable offset.</param>
+/// <param name="onExcluded">Called once, with the reason, when the replica is excluded.</param>
 internal sealed class ReplicaLane(
     string store, ReplicaId replica, long epoch, StoreHealth health, WoodpeckerOptions options,
-    Func<long> behind, Action<long> durable, Action<Exception> lost)
+    Func<long> getLag, Action<long> onDurable, Action<Exception> onExcluded)
 {
     private const int SendsInFlightMax = 128;
     private readonly Lock _lock = new();
-    private readonly Queue<ReplicaMessage> _waiting = new();
+    private readonly Queue<ReplicaMessage> _queued = new();
     private readonly AsyncSignal _changed = new();
     private Exception? _failure;
-    private int _sending;
+    private int _sendsInFlight;
     private int _deferredFlushes;
     private bool _isOpen;
 
@@ -41,7 +41,7 @@ internal sealed class ReplicaLane(
         }
 
         _isOpen = true;
-        Pump();
+        SendQueued();
     }
 
     public void Send(ReplicaMessage message)
@@ -53,16 +53,16 @@ internal sealed class ReplicaLane(
                 return;
             }
 
-            _waiting.Enqueue(message);
+            _queued.Enqueue(message);
         }
 
-        if (behind() is var bytes && bytes > options.StoreBacklogBytesMax)
+        if (getLag() is var bytes && bytes > options.StoreBacklogBytesMax)
         {
             Exclude(MiniMilvusException.Unavailable(
                 $"log store {store}: {bytes} bytes behind; at most {options.StoreBacklogBytesMax} are kept for it"));
         }
 
-        Pump();
+        SendQueued();
     }
 
     /// <summary>Waits for all pending sends, then writes the footer.</summary>
@@ -79,7 +79,7 @@ internal sealed class ReplicaLane(
                         $"log store {store} was excluded from log segment {replica}: {failure.Message}", failure);
                 }
 
-                if (_isOpen && _sending == 0 && _waiting.Count == 0)
+                if (_isOpen && _sendsInFlight == 0 && _queued.Count == 0)
                 {
                     break;
                 }
@@ -95,7 +95,7 @@ internal sealed class ReplicaLane(
         }, CancellationToken.None);
     }
 
-    private void Pump()
+    private void SendQueued()
     {
         while (true)
         {
@@ -103,15 +103,16 @@ internal sealed class ReplicaLane(
             bool hasMore;
             lock (_lock)
             {
-                if (!_isOpen || _sending >= SendsInFlightMax || !_waiting.TryDequeue(out next))
+                if (!_isOpen || _sendsInFlight >= SendsInFlightMax || !_queued.TryDequeue(out next))
                 {
                     return;
                 }
 
-                // A send with hasMore completes only when a later one triggers a flush, so such sends must never fill the window.
+                // A send with hasMore completes only after a later send triggers a flush. To avoid a deadlock, force a flush before
+                // such sends occupy all in-flight slots.
                 _deferredFlushes = next.HasMore && _deferredFlushes + 1 < SendsInFlightMax ? _deferredFlushes + 1 : 0;
                 hasMore = _deferredFlushes > 0;
-                _sending++;
+                _sendsInFlight++;
             }
 
             _ = SendAsync(next, hasMore);
@@ -131,8 +132,8 @@ internal sealed class ReplicaLane(
                     : s.AppendAsync(replica, epoch, message.Offset, message.Blocks, ct));
                 return true;
             }, CancellationToken.None);
-            durable(message.End);
-            if (attempts == 1)
+            onDurable(message.End);
+            if (attempts == 1) // After a retry, the failed attempt may still be reading the buffer, so it must not be reused.
             {
                 message.Release();
             }
@@ -144,14 +145,14 @@ internal sealed class ReplicaLane(
 
         lock (_lock)
         {
-            _sending--;
+            _sendsInFlight--;
         }
 
         _changed.Pulse();
-        Pump();
+        SendQueued();
     }
 
-    private void Exclude(Exception why)
+    private void Exclude(Exception error)
     {
         lock (_lock)
         {
@@ -160,16 +161,16 @@ internal sealed class ReplicaLane(
                 return;
             }
 
-            _failure = why;
-            _waiting.Clear();
+            _failure = error;
+            _queued.Clear();
         }
 
-        if (why is not MiniMilvusException { Kind: ErrorKind.Fenced })
+        if (error is not MiniMilvusException { Kind: ErrorKind.Fenced })
         {
-            health.SetSilent(store);
+            health.MarkSuspected(store);
         }
 
-        lost(why);
+        onExcluded(error);
         _changed.Pulse();
     }
 }

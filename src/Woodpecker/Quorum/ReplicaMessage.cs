@@ -15,7 +15,7 @@ internal sealed class ReplicaMessage
     private ReplicaMessage(BlockBuffer buffer, ArraySegment<byte> bytes, long offset, bool hasMore) =>
         (_buffer, _bytes, Offset, HasMore) = (buffer, bytes, offset, hasMore);
 
-    /// <summary>Whether another message of the same group follows.</summary>
+    /// <summary>Whether another message of the same group commit follows.</summary>
     public bool HasMore { get; }
 
     public long Offset { get; }
@@ -24,33 +24,39 @@ internal sealed class ReplicaMessage
 
     public ReadOnlyMemory<byte> Blocks => _bytes;
 
-    /// <summary>Builds a message from as many blocks as are contiguous or fit in one buffer.</summary>
+    /// <summary>
+    /// Builds a message from the next blocks: either those that are already adjacent in memory, or as many as can be copied into one
+    /// buffer.
+    /// </summary>
     /// <param name="next">The index of the first block; advanced past the blocks taken.</param>
     /// <param name="offset">The file offset of the first block.</param>
-    /// <param name="replicas">The number of <see cref="Release"/> calls that free the buffer.</param>
+    /// <param name="replicas">The number of replicas. The buffer is reused after <see cref="Release"/> has been called for each.</param>
     public static ReplicaMessage Take(IReadOnlyList<EncodedBlock> blocks, ref int next, string log, long offset, int replicas) =>
         blocks[next].IsOnePiece ? TakeInPlace(blocks, ref next, log, offset, replicas) : Copy(blocks, ref next, log, offset, replicas);
 
-    /// <summary>Called when one replica has flushed the message and no send to it is in flight.</summary>
+    /// <summary>
+    /// Releases one replica's reference to the buffer. Call only after that replica has flushed the message and no attempt to send it is
+    /// still running.
+    /// </summary>
     public void Release() => _buffer.Release();
 
     private static ReplicaMessage TakeInPlace(IReadOnlyList<EncodedBlock> blocks, ref int next, string log, long offset, int replicas)
     {
         var buffer = blocks[next].Hold(replicas);
-        var all = blocks[next++].WriteHeader(log, offset);
+        var combined = blocks[next++].WriteHeader(log, offset);
         while (next < blocks.Count && blocks[next].IsOnePiece)
         {
-            var more = blocks[next].WriteHeader(log, offset + all.Count);
-            if (more.Array != all.Array || more.Offset != all.Offset + all.Count)
+            var nextBytes = blocks[next].WriteHeader(log, offset + combined.Count);
+            if (nextBytes.Array != combined.Array || nextBytes.Offset != combined.Offset + combined.Count)
             {
                 break;
             }
 
-            all = new ArraySegment<byte>(all.Array!, all.Offset, all.Count + more.Count);
+            combined = new ArraySegment<byte>(combined.Array!, combined.Offset, combined.Count + nextBytes.Count);
             next++;
         }
 
-        return new(buffer, all, offset, next < blocks.Count);
+        return new(buffer, combined, offset, next < blocks.Count);
     }
 
     private static ReplicaMessage Copy(IReadOnlyList<EncodedBlock> blocks, ref int next, string log, long offset, int replicas)

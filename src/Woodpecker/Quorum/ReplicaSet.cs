@@ -10,7 +10,8 @@ internal sealed record ReplicaSet(QuorumSize Size, ImmutableArray<string> Stores
     public static ReplicaSet Of(int acks, IReadOnlyCollection<string> stores) => new(new QuorumSize(stores.Count, acks), [.. stores]);
 
     /// <summary>
-    /// Throws Corrupted for invalid text. There are no defaults: a guessed store would vote on entries that it never held.
+    /// Parses the form stored in the metadata. Throws Corrupted for invalid text instead of using default stores, because a store that
+    /// never held the segment would report it as empty during recovery.
     /// </summary>
     public static ReplicaSet Parse(string log, long segment, string? text)
     {

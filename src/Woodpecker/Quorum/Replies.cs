@@ -6,44 +6,45 @@ namespace MiniMilvus.Woodpecker.Quorum;
 internal static class Replies
 {
     /// <summary>
-    /// Waits until <paramref name="enough"/> calls succeed. Throws Fenced as soon as one call does, or Unavailable, listing all failures,
-    /// once the quorum is out of reach.
+    /// Waits until <paramref name="quorum"/> calls succeed. Throws Fenced as soon as any call is fenced. Throws Unavailable, listing the
+    /// failures, once too many calls have failed to reach the quorum.
     /// </summary>
-    public static async ValueTask EnoughAsync(IReadOnlyCollection<Task> asked, int enough, string what)
+    public static async ValueTask WaitForQuorumAsync(IReadOnlyCollection<Task> calls, int quorum, string operation)
     {
-        var left = new List<Task>(asked);
-        var (done, failures) = (0, new List<string>());
-        while (done < enough)
+        var pending = new List<Task>(calls);
+        var (succeeded, failures) = (0, new List<string>());
+        while (succeeded < quorum)
         {
-            if (left.Count + done < enough)
+            if (pending.Count + succeeded < quorum)
             {
-                left.ForEach(Forget);
+                pending.ForEach(IgnoreFailure);
                 throw MiniMilvusException.Unavailable(
-                    $"{what}: expected {enough} of {asked.Count} log stores, found {done + left.Count}: {string.Join("; ", failures)}");
+                    $"{operation}: expected {quorum} of {calls.Count} log stores, "
+                    + $"found {succeeded + pending.Count}: {string.Join("; ", failures)}");
             }
 
-            var next = await Task.WhenAny(left);
-            left.Remove(next);
-            if (next.IsCompletedSuccessfully)
+            var completed = await Task.WhenAny(pending);
+            pending.Remove(completed);
+            if (completed.IsCompletedSuccessfully)
             {
-                done++;
+                succeeded++;
             }
-            else if (next.Exception?.InnerException is MiniMilvusException { Kind: ErrorKind.Fenced } fenced)
+            else if (completed.Exception?.InnerException is MiniMilvusException { Kind: ErrorKind.Fenced } fenced)
             {
-                left.ForEach(Forget);
+                pending.ForEach(IgnoreFailure);
                 throw MiniMilvusException.Fenced(fenced.Message, fenced);
             }
             else
             {
-                failures.Add(next.Exception?.InnerException?.Message ?? "cancelled");
+                failures.Add(completed.Exception?.InnerException?.Message ?? "cancelled");
             }
         }
 
-        left.ForEach(Forget);
+        pending.ForEach(IgnoreFailure);
     }
 
     /// <summary>Observes the exception of a task that will not be awaited.</summary>
-    public static void Forget(Task task) =>
+    public static void IgnoreFailure(Task task) =>
         _ = task.ContinueWith(
             static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 }

@@ -5,8 +5,9 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// Resolves log store ids to addresses from the metadata. A failed call triggers a background refresh, because the store may have moved.
-/// Refreshes are shared and rate-limited, since every log keeps calling a dead store. A call waits only if the address is unknown.
+/// Resolves log store ids to addresses from the metadata. A failed call triggers a background refresh of the addresses, because the store
+/// may have moved. Refreshes are shared and rate-limited, because a dead store causes repeated failures in every log that uses it. A call
+/// waits for a refresh only if no address is cached.
 /// </summary>
 /// <param name="range">Reads the metadata entries under a prefix.</param>
 /// <param name="connect">Creates a client from an address and the expected store id.</param>
@@ -47,18 +48,18 @@ public sealed class StoreDirectory(
     /// <inheritdoc/>
     public ILogStore Connect(string id) => new ResolvingStore(this, id);
 
-    private async ValueTask<string> FindAsync(string id, CancellationToken ct)
+    private async ValueTask<string> ResolveAddressAsync(string id, CancellationToken ct)
     {
-        if (Find(id) is { } known)
+        if (FindCachedAddress(id) is { } cached)
         {
-            return known;
+            return cached;
         }
 
         await RefreshIfStale().WaitAsync(ct);
-        return Find(id) ?? throw MiniMilvusException.Unavailable($"log store {id}: not registered in the metadata");
+        return FindCachedAddress(id) ?? throw MiniMilvusException.Unavailable($"log store {id}: not registered in the metadata");
     }
 
-    private string? Find(string id)
+    private string? FindCachedAddress(string id)
     {
         lock (_lock)
         {
@@ -74,7 +75,7 @@ public sealed class StoreDirectory(
             if (_refresh.IsCompleted && (_refreshedAt is not { } at || time.GetElapsedTime(at) >= s_refreshInterval))
             {
                 (_refresh, _refreshedAt) = (RefreshAsync(), time.GetTimestamp());
-                Replies.Forget(_refresh);
+                Replies.IgnoreFailure(_refresh);
             }
 
             return _refresh;
@@ -84,11 +85,11 @@ public sealed class StoreDirectory(
     private async Task RefreshAsync()
     {
         await Task.Yield(); // Continue outside the caller's lock.
-        using var limit = new CancellationTokenSource(s_refreshTimeout, time);
-        await ListAsync(limit.Token);
+        using var timeout = new CancellationTokenSource(s_refreshTimeout, time);
+        await ListAsync(timeout.Token);
     }
 
-    private ILogStore Reach(string address, string id) => connect(address, id);
+    private ILogStore CreateClient(string address, string id) => connect(address, id);
 
     private sealed class ResolvingStore(StoreDirectory directory, string id) : ILogStore
     {
@@ -127,14 +128,14 @@ public sealed class StoreDirectory(
 
         private async ValueTask<T> CallAsync<T>(Func<ILogStore, ValueTask<T>> call, CancellationToken ct)
         {
-            var address = await directory.FindAsync(id, ct);
+            var address = await directory.ResolveAddressAsync(id, ct);
             try
             {
-                return await call(directory.Reach(address, id));
+                return await call(directory.CreateClient(address, id));
             }
             catch (Exception e) when (e is MiniMilvusException { Kind: ErrorKind.Unavailable } or OperationCanceledException)
             {
-                // Cancellation counts too: if the host is unreachable, the caller times out before the connection does.
+                // Refresh on cancellation too: if the host is unreachable, the caller cancels before the connection attempt times out.
                 _ = directory.RefreshIfStale();
                 throw;
             }

@@ -3,14 +3,18 @@ using MiniMilvus.Woodpecker.LogStore;
 
 namespace MiniMilvus.Woodpecker.Quorum;
 
-/// <summary>A local failure detector: a store that fails to respond counts as down for a while, even if it has a session.</summary>
+/// <summary>
+/// Calls log stores with timeouts, and acts as a local failure detector. A store that fails to respond is suspected: it counts as down for
+/// a while, even if its session in the metadata is still alive.
+/// </summary>
 internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, TimeProvider time)
 {
+    /// <summary>How long a store stays suspected, as a multiple of the store timeout.</summary>
     private const int SuspicionFactor = 5;
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, long> _silentSince = new(StringComparer.Ordinal);
-    private IReadOnlyList<LogStoreInfo>? _listed;
-    private long _listedAt;
+    private readonly Dictionary<string, long> _suspectedSince = new(StringComparer.Ordinal);
+    private IReadOnlyList<LogStoreInfo>? _cachedStores;
+    private long _cachedAt;
 
     public ILogStore Connect(string id) => stores.Connect(id);
 
@@ -25,8 +29,8 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
         IReadOnlyList<LogStoreInfo>? found;
         lock (_lock)
         {
-            found = time.GetElapsedTime(_listedAt) < ageMax ? _listed : null;
-            _listedAt = found is null ? time.GetTimestamp() : _listedAt;
+            found = time.GetElapsedTime(_cachedAt) < ageMax ? _cachedStores : null;
+            _cachedAt = found is null ? time.GetTimestamp() : _cachedAt;
         }
 
         if (found is null)
@@ -34,25 +38,25 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
             found = await stores.ListAsync(ct);
             lock (_lock)
             {
-                ForgetRestarted(found);
-                _listed = found;
+                ClearSuspicionOfRestartedStores(found);
+                _cachedStores = found;
             }
         }
 
-        return [.. found.Select(s => new StoreCandidate(s.Id, s.Zone, s.IsUp && !IsSilent(s.Id), s.IsUp || s.LacksOnlySession))];
+        return [.. found.Select(s => new StoreCandidate(s.Id, s.Zone, s.IsUp && !IsSuspected(s.Id), s.IsUp || s.LacksOnlySession))];
     }
 
     /// <summary>
-    /// Lists the stores for a new segment. Sessions and suspicions lag behind a store's return, so if too few stores are up, the others are
-    /// called until enough of them answer or their time is up.
+    /// Lists the candidate stores for a new segment. A store that has just recovered may still be suspected or lack a session. If fewer
+    /// than <paramref name="needed"/> stores are up, such stores are probed until enough of them respond or the probes time out.
     /// </summary>
-    public async ValueTask<IReadOnlyList<StoreCandidate>> ListForAsync(ReplicaId segment, int needed, CancellationToken ct)
+    public async ValueTask<IReadOnlyList<StoreCandidate>> ListForNewSegmentAsync(ReplicaId segment, int needed, CancellationToken ct)
     {
         var all = (await ListAsync(ct)).ToList();
-        var eligible = StoreSelection.In(options.Zones, all);
+        var eligible = StoreSelection.FilterByZones(options.Zones, all);
         var missing = needed - eligible.Count(s => s.IsUp);
         var probes = eligible.Where(s => missing > 0 && s is { IsUp: false, MayBeUp: true }).Select(ProbeAsync).ToList();
-        probes.ForEach(Replies.Forget);
+        probes.ForEach(Replies.IgnoreFailure);
         while (missing > 0 && probes.Count >= missing)
         {
             var probe = await Task.WhenAny(probes);
@@ -75,48 +79,48 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
         }
     }
 
-    public void SetSilent(string id)
+    public void MarkSuspected(string id)
     {
         lock (_lock)
         {
-            _silentSince[id] = time.GetTimestamp();
+            _suspectedSince[id] = time.GetTimestamp();
         }
     }
 
-    public void SetHeard(string id)
+    public void ClearSuspicion(string id)
     {
         lock (_lock)
         {
-            _silentSince.Remove(id);
+            _suspectedSince.Remove(id);
         }
     }
 
-    public bool IsSilent(string id)
+    public bool IsSuspected(string id)
     {
         lock (_lock)
         {
-            return _silentSince.TryGetValue(id, out var since) && time.GetElapsedTime(since) < options.StoreTimeMax * SuspicionFactor;
+            return _suspectedSince.TryGetValue(id, out var since) && time.GetElapsedTime(since) < options.StoreTimeMax * SuspicionFactor;
         }
     }
 
     /// <summary>Makes a single attempt, for callers that can fall back to another store.</summary>
-    public async ValueTask<T> TryAsync<T>(
+    public async ValueTask<T> CallOnceAsync<T>(
         string id, long bytes, Func<ILogStore, CancellationToken, ValueTask<T>> call, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(TimeMax(bytes), time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var timeoutSource = new CancellationTokenSource(TimeoutFor(bytes), time);
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(ct, timeoutSource.Token);
         try
         {
-            return await call(stores.Connect(id), either.Token);
+            return await call(stores.Connect(id), linkedSource.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            SetSilent(id);
-            throw MiniMilvusException.Unavailable($"log store {id}: no answer within {TimeMax(bytes)}", e);
+            MarkSuspected(id);
+            throw MiniMilvusException.Unavailable($"log store {id}: no answer within {TimeoutFor(bytes)}", e);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {
-            SetSilent(id);
+            MarkSuspected(id);
             throw;
         }
     }
@@ -129,17 +133,17 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
         string id, long bytes, Func<ILogStore, CancellationToken, ValueTask<T>> call, CancellationToken ct)
     {
         var store = stores.Connect(id);
-        var began = time.GetTimestamp();
-        var timeMax = TimeMax(bytes);
+        var startedAt = time.GetTimestamp();
+        var timeout = TimeoutFor(bytes);
         while (true)
         {
-            using var limit = new CancellationTokenSource(timeMax / 2, time);
-            using var either = ct.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token) : null;
+            using var timeoutSource = new CancellationTokenSource(timeout / 2, time);
+            using var linkedSource = ct.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(ct, timeoutSource.Token) : null;
             Exception failure;
             try
             {
-                var answer = await call(store, either?.Token ?? limit.Token);
-                SetHeard(id);
+                var answer = await call(store, linkedSource?.Token ?? timeoutSource.Token);
+                ClearSuspicion(id);
                 return answer;
             }
             catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
@@ -152,27 +156,27 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
                 failure = e;
             }
 
-            if (time.GetElapsedTime(began) + options.StoreRetryDelay >= timeMax)
+            if (time.GetElapsedTime(startedAt) + options.StoreRetryDelay >= timeout)
             {
-                SetSilent(id);
-                throw MiniMilvusException.Unavailable($"log store {id}: no answer within {timeMax}: {failure.Message}", failure);
+                MarkSuspected(id);
+                throw MiniMilvusException.Unavailable($"log store {id}: no answer within {timeout}: {failure.Message}", failure);
             }
 
             await Task.Delay(options.StoreRetryDelay, time, ct);
         }
     }
 
-    /// <summary>A store with a new session has restarted or reconnected, so its earlier silence says nothing about it.</summary>
-    private void ForgetRestarted(IReadOnlyList<LogStoreInfo> current)
+    /// <summary>A store with a new session has restarted or reconnected, so its earlier failures no longer count against it.</summary>
+    private void ClearSuspicionOfRestartedStores(IReadOnlyList<LogStoreInfo> current)
     {
         foreach (var store in current)
         {
-            if (_listed?.Any(before => before.Id == store.Id && before.Session < store.Session) == true)
+            if (_cachedStores?.Any(before => before.Id == store.Id && before.Session < store.Session) == true)
             {
-                _silentSince.Remove(store.Id);
+                _suspectedSince.Remove(store.Id);
             }
         }
     }
 
-    private TimeSpan TimeMax(long bytes) => options.StoreTimeMax + TimeSpan.FromSeconds(bytes / (8.0 * 1024 * 1024));
+    private TimeSpan TimeoutFor(long bytes) => options.StoreTimeMax + TimeSpan.FromSeconds(bytes / (8.0 * 1024 * 1024));
 }

@@ -6,16 +6,17 @@ using MiniMilvus.Woodpecker.LogStore;
 namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
-/// Requests a rollover when one of the segment's stores is excluded, down or draining and a full set of live stores is available. An idle
-/// segment sees no failed writes, so it also polls, infrequently, a store list shared by all logs of the process.
+/// Requests a rollover to a new segment when one of the current segment's stores is down, draining or excluded by the writer, provided that
+/// enough live stores exist for a full replica set. An idle segment has no writes that could reveal a failure, so this class also polls the
+/// store list at a long interval. All logs of the process share that cached list.
 /// </summary>
 internal sealed class SuccessorWatch : IAsyncDisposable
 {
     private const int PollIntervalFactorMax = 16;
-    private const int FrequentPolls = 60;
-    private readonly TaskCompletionSource _wanted = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _hasLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<string, byte> _lost = new(StringComparer.Ordinal);
+    private const int PollsBeforeBackoff = 60;
+    private readonly TaskCompletionSource _rolloverRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _anyExcluded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentDictionary<string, byte> _excludedStores = new(StringComparer.Ordinal);
     private readonly ReplicaSet _set;
     private readonly ReplicaId _id;
     private readonly StoreHealth _health;
@@ -30,36 +31,37 @@ internal sealed class SuccessorWatch : IAsyncDisposable
     }
 
     /// <summary>Completes when the segment should roll over.</summary>
-    public Task Wanted => _wanted.Task;
+    public Task RolloverRequested => _rolloverRequested.Task;
 
     public void Start() => _polling.Start();
 
     /// <summary>Records that a store was excluded from the segment.</summary>
-    public void SetLost(string store)
+    public void MarkExcluded(string store)
     {
-        _lost.TryAdd(store, 0);
-        _hasLost.TrySetResult();
+        _excludedStores.TryAdd(store, 0);
+        _anyExcluded.TrySetResult();
     }
 
     public ValueTask DisposeAsync() => _polling.DisposeAsync();
 
     private async Task PollAsync(CancellationToken ct)
     {
-        var longest = _options.StoreLookInterval * PollIntervalFactorMax;
-        while (!_hasLost.Task.IsCompleted)
+        var intervalMax = _options.StoreLookInterval * PollIntervalFactorMax;
+        while (!_anyExcluded.Task.IsCompleted)
         {
-            await _hasLost.Task.WaitAsync(longest, _time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (ct.IsCancellationRequested || (!_hasLost.Task.IsCompleted && await TryAsync(longest, ct)))
+            await _anyExcluded.Task.WaitAsync(intervalMax, _time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (ct.IsCancellationRequested || (!_anyExcluded.Task.IsCompleted && await TryRequestRolloverAsync(intervalMax, ct)))
             {
                 return;
             }
         }
 
-        // A restarted store must be back in use before a rolling restart stops the next one. But a store may also be gone for days.
-        var backoff = new Backoff(_time, _options.StoreLookInterval, longest);
-        for (var (pause, polls) = (TimeSpan.Zero, 1); !ct.IsCancellationRequested && !await TryAsync(pause, ct); polls++)
+        // Poll frequently at first, so that a restarted store is back in use before a rolling restart stops the next one. Then back off,
+        // because the store may stay down for days.
+        var backoff = new Backoff(_time, _options.StoreLookInterval, intervalMax);
+        for (var (pause, polls) = (TimeSpan.Zero, 1); !ct.IsCancellationRequested && !await TryRequestRolloverAsync(pause, ct); polls++)
         {
-            if (polls <= FrequentPolls)
+            if (polls <= PollsBeforeBackoff)
             {
                 backoff.Reset();
             }
@@ -70,12 +72,13 @@ internal sealed class SuccessorWatch : IAsyncDisposable
     }
 
     /// <param name="ageMax">The maximum age of the cached store list: the time since the last check.</param>
-    private async ValueTask<bool> TryAsync(TimeSpan ageMax, CancellationToken ct)
+    private async ValueTask<bool> TryRequestRolloverAsync(TimeSpan ageMax, CancellationToken ct)
     {
         try
         {
-            // List the stores again at the end: one that just failed the probe now counts as down, even with a session.
-            if (!ShouldRoll(await _health.ListAsync(ageMax, ct)) || !await CanEndAsync(ct) || !ShouldRoll(await _health.ListAsync(ct)))
+            // List the stores again after probing them: a store that failed its probe now counts as down, even if it has a session.
+            if (!ShouldRoll(await _health.ListAsync(ageMax, ct)) || !await CanFinishSegmentAsync(ct)
+                || !ShouldRoll(await _health.ListAsync(ct)))
             {
                 return false;
             }
@@ -89,34 +92,34 @@ internal sealed class SuccessorWatch : IAsyncDisposable
             return false;
         }
 
-        _wanted.SetResult();
+        _rolloverRequested.SetResult();
         return true;
     }
 
     private bool ShouldRoll(IReadOnlyList<StoreCandidate> stores) =>
-        (!_lost.IsEmpty || _set.Stores.Any(id => !stores.Any(s => s.Id == id && s.IsUp)))
-        && StoreSelection.HasWholeSet(_set.Size, stores, _options.Zones);
+        (!_excludedStores.IsEmpty || _set.Stores.Any(id => !stores.Any(s => s.Id == id && s.IsUp)))
+        && StoreSelection.HasEnoughLiveStores(_set.Size, stores, _options.Zones);
 
     /// <summary>
-    /// Whether an ack quorum of complete replicas responds. Otherwise the rollover would fail the writer, and an idle log without a writer
-    /// can no longer serve searches.
+    /// Whether enough non-excluded stores respond to form an ack quorum for the segment's footer. Without that quorum, a rollover would
+    /// make the writer fail, which would also stop searches on an otherwise idle log.
     /// </summary>
-    private async ValueTask<bool> CanEndAsync(CancellationToken ct)
+    private async ValueTask<bool> CanFinishSegmentAsync(CancellationToken ct)
     {
-        var answers = await Task.WhenAll(_set.Stores.Select(store => ProbeAsync(store, ct)));
-        return _set.Stores.Where((store, i) => answers[i] && !_lost.ContainsKey(store)).Count() >= _set.Size.Acks;
+        var responded = await Task.WhenAll(_set.Stores.Select(store => ProbeAsync(store, ct)));
+        return _set.Stores.Where((store, i) => responded[i] && !_excludedStores.ContainsKey(store)).Count() >= _set.Size.Acks;
     }
 
     private async Task<bool> ProbeAsync(string store, CancellationToken ct)
     {
-        if (_health.IsSilent(store))
+        if (_health.IsSuspected(store))
         {
             return false;
         }
 
         try
         {
-            await _health.TryAsync(store, 0, (s, token) => s.ReadAsync(_id, 0, 0, token), ct);
+            await _health.CallOnceAsync(store, 0, (s, token) => s.ReadAsync(_id, 0, 0, token), ct);
             return true;
         }
         catch (MiniMilvusException)

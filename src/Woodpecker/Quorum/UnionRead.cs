@@ -2,11 +2,11 @@ namespace MiniMilvus.Woodpecker.Quorum;
 
 internal enum UnionAnswer
 {
-    /// <summary>Too few replicas replied: another may hold an acked entry.</summary>
+    /// <summary>Too few replicas replied. One that did not reply may hold an acked entry at the offset.</summary>
     TryAgain,
 
-    /// <summary>A fencing quorum has no data at the offset, so nothing there is acked.</summary>
-    Nothing,
+    /// <summary>So many replicas have no data at the offset that the rest cannot form an ack quorum. No acked entry exists there.</summary>
+    NoData,
 }
 
 /// <summary>
@@ -15,7 +15,7 @@ internal enum UnionAnswer
 /// </summary>
 internal static class UnionRead
 {
-    /// <param name="without">The number of replicas that reported no data at the offset.</param>
-    public static UnionAnswer Judge(QuorumSize size, int without) =>
-        without >= size.FenceReplies ? UnionAnswer.Nothing : UnionAnswer.TryAgain;
+    /// <param name="emptyReplies">The number of replicas that reported no data at the offset.</param>
+    public static UnionAnswer Decide(QuorumSize size, int emptyReplies) =>
+        emptyReplies >= size.FenceReplies ? UnionAnswer.NoData : UnionAnswer.TryAgain;
 }

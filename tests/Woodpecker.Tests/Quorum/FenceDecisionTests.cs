@@ -75,11 +75,11 @@ public sealed class FenceDecisionTests
         Assert.False(acks.SetDurable(0, 10));
         Assert.True(acks.SetDurable(2, 4));
         Assert.Equal(4, acks.Acked);
-        acks.SetLost(1);
+        acks.MarkExcluded(1);
         Assert.True(acks.CanAdvance);
         Assert.True(acks.SetDurable(2, 12));
         Assert.Equal(10, acks.Acked);
-        acks.SetLost(0);
+        acks.MarkExcluded(0);
         Assert.False(acks.CanAdvance);
         Assert.False(acks.SetDurable(2, 20));
         Assert.Equal(10, acks.Acked);
@@ -88,8 +88,8 @@ public sealed class FenceDecisionTests
     [Fact]
     public void Absence_needs_enough_replies()
     {
-        Assert.Equal(UnionAnswer.TryAgain, UnionRead.Judge(s_twoOfThree, 1));
-        Assert.Equal(UnionAnswer.Nothing, UnionRead.Judge(s_twoOfThree, 2));
+        Assert.Equal(UnionAnswer.TryAgain, UnionRead.Decide(s_twoOfThree, 1));
+        Assert.Equal(UnionAnswer.NoData, UnionRead.Decide(s_twoOfThree, 2));
     }
 
     private static IEnumerable<long[]> Vectors(int length, int values)

@@ -72,10 +72,10 @@ public sealed partial class QuorumLogTests
         foreach (var store in new[] { 0, 1 })
         {
             Stores.Kill(store);
-            health.SetSilent($"store-{store}");
+            health.MarkSuspected($"store-{store}");
         }
 
-        var listing = health.ListForAsync(new ReplicaId(TestLog.Name, 0), needed: 2, default).AsTask();
+        var listing = health.ListForNewSegmentAsync(new ReplicaId(TestLog.Name, 0), needed: 2, default).AsTask();
         Assert.False(listing.IsCompleted);
         Stores.Start(1);
         time.Advance(s_options.StoreRetryDelay);

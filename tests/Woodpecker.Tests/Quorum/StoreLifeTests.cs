@@ -58,7 +58,7 @@ public sealed class StoreLifeTests : IAsyncLifetime
         await PutAsync(identity.SessionKey, "first"u8.ToArray());
         Assert.True(Assert.Single(await health.ListAsync(default)).IsUp);
 
-        health.SetSilent("a1");
+        health.MarkSuspected("a1");
         Assert.False(Assert.Single(await health.ListAsync(default)).IsUp);
         await PutAsync(identity.SessionKey, "second"u8.ToArray());
         Assert.True(Assert.Single(await health.ListAsync(default)).IsUp);

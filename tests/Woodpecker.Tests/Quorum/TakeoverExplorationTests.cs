@@ -66,7 +66,8 @@ public sealed class TakeoverExplorationTests
 
             // The first writer's next entry: stored, and the reply counted.
             var ledger = new ReplicaLedger(store.Fence, store.End);
-            if (store.End < Entries && ledger.Admit(1, store.End, store.End + 1) == Admission.Taken && ledger.SetDurable(1, store.End + 1))
+            if (store.End < Entries && ledger.Admit(1, store.End, store.End + 1) == Admission.Accepted
+                && ledger.SetDurable(1, store.End + 1))
             {
                 yield return state.With(i, store with { End = store.End + 1, Acked = store.End + 1 });
             }
@@ -87,7 +88,7 @@ public sealed class TakeoverExplorationTests
 
                 // A copy of the missing end.
                 if (state.Decided(epoch) is var end && end > store.End && Decide(state, epoch)!.Targets.Contains(i)
-                    && new ReplicaLedger(store.Fence, store.End).Admit(epoch, store.End, end) == Admission.Taken)
+                    && new ReplicaLedger(store.Fence, store.End).Admit(epoch, store.End, end) == Admission.Accepted)
                 {
                     yield return state.With(i, store with { End = end });
                 }
