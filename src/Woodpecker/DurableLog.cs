@@ -25,7 +25,7 @@ public sealed class DurableLog : IAsyncDisposable
 
     private DurableLog(ILogLocation location, WoodpeckerEngine engine, ILogWriter writer)
     {
-        (_location, _engine, _writer, _disposal) = (location, engine, writer, new(() => WithoutContext(CloseAsync)));
+        (_location, _engine, _writer, _disposal) = (location, engine, writer, new(() => WithoutSyncContext(CloseAsync)));
         _ = writer.Stopped.ContinueWith(_ => _stopped.Cancel(), TaskScheduler.Default);
     }
 
@@ -44,8 +44,8 @@ public sealed class DurableLog : IAsyncDisposable
     /// <param name="options">Limits and intervals, or null for the defaults.</param>
     /// <param name="ct">Cancels opening. The previous owner may already be fenced.</param>
     /// <exception cref="MiniMilvusException">
-    /// Conflict: the folder is in use. Fenced: a concurrent call won the bucket. Invalid: the location is unsuitable or belongs to a
-    /// database. Corrupted: entries or metadata are damaged or missing. Unavailable: the storage failed.
+    /// Conflict: the folder is in use. Fenced: a concurrent call took ownership of the log. Invalid: the location is unsuitable or belongs
+    /// to a database. Corrupted: entries or metadata are damaged or missing. Unavailable: the storage failed.
     /// </exception>
     /// <exception cref="IOException">The folder cannot be created.</exception>
     public static Task<DurableLog> OpenAsync(
@@ -64,7 +64,7 @@ public sealed class DurableLog : IAsyncDisposable
         OpenAtAsync(new BucketLocation(bucket, TimeProvider.System), name, options, ct);
 
     internal static Task<DurableLog> OpenAtAsync(ILogLocation location, string name, WoodpeckerOptions? options, CancellationToken ct) =>
-        WithoutContext(async () =>
+        WithoutSyncContext(async () =>
         {
             WoodpeckerEngine? engine = null;
             try
@@ -88,7 +88,7 @@ public sealed class DurableLog : IAsyncDisposable
     /// <exception cref="MiniMilvusException">
     /// Unavailable: the entry was not appended, for example because the disk is full. Fenced or OutcomeUnknown: it may have been appended.
     /// </exception>
-    public Task<LogPosition> AppendAsync(ReadOnlyMemory<byte> entry, CancellationToken ct = default) => WithoutContext(async () =>
+    public Task<LogPosition> AppendAsync(ReadOnlyMemory<byte> entry, CancellationToken ct = default) => WithoutSyncContext(async () =>
     {
         ThrowIfStopped();
         var pending = await _writer.EnqueueAsync(entry.ToArray(), ct);
@@ -103,19 +103,21 @@ public sealed class DurableLog : IAsyncDisposable
     /// <param name="ct">Cancels the enumeration.</param>
     /// <exception cref="MiniMilvusException">NotFound: the start has been truncated. Corrupted: an entry is damaged.</exception>
     public IAsyncEnumerable<LogEntry> ReplayAsync(LogPosition from = default, CancellationToken ct = default) =>
-        new Entries(ReadAsync(from, until: null, ct));
+        new NoSyncContextEnumerable(ReadAsync(from, until: null, ct));
 
-    /// <summary>Replays the log and then waits for new entries. Throws when it is cancelled, or the log fails or is disposed.</summary>
+    /// <summary>
+    /// Replays the log and then waits for new entries. The enumeration throws when it is cancelled, or when the log fails or is disposed.
+    /// </summary>
     /// <inheritdoc cref="ReplayAsync"/>
     public IAsyncEnumerable<LogEntry> TailAsync(LogPosition from = default, CancellationToken ct = default) =>
-        new Entries(ReadAsync(from, LogPosition.Max, ct));
+        new NoSyncContextEnumerable(ReadAsync(from, LogPosition.Max, ct));
 
     /// <summary>
     /// Discards the entries below <paramref name="until"/>. Whole segments are deleted in the background after
     /// <see cref="WoodpeckerOptions.RetentionTime"/>.
     /// </summary>
     /// <exception cref="MiniMilvusException">Invalid: the position is beyond the end of the log.</exception>
-    public Task TruncateAsync(LogPosition until, CancellationToken ct = default) => WithoutContext(async () =>
+    public Task TruncateAsync(LogPosition until, CancellationToken ct = default) => WithoutSyncContext(async () =>
     {
         ThrowIfStopped();
         await _engine.TruncateAsync(_writer.Log, until, Term, ct);
@@ -124,8 +126,11 @@ public sealed class DurableLog : IAsyncDisposable
     /// <summary>Completes the queued appends, stops the readers and releases the storage.</summary>
     public ValueTask DisposeAsync() => new(_disposal.Value);
 
-    /// <summary>The engine stays on its caller's synchronization context, for the simulation. A UI thread must not run it.</summary>
-    private static T WithoutContext<T>(Func<T> start)
+    /// <summary>
+    /// Starts an operation with no synchronization context. The engine resumes on its caller's context, which the simulation tests rely on.
+    /// In an application, that could run the engine on the UI thread.
+    /// </summary>
+    private static T WithoutSyncContext<T>(Func<T> start)
     {
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
@@ -142,9 +147,9 @@ public sealed class DurableLog : IAsyncDisposable
     private async IAsyncEnumerable<LogEntry> ReadAsync(LogPosition from, LogPosition? until, [EnumeratorCancellation] CancellationToken ct)
     {
         ThrowIfStopped();
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, _stopped.Token);
-        await using var entries = _engine.ReadAsOwnerAsync(_writer, from, until ?? _writer.Confirmed, either.Token)
-            .GetAsyncEnumerator(either.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, _stopped.Token);
+        await using var entries = _engine.ReadAsOwnerAsync(_writer, from, until ?? _writer.Confirmed, linked.Token)
+            .GetAsyncEnumerator(linked.Token);
         while (await MoveNextAsync())
         {
             yield return entries.Current;
@@ -154,13 +159,13 @@ public sealed class DurableLog : IAsyncDisposable
         {
             try
             {
-                either.Token.ThrowIfCancellationRequested();
+                linked.Token.ThrowIfCancellationRequested();
                 return await entries.MoveNextAsync();
             }
             catch
             {
                 ct.ThrowIfCancellationRequested();
-                ThrowIfStopped(); // Report the cause, not the cancellation or the closed store.
+                ThrowIfStopped(); // If the log has stopped, report why, instead of the read error that followed from it.
                 throw;
             }
         }
@@ -171,7 +176,8 @@ public sealed class DurableLog : IAsyncDisposable
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         if (_writer.Failure is { } failure)
         {
-            throw WriterFailure.InDoubt(failure); // Unavailable would invite retries that cannot succeed.
+            // Report OutcomeUnknown instead of Unavailable: callers retry Unavailable, but a failed writer never recovers.
+            throw WriterFailure.InDoubt(failure);
         }
     }
 
@@ -185,18 +191,18 @@ public sealed class DurableLog : IAsyncDisposable
         }
     }
 
-    private sealed class Entries(IAsyncEnumerable<LogEntry> inner) : IAsyncEnumerable<LogEntry>
+    private sealed class NoSyncContextEnumerable(IAsyncEnumerable<LogEntry> inner) : IAsyncEnumerable<LogEntry>
     {
         public IAsyncEnumerator<LogEntry> GetAsyncEnumerator(CancellationToken cancellationToken) =>
-            new Reader(inner.GetAsyncEnumerator(cancellationToken));
+            new NoSyncContextEnumerator(inner.GetAsyncEnumerator(cancellationToken));
     }
 
-    private sealed class Reader(IAsyncEnumerator<LogEntry> inner) : IAsyncEnumerator<LogEntry>
+    private sealed class NoSyncContextEnumerator(IAsyncEnumerator<LogEntry> inner) : IAsyncEnumerator<LogEntry>
     {
         public LogEntry Current => inner.Current;
 
-        public ValueTask<bool> MoveNextAsync() => WithoutContext(inner.MoveNextAsync);
+        public ValueTask<bool> MoveNextAsync() => WithoutSyncContext(inner.MoveNextAsync);
 
-        public ValueTask DisposeAsync() => WithoutContext(inner.DisposeAsync);
+        public ValueTask DisposeAsync() => WithoutSyncContext(inner.DisposeAsync);
     }
 }

@@ -5,15 +5,17 @@ namespace MiniMilvus.Woodpecker;
 // Members superseded by AppendBatchAsync, kept for compatibility.
 public partial interface ILogWriter
 {
-    private const string Instead = "Call AppendBatchAsync, which takes all entries that belong together or none.";
+    private const string ObsoleteMessage = "Call AppendBatchAsync, which takes all entries that belong together or none.";
 
-    /// <summary>Appends an entry that continues an admitted one, bypassing backpressure.</summary>
-    [Obsolete(Instead)]
+    /// <summary>
+    /// Appends an entry without applying backpressure. It is meant for the remaining entries of a batch whose first entry was accepted.
+    /// </summary>
+    [Obsolete(ObsoleteMessage)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     ValueTask<PendingAppend> EnqueueOwedAsync(ReadOnlyMemory<byte> entry, CancellationToken ct) => EnqueueAsync(entry, ct);
 
     /// <summary>Throws Unavailable (RateLimited, DiskFull) if an entry would be rejected for lack of memory or disk space.</summary>
-    [Obsolete(Instead)]
+    [Obsolete(ObsoleteMessage)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     void RequireRoom()
     {
@@ -29,13 +31,13 @@ public partial interface ILogWriter
             RequireRoom();
         }
 
-        var placed = new List<PendingAppend>(entries.Count);
+        var appends = new List<PendingAppend>(entries.Count);
         foreach (var entry in entries)
         {
-            placed.Add(await EnqueueOwedAsync(entry, ct));
+            appends.Add(await EnqueueOwedAsync(entry, ct));
         }
 #pragma warning restore CS0618
 
-        return placed;
+        return appends;
     }
 }

@@ -2,7 +2,7 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>The one writer of a log in its term. The first failure is sticky: everything later fails with it (W2).</summary>
+/// <summary>The single writer of a log in one term. After its first failure, all later appends fail with the same error (W2).</summary>
 public partial interface ILogWriter : IAsyncDisposable
 {
     /// <summary>The log's name.</summary>
@@ -11,13 +11,13 @@ public partial interface ILogWriter : IAsyncDisposable
     /// <summary>The term in which this writer opened the log.</summary>
     Term Term { get; }
 
-    /// <summary>The exclusive end of what is acked: entries below are readable.</summary>
+    /// <summary>The position after the last acknowledged entry. All entries below it are readable.</summary>
     LogPosition Confirmed { get; }
 
     /// <summary>
     /// Assigns the next position in call order and returns once the entry is queued. Waits if the queue is full (256 MB by default), and is
-    /// delayed when memory or disk space is low. The log owns the bytes until they are durable. Throws Invalid for an entry over 64 MB, or
-    /// Unavailable (RateLimited, DiskFull) if memory or disk is full; the writer remains usable.
+    /// delayed when memory or disk space is low. The caller must not modify the bytes until they are durable. Throws Invalid for an entry
+    /// over 64 MB, or Unavailable (RateLimited, DiskFull) if memory or disk is full; the writer remains usable.
     /// </summary>
     ValueTask<PendingAppend> EnqueueAsync(ReadOnlyMemory<byte> entry, CancellationToken ct);
 
@@ -25,7 +25,10 @@ public partial interface ILogWriter : IAsyncDisposable
     /// Queues all entries at consecutive positions, or none of them. Batches are not throttled: callers that can wait should call
     /// <see cref="AdmitAsync"/> first. Cancellation ends only the wait; the batch may still be appended.
     /// </summary>
-    /// <param name="isRefusable">False for entries that even a full log must accept, such as the flush that allows truncation.</param>
+    /// <param name="isRefusable">
+    /// Whether backpressure may reject the batch. Pass false for entries that must be accepted even if memory or disk space is low, such as
+    /// a flush message that allows the log to be truncated.
+    /// </param>
     ValueTask<IReadOnlyList<PendingAppend>> AppendBatchAsync(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, bool isRefusable, CancellationToken ct) =>
         AppendOneByOneAsync(entries, isRefusable, ct);

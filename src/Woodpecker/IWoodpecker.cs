@@ -2,7 +2,7 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker;
 
-// Six entries of one log. The writer of term 1 has crashed, the writer of term 2 is at work:
+// Six entries of one log. The writer of term 1 has crashed, and the writer of term 2 is active (a position is segment/entry):
 //
 //   position  term  state                        a reader gets
 //   0/0       1     acked, then truncated        Truncated
@@ -23,9 +23,9 @@ namespace MiniMilvus.Woodpecker;
 //   6. Another process opens the log in a higher term: this writer fails with Fenced.
 //
 // Invariants:
-//   - An acked entry stays readable until it is truncated, through any crash (W1).
-//   - Acks come in the order of the positions, without a gap, and stop at the first failure (W2).
-//   - After OpenWriterAsync has returned, nothing of an older writer becomes acked or readable (W3).
+//   - An acked entry stays readable until it is truncated, even after a crash (W1).
+//   - Acks are sent in log order, without gaps, and stop at the first failure (W2).
+//   - After OpenWriterAsync has returned, no write of an older writer becomes acked or readable (W3).
 //   - Every reader sees the same entries in the same order, each once, and none that is not acked (W4, W16).
 
 /// <summary>
@@ -59,8 +59,8 @@ public interface IWoodpecker : IAsyncDisposable
     /// Returns the confirmed entries in [<paramref name="from"/>, <paramref name="until"/>) in order, once each, waiting for new ones as
     /// needed. A writer in this process wakes the reader on each ack. <see cref="LogPosition.Beginning"/> starts at the earliest retained
     /// entry. <see cref="LogPosition.Max"/> starts with the entries confirmed after the read begins; a reader in another process may also
-    /// get the preceding group. Throws NotFound for any other start below the truncation point, and Corrupted if confirmed data is damaged
-    /// (W16).
+    /// get the entries of the preceding flush. Throws NotFound for any other start below the truncation point, and Corrupted if confirmed
+    /// data is damaged (W16).
     /// </summary>
     /// <remarks>
     /// To recover state, call <see cref="OpenWriterAsync"/> first and read until <see cref="ILogWriter.Confirmed"/>, or use
@@ -75,8 +75,8 @@ public interface IWoodpecker : IAsyncDisposable
     ValueTask TruncateAsync(string log, LogPosition until, CancellationToken ct);
 
     /// <summary>
-    /// Returns the log's end positions. Before this instance opens a writer, they may exclude the last acknowledged entries; see
-    /// <see cref="LogWatermarks.IsLowerBound"/>.
+    /// Returns the log's watermarks. Unless this instance runs the log's writer, the watermarks may exclude the last acknowledged entries;
+    /// see <see cref="LogWatermarks.IsLowerBound"/>.
     /// </summary>
     ValueTask<LogWatermarks> GetWatermarksAsync(string log, CancellationToken ct);
 }

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>Log messages of Woodpecker: 7000-7099.</summary>
+/// <summary>Woodpecker's diagnostic messages, with event IDs 7000-7099.</summary>
 internal static partial class Log
 {
     [

@@ -3,8 +3,8 @@ using MiniMilvus.Core;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// Exclusive end positions, with <c>TruncatedUntil ≤ Confirmed ≤ Durable ≤ Tail</c>: the ends of the truncated, readable, durable and
-/// assigned entries. Truncation advances the first; the writer advances the others.
+/// Four exclusive end positions of a log, in ascending order. Entries below <c>TruncatedUntil</c> are discarded, those below
+/// <c>Confirmed</c> are acknowledged, and those below <c>Durable</c> are flushed. <c>Tail</c> is the next position to be assigned.
 /// </summary>
 public readonly record struct LogWatermarks(LogPosition TruncatedUntil, LogPosition Confirmed, LogPosition Durable, LogPosition Tail)
 {

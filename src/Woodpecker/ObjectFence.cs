@@ -6,6 +6,9 @@ public enum ObjectFence
     /// <summary>Put-if-absent: exactly one of several puts to a key succeeds.</summary>
     ConditionalPut,
 
-    /// <summary>For stores without conditional puts: each group checks a lock in the metadata before it is acked.</summary>
+    /// <summary>
+    /// For stores without conditional puts: before it acknowledges entries, the writer checks that it still holds a lock in the metadata
+    /// store.
+    /// </summary>
     Lock,
 }

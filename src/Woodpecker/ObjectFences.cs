@@ -6,8 +6,9 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// Chooses a deployment's fencing method from the probe at first start and records it in the metadata. The two methods do not fence each
-/// other, so a store whose probe result changes is rejected.
+/// Chooses how old writers are fenced: by conditional puts if a probe shows that the object store supports them, otherwise by a lock. The
+/// choice is recorded at the first start and must not change, because a writer that uses one method cannot fence a writer that uses the
+/// other.
 /// </summary>
 public static class ObjectFences
 {
@@ -27,20 +28,20 @@ public static class ObjectFences
             await meta.TransactAsync([MetaCompare.IsAbsent(Key)], [new MetaOperation.Put(Key, found.Encode())], ct);
         }
 
-        var decided = await FindAsync(meta, ct)
+        var recorded = await FindAsync(meta, ct)
             ?? throw MiniMilvusException.Unavailable(
                 $"metadata {Key}: expected the object store capabilities that were just written, found nothing");
-        return decided.ConditionalPuts == found.ConditionalPuts
-            ? FenceOf(decided)
+        return recorded.ConditionalPuts == found.ConditionalPuts
+            ? FenceOf(recorded)
             : throw MiniMilvusException.Invalid(
                 ErrorReason.NotSupported,
-                $"object store: expected conditional puts to be {Word(decided)}, as at the first start ({decided.Store}, "
-                + $"{decided.Evidence}), found {Word(found)} ({found.Store}, {found.Evidence}): "
+                $"object store: expected conditional puts to be {DescribeSupport(recorded)}, as at the first start ({recorded.Store}, "
+                + $"{recorded.Evidence}), found {DescribeSupport(found)} ({found.Store}, {found.Evidence}): "
                 + "the log was created with another fencing method, so a running writer would not be fenced. "
                 + $"Use the original store (metadata {Key} holds the first probe result)");
     }
 
-    /// <summary>Whether the metadata knows of any log.</summary>
+    /// <summary>Whether the metadata store contains a record of any log.</summary>
     public static async ValueTask<bool> HasLogsAsync(IMetaStore meta, CancellationToken ct) =>
         !(await meta.RangeAsync(LogKeys.Logs, ct)).Entries.IsEmpty;
 
@@ -53,5 +54,5 @@ public static class ObjectFences
 
     private static ObjectFence FenceOf(StoreCapabilities found) => found.NeedsLock ? ObjectFence.Lock : ObjectFence.ConditionalPut;
 
-    private static string Word(StoreCapabilities found) => found.NeedsLock ? "unknown to it (501)" : "honoured";
+    private static string DescribeSupport(StoreCapabilities found) => found.NeedsLock ? "unknown to it (501)" : "honoured";
 }

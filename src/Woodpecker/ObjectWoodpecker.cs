@@ -8,10 +8,10 @@ using MiniMilvus.Woodpecker.Objects;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// Stores logs in an object store, which may be in memory; no disk is needed. Blocks are uploaded concurrently and acked in order. Fencing
-/// uses conditional puts, which the store must honor (<c>ConditionalPutProbe</c>), or a metadata lock if it answers them with 501 (see
-/// <see cref="ObjectFences"/>). Instances that share stores behave like separate processes. <c>writerId</c> must be unique to this
-/// instance.
+/// Stores logs in an object store, so no disk is needed. Blocks are uploaded concurrently and acknowledged in order. Old writers are fenced
+/// by conditional puts, or by a lock in the metadata store if the object store answers such puts with 501 Not Implemented (see
+/// <see cref="ObjectFences"/>). Two instances that share the same stores behave like separate processes. <c>writerId</c> must be unique to
+/// this instance.
 /// </summary>
 public sealed class ObjectWoodpecker(
     IObjectStore objects, IMetaStore meta, WoodpeckerOptions options, TimeProvider time, IStationSink stations, string writerId,

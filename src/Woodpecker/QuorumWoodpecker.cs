@@ -12,11 +12,12 @@ using MiniMilvus.Woodpecker.Quorum;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// The replicated log: the active segment is on log stores, and finished segments move to the object store.
-/// <c>WoodpeckerOptions.Storage</c> applies to new segments; old ones are read in place. <c>writerId</c> must be unique to this instance.
+/// The replicated log: the active segment is replicated to several log stores, and finished segments move to the object store.
+/// <c>WoodpeckerOptions.Storage</c> applies only to new segments; existing ones are read from where they are stored. <c>writerId</c> must
+/// be unique to this instance.
 /// </summary>
-/// <param name="stores">The log stores.</param>
-/// <param name="objects">Where finished segments go.</param>
+/// <param name="stores">The servers that hold the replicas.</param>
+/// <param name="objects">The object store for finished segments.</param>
 /// <param name="disk">Holds unreplicated segments; null if they are in the object store.</param>
 /// <param name="fence">The fencing method for segments written directly to the object store.</param>
 public sealed class QuorumWoodpecker(
@@ -24,13 +25,14 @@ public sealed class QuorumWoodpecker(
     IStationSink stations, string writerId,
     ObjectFence fence = ObjectFence.ConditionalPut, ILogger? logger = null)
     : WoodpeckerEngine(new LogMetadata(meta, options, time, writerId),
-        metadata => Open(stores, objects, disk, metadata, options, time, fence), options, time, stations, logger)
+        metadata => CreateBackend(stores, objects, disk, metadata, options, time, fence), options, time, stations, logger)
 {
-    private static QuorumBackend Open(ILogStores stores, IObjectStore objects, IDisk? disk, LogMetadata metadata, WoodpeckerOptions options,
-        TimeProvider time, ObjectFence fence)
+    private static QuorumBackend CreateBackend(
+        ILogStores stores, IObjectStore objects, IDisk? disk, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time,
+        ObjectFence fence)
     {
-        var sealedForms = new ObjectBackend(objects, metadata, options, time, fence);
-        ILogBackend others = disk is null ? sealedForms : new LocalBackend(disk, metadata, options, time);
-        return new QuorumBackend(stores, objects, others, sealedForms, metadata, options, time);
+        var objectBackend = new ObjectBackend(objects, metadata, options, time, fence);
+        ILogBackend unreplicated = disk is null ? objectBackend : new LocalBackend(disk, metadata, options, time);
+        return new QuorumBackend(stores, objects, unreplicated, objectBackend, metadata, options, time);
     }
 }

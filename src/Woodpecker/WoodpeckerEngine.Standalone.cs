@@ -12,7 +12,8 @@ public abstract partial class WoodpeckerEngine
     {
         if (!await ExistsAsync(log, ct))
         {
-            // List the data first: a concurrent creator writes the metadata before any data.
+            // Segments without a log record mean that the metadata is lost. List the segments before reading the record: a concurrent
+            // creator writes the record first, so its new log cannot be mistaken for that case.
             if ((await _backend.ListSegmentsAsync(log, long.MaxValue, ct)).Count > 0 && await _metadata.FindLogAsync(log, ct) is null)
             {
                 throw MiniMilvusException.Corrupted($"log '{log}' has segments, but its metadata is lost or stored elsewhere");
@@ -31,7 +32,9 @@ public abstract partial class WoodpeckerEngine
         return await OpenWriterAsync(log, new Term((await _metadata.GetLogAsync(log, ct)).Record.Epoch + 1), ct);
     }
 
-    /// <summary>Checks the term first, because a deposed writer would silently miss its successor's entries.</summary>
+    /// <summary>
+    /// Reads the log after checking that the writer still owns it. A fenced owner would otherwise silently miss the new owner's entries.
+    /// </summary>
     internal async IAsyncEnumerable<LogEntry> ReadAsOwnerAsync(
         ILogWriter writer, LogPosition from, LogPosition until, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -42,5 +45,6 @@ public abstract partial class WoodpeckerEngine
         }
     }
 
-    internal void AbandonWriter(string log, Exception why) => _logs.WriterOf(log)?.Abandon(MiniMilvusException.Fenced(why.Message, why));
+    internal void AbandonWriter(string log, Exception cause) =>
+        _logs.WriterOf(log)?.Abandon(MiniMilvusException.Fenced(cause.Message, cause));
 }

@@ -31,8 +31,8 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     private readonly TimeProvider _time;
     private readonly IStationSink _stations;
     private readonly LocalLogs _logs = new();
-    private readonly MemoryQuota _tails;
-    private readonly EpochWatch _epochs;
+    private readonly MemoryQuota _tailCacheQuota;
+    private readonly EpochWatch _epochWatch;
     private readonly WriteAdmission _admission;
     private readonly CompactionLoop? _compaction;
     private readonly ReaderLeases _leases;
@@ -45,14 +45,14 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         LogMetadata metadata, Func<LogMetadata, ILogBackend> backend, WoodpeckerOptions options, TimeProvider time, IStationSink stations,
         ILogger? logger)
     {
-        options.RequireSome();
+        options.RequirePositiveValues();
         (_metadata, _backend, _options, _time, _stations) = (metadata, backend(metadata), options, time, stations);
-        _tails = options.NewQuota(options.TailBytesTotalMax);
-        _epochs = new EpochWatch(metadata, _logs, options, time);
+        _tailCacheQuota = options.NewQuota(options.TailBytesTotalMax);
+        _epochWatch = new EpochWatch(metadata, _logs, options, time);
         _admission = new WriteAdmission(options, _backend, time);
         _compaction = CompactionLoop.TryCreate(_backend, metadata, _logs, options, time);
         (_leases, _remoteReaders) = (new ReaderLeases(metadata, _logs, options, time), new RemoteReaders(metadata, options, time));
-        _garbageCollector = new SegmentGarbageCollector(_backend, metadata, OldestReaderAsync, options, time);
+        _garbageCollector = new SegmentGarbageCollector(_backend, metadata, OldestSegmentInUseAsync, options, time);
         _deletion = new LogDeletion(_backend, metadata);
         _gcScheduler = new GcScheduler(_garbageCollector, _deletion, metadata, _logs, options, time, logger ?? NullLogger.Instance);
     }
@@ -76,7 +76,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     public async ValueTask CreateAsync(string log, CancellationToken ct)
     {
         LogKeys.Check(log);
-        using var turn = await _logs.EnterAsync(log, ct);
+        using var logLock = await _logs.EnterAsync(log, ct);
         if (await _metadata.FindLogAsync(log, ct) is { Record.Deleted: true })
         {
             await _deletion.FinishAsync(log, ct); // Complete an interrupted delete.
@@ -99,7 +99,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     public async ValueTask DeleteAsync(string log, CancellationToken ct)
     {
         LogKeys.Check(log);
-        using var turn = await _logs.EnterAsync(log, ct);
+        using var logLock = await _logs.EnterAsync(log, ct);
         if (await _metadata.MarkDeletedAsync(log, ct))
         {
             if (_logs.WriterOf(log) is { } writer)
@@ -154,7 +154,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
 
     private async ValueTask<LogWriter> OpenAsync(string log, Term term, CancellationToken ct)
     {
-        using var turn = await _logs.EnterAsync(log, ct);
+        using var logLock = await _logs.EnterAsync(log, ct);
 
         // Fence before reading anything: first durably in the metadata, then in the backend, which stops any active writer (W3).
         var record = await _metadata.RaiseEpochAsync(log, term, ct);
@@ -170,7 +170,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             var segment = await _backend.CreateSegmentAsync(log, number, term, guard, ct);
 
             var start = new LogPosition(number, 0);
-            var tail = new LogTail(start, _options.TailBytesMax, _tails);
+            var tail = new LogTail(start, _options.TailBytesMax, _tailCacheQuota);
             var queue = new EntryQueue(log, _options, _backend, _admission, _time, start);
             var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time);
             var persister = new GroupPersister(log, guard, _stations);
@@ -180,8 +180,8 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             writer.Start(commit);
             started = writer;
             _compaction?.Opening(log);
-            _logs.Opened(log, writer, tail, last is null || _metadata.IsOurs(last) ? null : _time.GetTimestamp());
-            _epochs.Start();
+            _logs.RegisterWriter(log, writer, tail, last is null || _metadata.IsOwnSegment(last) ? null : _time.GetTimestamp());
+            _epochWatch.Start();
             _compaction?.Schedule(log);
             _gcScheduler.Start();
             if (record.TruncatedUntil > LogPosition.Beginning)
@@ -189,7 +189,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
                 _gcScheduler.Schedule(log); // Collect segments left by a previous owner or a crash.
             }
 
-            await _epochs.LookAsync(writer, ct);
+            await _epochWatch.CheckEpochAsync(writer, ct);
             return writer;
         }
         catch
@@ -204,7 +204,8 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
                 await guard.DisposeAsync();
             }
 
-            _compaction?.ScheduleUnopened(log); // Compacting finished segments may free space on full storage.
+            // The open may have failed because the storage is full. Compacting finished segments can free space.
+            _compaction?.ScheduleUnopened(log);
             throw;
         }
     }
@@ -226,16 +227,18 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     /// <inheritdoc/>
     public ValueTask TruncateAsync(string log, LogPosition until, CancellationToken ct) => TruncateAsync(log, until, owner: null, ct);
 
-    /// <summary>If <paramref name="owner"/> is given, throws Fenced unless it is still the log's term.</summary>
+    /// <summary>
+    /// Truncates the log. If <paramref name="owner"/> is given, throws Fenced unless this process still owns the log in that term.
+    /// </summary>
     internal async ValueTask TruncateAsync(string log, LogPosition until, Term? owner, CancellationToken ct)
     {
         LogKeys.Check(log);
-        using var turn = await _logs.EnterAsync(log, ct);
-        var marks = await GetWatermarksAsync(log, ct);
-        if (until > marks.Confirmed)
+        using var logLock = await _logs.EnterAsync(log, ct);
+        var watermarks = await GetWatermarksAsync(log, ct);
+        if (until > watermarks.Confirmed)
         {
             throw MiniMilvusException.Invalid(
-                $"truncation of log '{log}': expected a position up to {marks.Confirmed}, which is confirmed; found {until}");
+                $"truncation of log '{log}': expected a position up to {watermarks.Confirmed}, which is confirmed; found {until}");
         }
 
         // Update the metadata first so that no new reader starts in the truncated range. The data is deleted later, when readers and
@@ -259,15 +262,18 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         }
 
         var newest = await _metadata.ListSegmentsAsync(log, ct) is [.., var last] ? last.Record : null;
-        var known = newest is null ? LogPosition.Beginning : await DeriveConfirmedAsync(log, newest, ct);
-        known = known > record.TruncatedUntil ? known : record.TruncatedUntil;
-        return new LogWatermarks(record.TruncatedUntil, known, known, known) { IsLowerBound = newest?.State == LogSegmentState.Active };
+        var lowerBound = newest is null ? LogPosition.Beginning : await DeriveConfirmedAsync(log, newest, ct);
+        lowerBound = lowerBound > record.TruncatedUntil ? lowerBound : record.TruncatedUntil;
+        return new LogWatermarks(record.TruncatedUntil, lowerBound, lowerBound, lowerBound)
+        {
+            IsLowerBound = newest?.State == LogSegmentState.Active,
+        };
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _epochs.DisposeAsync();
+        await _epochWatch.DisposeAsync();
         await (_compaction?.DisposeAsync() ?? default);
         await _gcScheduler.DisposeAsync();
         await _leases.DisposeAsync();
@@ -286,10 +292,10 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     /// Returns the oldest segment in use by a local or remote reader (W12). For one lease period after a takeover it returns 0, because
     /// readers of the previous writer may not have taken their leases yet.
     /// </summary>
-    private async ValueTask<long> OldestReaderAsync(string log, CancellationToken ct)
+    private async ValueTask<long> OldestSegmentInUseAsync(string log, CancellationToken ct)
     {
         var oldest = Math.Min(await _remoteReaders.OldestAsync(log, ct), _logs.OldestSegmentInUse(log));
-        return _logs.TakenOver(log) is { } at && _time.GetElapsedTime(at) < _options.ReaderLeaseTime ? 0 : oldest;
+        return _logs.TakeoverTimestampOf(log) is { } at && _time.GetElapsedTime(at) < _options.ReaderLeaseTime ? 0 : oldest;
     }
 
     /// <summary>
@@ -321,7 +327,8 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             return null;
         }
 
-        await _backend.EndSegmentAsync(log, last, term, ct); // Always repeated: an earlier open may have crashed before this step.
+        // Write the footer even if the segment was already completed: an earlier open may have crashed before this step.
+        await _backend.EndSegmentAsync(log, last, term, ct);
         return last;
     }
 
@@ -331,10 +338,10 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     /// </summary>
     private async ValueTask<LogPosition> DeriveConfirmedAsync(string log, LogSegmentRecord newest, CancellationToken ct)
     {
-        var known = newest.State == LogSegmentState.Active ? new LogPosition(newest.Number, 0) : newest.End;
+        var lowerBound = newest.State == LogSegmentState.Active ? new LogPosition(newest.Number, 0) : newest.End;
         if (newest.State != LogSegmentState.Active || await _backend.OpenSegmentAsync(log, newest, ct) is not { } reader)
         {
-            return known;
+            return lowerBound;
         }
 
         await using (reader)
@@ -343,10 +350,10 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             {
                 var read = await reader.NextAsync(long.MaxValue, ct);
                 var reported = read.Kind == BlockReadKind.Footer ? read.Header.First : read.Header.Confirmed;
-                known = reported > known ? reported : known;
+                lowerBound = reported > lowerBound ? reported : lowerBound;
                 if (read.Kind != BlockReadKind.Skipped)
                 {
-                    return known;
+                    return lowerBound;
                 }
             }
         }

@@ -8,8 +8,8 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Woodpecker;
 
 /// <summary>
-/// Validation. A configuration is checked for ranges and conflicting settings. The engine itself only checks that required values are
-/// positive.
+/// Validation of the settings. Settings loaded from a configuration are checked for ranges and conflicts. Options passed directly to the
+/// engine are checked only for values that must be positive.
 /// </summary>
 public sealed partial record WoodpeckerOptions : IValidatableObject
 {
@@ -18,27 +18,29 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
     {
         if (PreallocateBytesFirst > PreallocateBytesMax)
         {
-            yield return AtMost(nameof(PreallocateBytesFirst), nameof(PreallocateBytesMax), PreallocateBytesMax);
+            yield return ExceedsBoundError(nameof(PreallocateBytesFirst), nameof(PreallocateBytesMax), PreallocateBytesMax);
         }
 
         if (ForeignPollInterval > ForeignPollIntervalMax)
         {
-            yield return AtMost(nameof(ForeignPollInterval), nameof(ForeignPollIntervalMax), ForeignPollIntervalMax);
+            yield return ExceedsBoundError(nameof(ForeignPollInterval), nameof(ForeignPollIntervalMax), ForeignPollIntervalMax);
         }
 
         if (EntryBytesMax > UnackedBytesMax)
         {
             // A larger entry would be rejected whenever any other entry is unacked.
-            yield return AtMost(nameof(EntryBytesMax), nameof(UnackedBytesMax), UnackedBytesMax);
+            yield return ExceedsBoundError(nameof(EntryBytesMax), nameof(UnackedBytesMax), UnackedBytesMax);
         }
     }
 
-    /// <summary>The retry policy for object store requests. An initial delay above the maximum takes precedence.</summary>
+    /// <summary>
+    /// The retry policy for object store requests. If the initial delay exceeds the maximum delay, it is also used as the maximum.
+    /// </summary>
     internal Retry ObjectRetry(TimeProvider time) =>
         new(time, ObjectRetryDelay, ObjectRetryDelayMax > ObjectRetryDelay ? ObjectRetryDelayMax : ObjectRetryDelay, ObjectAttemptsMax);
 
     /// <summary>Throws Invalid if a required value is not positive, which would make the log hang.</summary>
-    internal void RequireSome()
+    internal void RequirePositiveValues()
     {
         foreach (var property in typeof(WoodpeckerOptions).GetProperties())
         {
@@ -53,6 +55,6 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
         }
     }
 
-    private static ValidationResult AtMost(string name, string other, IFormattable bound) =>
+    private static ValidationResult ExceedsBoundError(string name, string other, IFormattable bound) =>
         new(string.Create(CultureInfo.InvariantCulture, $"at most the {bound} of {other}"), [name]);
 }

@@ -7,7 +7,9 @@ namespace MiniMilvus.Woodpecker;
 /// <summary>Settings of the replicated log (docs/replication.md).</summary>
 public sealed partial record WoodpeckerOptions
 {
-    /// <summary>Where new segments are written (Milvus's key). Existing segments are read in place.</summary>
+    /// <summary>
+    /// Where new segments are written. Existing segments are read from where they are stored. The key is the same as in Milvus.
+    /// </summary>
     [ConfigurationKeyName("Storage:Type")]
     public WoodpeckerStorage Storage { get; init; }
 
@@ -18,8 +20,8 @@ public sealed partial record WoodpeckerOptions
     public int Replicas { get; init; } = 3;
 
     /// <summary>
-    /// The zones (<c>LogStore:Zone</c>) eligible for new segments; empty means all. A zone without a store is an error, because it is
-    /// either misspelled or lost.
+    /// The zones (<c>LogStore:Zone</c>) eligible for new segments; empty means all. Listing a zone that has no log store is an error,
+    /// because either its name is misspelled or its stores are down.
     /// </summary>
     public IReadOnlyList<string> Zones { get; init; } = [];
 
@@ -36,13 +38,17 @@ public sealed partial record WoodpeckerOptions
     public long StoreBacklogBytesMax { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// How often a segment that has lost a store checks for a full replica set to roll over to. After 60 checks the interval doubles, up to
-    /// 16 times this value. Healthy segments are checked at that longest interval.
+    /// How often a writer whose segment has lost a replica checks whether enough log stores are available to start a fully replicated
+    /// segment. After 60 checks the interval starts to double, up to 16 times this value. The replicas of a healthy segment are checked at
+    /// that longest interval.
     /// </summary>
     [TimeRange("00:00:00.001", "00:10:00")]
     public TimeSpan StoreLookInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long replicas are kept after sealing. Zero is safe, because remote readers switch to the sealed copy.</summary>
+    /// <summary>
+    /// How long a segment's replicas are kept after it is sealed (copied to the object store). Zero is safe, because readers in other
+    /// processes switch to the sealed copy.
+    /// </summary>
     internal TimeSpan StoreGrace { get; init; }
 
     /// <summary>Whether new segments are written to log stores.</summary>

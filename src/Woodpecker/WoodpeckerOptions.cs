@@ -5,10 +5,13 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Woodpecker;
 
-/// <summary>Log settings. The defaults suit a local disk; sizes are in bytes.</summary>
+/// <summary>
+/// Log settings. The defaults suit a local disk; sizes are in bytes. A log consists of segments, which consist of blocks of entries. A
+/// group is a batch of entries that share one flush.
+/// </summary>
 public sealed partial record WoodpeckerOptions
 {
-    /// <summary>Larger entries are rejected as Invalid.</summary>
+    /// <summary>The maximum size of an entry. Larger entries are rejected as Invalid.</summary>
     [Range(1, 1 << 30)]
     public int EntryBytesMax { get; init; } = 64 * 1024 * 1024;
 
@@ -17,8 +20,8 @@ public sealed partial record WoodpeckerOptions
     public int BlockBytesMax { get; init; } = 2 * 1024 * 1024;
 
     /// <summary>
-    /// The block size limit in files, where blocks cost no requests. Small blocks let readers reuse memory instead of faulting in new
-    /// pages, which doubles catch-up speed.
+    /// The block size limit for segments stored in files, where small blocks cause no extra requests. They let readers reuse memory and
+    /// avoid page faults, which doubles the speed of catch-up reads.
     /// </summary>
     [Range(1, 1 << 30)]
     public int FileBlockBytesMax { get; init; } = 64 * 1024;
@@ -27,7 +30,7 @@ public sealed partial record WoodpeckerOptions
     [Range(1, 1 << 30)]
     public int GroupBytesMax { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>On a disk: a group of this size is encoded and written while an earlier one is being flushed.</summary>
+    /// <summary>On a disk: the minimum size of a group that is encoded and written while an earlier group is still being flushed.</summary>
     [Range(1, 1 << 30)]
     public int EarlyGroupBytesMin { get; init; } = 1024 * 1024;
 
@@ -54,8 +57,8 @@ public sealed partial record WoodpeckerOptions
     public long UnackedBytesMax { get; init; } = 512 * 1024 * 1024;
 
     /// <summary>
-    /// The fraction of <see cref="UnackedBytesMax"/> at which throttling starts. The default exceeds one log's full queue, which is normal
-    /// under load.
+    /// The fraction of <see cref="UnackedBytesMax"/> at which throttling starts. The default threshold is above
+    /// <see cref="QueueBytesMax"/>, because one full queue is normal under load and should not cause throttling.
     /// </summary>
     [Range(0.0, 1.0)]
     public double UnackedSlowFrom { get; init; } = 0.75;
@@ -64,7 +67,7 @@ public sealed partial record WoodpeckerOptions
     [TimeRange("00:00:00", "00:00:10")]
     public TimeSpan AppendDelayMax { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A segment rolls over when it reaches its size, block or age limit.</summary>
+    /// <summary>The size at which a segment rolls over.</summary>
     [Range(1.0, 1L << 40)]
     public long SegmentBytesMax { get; init; } = 256 * 1024 * 1024;
 
@@ -87,7 +90,9 @@ public sealed partial record WoodpeckerOptions
     [Range(0.0, 1L << 30)]
     public long PreallocateBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Files of 64 KiB that each local log keeps for its next segments, so that it can be opened on a full disk.</summary>
+    /// <summary>
+    /// The number of 64 KiB segment files that each local log preallocates, so that the log can be opened on a full disk.
+    /// </summary>
     [Range(0, 1024)]
     public int SpareSegments { get; init; }
 
@@ -103,7 +108,9 @@ public sealed partial record WoodpeckerOptions
     [Range(0.0, 1L << 40)]
     public long ReadAheadBytesMax { get; init; } = 128 * 1024 * 1024;
 
-    /// <summary>The tail cache size of each log that has a reader in its writer's process.</summary>
+    /// <summary>
+    /// The size limit of a log's tail cache, which keeps the newest blocks in memory for readers in the writer's process.
+    /// </summary>
     [Range(0, 1 << 30)]
     public int TailBytesMax { get; init; } = 8 * 1024 * 1024;
 
@@ -111,7 +118,7 @@ public sealed partial record WoodpeckerOptions
     [Range(0.0, 1L << 40)]
     public long TailBytesTotalMax { get; init; } = 256 * 1024 * 1024;
 
-    /// <summary>The initial poll interval when the writer is in another process. It doubles while the log is idle.</summary>
+    /// <summary>A reader's initial poll interval when the writer is in another process. It doubles while the log is idle.</summary>
     [TimeRange("00:00:00.001", "00:01:00")]
     public TimeSpan ForeignPollInterval { get; init; } = TimeSpan.FromMilliseconds(50);
 
@@ -136,16 +143,19 @@ public sealed partial record WoodpeckerOptions
         freeBytes < Math.Max(DiskFreeBytesMin, totalBytes > 0 ? 1 : 0)
         || (totalBytes > 0 && 1 - ((double)freeBytes / totalBytes) > DiskUsedFractionMax);
 
-    /// <summary>Throttling starts this many bytes before the rejection threshold and increases linearly.</summary>
+    /// <summary>
+    /// Throttling starts when free disk space is within this many bytes of the threshold at which appends are rejected. The delay grows
+    /// linearly from there.
+    /// </summary>
     [Range(0.0, 1L << 49)]
     public long DiskSlowBytes { get; init; } = 1024L * 1024 * 1024;
 
-    /// <summary>Ranges from 0 (enough free space) to 1 (appends are rejected).</summary>
+    /// <summary>Returns the backpressure from disk usage, from 0 (enough free space) to 1 (appends are rejected).</summary>
     public double DiskPressure(long freeBytes, long totalBytes)
     {
-        var left = freeBytes - (double)DiskFreeBytesMin;
-        left = totalBytes > 0 ? Math.Min(left, freeBytes - ((1 - DiskUsedFractionMax) * totalBytes)) : left;
-        return left <= 0 ? 1 : left >= DiskSlowBytes ? 0 : 1 - (left / DiskSlowBytes);
+        var headroom = freeBytes - (double)DiskFreeBytesMin;
+        headroom = totalBytes > 0 ? Math.Min(headroom, freeBytes - ((1 - DiskUsedFractionMax) * totalBytes)) : headroom;
+        return headroom <= 0 ? 1 : headroom >= DiskSlowBytes ? 0 : 1 - (headroom / DiskSlowBytes);
     }
 
     /// <summary>How often the free disk space is checked.</summary>
@@ -153,23 +163,24 @@ public sealed partial record WoodpeckerOptions
     public TimeSpan DiskSpaceLookInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// On object storage: the minimum interval between groups smaller than a block, because puts cost money (Milvus's key). Zero disables
-    /// the limit. The first append after an idle period never waits.
+    /// On object storage, where each request is billed: the minimum interval between flushes of less than one block. Zero disables the
+    /// limit. The first append after an idle period never waits. The key is the same as in Milvus.
     /// </summary>
     [ConfigurationKeyName("Logstore:SegmentSyncPolicy:MaxInterval")]
     [TimeRange("00:00:00", "00:01:00")]
     public TimeSpan SyncIntervalMax { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// How long a segment is kept after truncation (W12; Milvus's key). The default lets a reader renew a lost lease without filling a
-    /// laptop's disk (docs/decisions/0010-retention-and-leased-readers.md).
+    /// How long a segment is kept after truncation (W12). The default is long enough for a reader to renew an expired lease, and short
+    /// enough not to fill a small disk (docs/decisions/0010-retention-and-leased-readers.md). The key is the same as in Milvus.
     /// </summary>
     [ConfigurationKeyName("Logstore:RetentionPolicy:TTL")]
     [TimeRange("00:00:00", "365.00:00:00")]
     public TimeSpan RetentionTime { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The lease period of remote readers (W12), which renew three times per period. It must be the same in all processes of a deployment.
+    /// How long a lease protects the segments of a reader in another process from garbage collection (W12). Leases are renewed three times
+    /// per period. The value must be the same in all processes of a deployment.
     /// </summary>
     [TimeRange("00:00:01", "01:00:00")]
     public TimeSpan ReaderLeaseTime { get; init; } = TimeSpan.FromSeconds(30);
@@ -178,7 +189,7 @@ public sealed partial record WoodpeckerOptions
     [TimeRange("00:00:00", "00:01:00")]
     public TimeSpan CollectionPause { get; init; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The delay before garbage collection retries after a failure or a segment still in use.</summary>
+    /// <summary>The delay before garbage collection retries after it has failed or found a segment still in use.</summary>
     [TimeRange("00:00:00.010", "01:00:00")]
     public TimeSpan CollectionRetryInterval { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -191,8 +202,8 @@ public sealed partial record WoodpeckerOptions
     public int ObjectGroupsInFlightMax { get; init; } = 4;
 
     /// <summary>
-    /// The maximum attempts for an object store request that times out or is throttled. The defaults cover 27 s. S3 asks clients to back
-    /// off for seconds, but a long delay slows the first write after an outage.
+    /// The maximum number of attempts for an object store request that times out or is throttled. With the default delays, retries span 27
+    /// s, because S3 may throttle for seconds. Fewer, longer delays would slow the first write after an outage.
     /// </summary>
     [Range(1, 1000)]
     public int ObjectAttemptsMax { get; init; } = 18;
@@ -220,35 +231,35 @@ public sealed partial record WoodpeckerOptions
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:Enabled")]
     public bool CompactsSegments { get; init; } = true;
 
-    /// <summary>The size limit of a merged object, unless a single block is larger. Milvus's key.</summary>
+    /// <summary>The size limit of a merged object, unless a single block is larger. The key is the same as in Milvus.</summary>
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:MaxBytes")]
     [Range(4096, 1024 * 1024 * 1024)]
     public int CompactionPartBytesMax { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>The maximum number of concurrent uploads or deletes in compaction. Milvus's key.</summary>
+    /// <summary>The maximum number of concurrent uploads or deletes in compaction. The key is the same as in Milvus.</summary>
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:MaxParallelUploads")]
     [Range(1, 64)]
     public int CompactionUploadsMax { get; init; } = 4;
 
-    /// <summary>The maximum number of concurrent block reads in compaction. Milvus's key.</summary>
+    /// <summary>The maximum number of concurrent block reads in compaction. The key is the same as in Milvus.</summary>
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:MaxParallelReads")]
     [Range(1, 256)]
     public int CompactionReadsMax { get; init; } = 8;
 
-    /// <summary>How long the original blocks are kept after sealing, for remote readers that still use them.</summary>
+    /// <summary>How long the original blocks are kept after compaction, for readers in other processes that still use them.</summary>
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:Grace")]
     [TimeRange("00:00:00", "365.00:00:00")]
     public TimeSpan CompactionGrace { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The rate limit on compaction's reads plus writes; 0 disables it. It is lifted while several completed segments of a log wait on log
-    /// stores, which would otherwise fill up.
+    /// The limit on the bytes that compaction reads and writes per second; 0 disables it. The limit is ignored while the log stores hold
+    /// several completed segments of a log that await compaction, because the stores would otherwise fill up.
     /// </summary>
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:BytesPerSecondMax")]
     [Range(0.0, 1L << 40)]
     public long CompactionBytesPerSecondMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>The initial retry delay after a transient failure. It doubles up to one minute.</summary>
+    /// <summary>The initial retry delay after a transient compaction failure. It doubles up to one minute.</summary>
     [ConfigurationKeyName("Logstore:SegmentCompactionPolicy:RetryDelay")]
     [TimeRange("00:00:00.001", "00:01:00")]
     public TimeSpan CompactionRetryDelay { get; init; } = TimeSpan.FromSeconds(1);

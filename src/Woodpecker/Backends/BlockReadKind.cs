@@ -8,6 +8,6 @@ internal enum BlockReadKind
     Footer,
     /// <summary>Nothing has been written here.</summary>
     NotYet,
-    /// <summary>Invalid bytes: a torn write or corruption, depending on the confirmed position (W16).</summary>
+    /// <summary>Invalid bytes. Below the confirmed position this is corruption; otherwise it is an incomplete write (W16).</summary>
     Bad,
 }

@@ -5,7 +5,9 @@ namespace MiniMilvus.Woodpecker.Backends;
 /// <summary>Reads a segment's blocks in order. A NotYet or Bad result does not advance the reader, so it can be retried.</summary>
 internal interface ISegmentReader : IAsyncDisposable
 {
-    /// <summary>Passes on the caller's confirmed position before a read, so the reader can tell when its own is stale.</summary>
+    /// <summary>
+    /// Tells the reader the highest confirmed position that the caller knows, so that the reader can detect stale cached state.
+    /// </summary>
     void SetConfirmed(LogPosition confirmed)
     {
     }
@@ -13,7 +15,7 @@ internal interface ISegmentReader : IAsyncDisposable
     /// <summary>Reads the next block. It is <see cref="BlockReadKind.Skipped"/> if it ends before <paramref name="fromEntry"/>.</summary>
     ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct);
 
-    /// <summary>Frees the buffers of completed prefetches, which will not be needed soon.</summary>
+    /// <summary>Frees the buffers of completed prefetches. Called when no further read is expected soon.</summary>
     void ReleaseReadAhead()
     {
     }
@@ -22,8 +24,8 @@ internal interface ISegmentReader : IAsyncDisposable
     ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct);
 
     /// <summary>
-    /// When the current block is missing, returns the highest confirmed position recorded in later blocks, or Beginning. Returns null if
-    /// written blocks may not be visible yet, so that a gap does not prove data loss.
+    /// Helps to decide whether a missing block was lost: returns the highest confirmed position recorded in the blocks after it, or
+    /// Beginning if there are none. Returns null if the backend cannot tell a lost block from one that is not visible yet.
     /// </summary>
     ValueTask<LogPosition?> FindConfirmedBehindAsync(CancellationToken ct) => new((LogPosition?)null);
 }

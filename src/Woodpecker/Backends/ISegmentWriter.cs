@@ -5,7 +5,10 @@ namespace MiniMilvus.Woodpecker.Backends;
 /// <summary>Appends to the active log segment.</summary>
 internal interface ISegmentWriter : IAsyncDisposable
 {
-    /// <summary>Completes when rolling over to a new segment would be safer; null if the backend never asks for that.</summary>
+    /// <summary>
+    /// Completes when the backend requests a rollover to a new segment, for example to replace a lost replica. Null if the backend never
+    /// requests one.
+    /// </summary>
     Task? SuccessorWanted => null;
 
     /// <summary>Appends blocks in call order. Their buffers must stay unchanged until the call completes.</summary>

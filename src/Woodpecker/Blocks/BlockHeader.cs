@@ -8,7 +8,7 @@ namespace MiniMilvus.Woodpecker.Blocks;
 internal enum BlockType : byte
 {
     Data = 1,
-    /// <summary>Ends the segment; its first entry is the segment's exclusive end.</summary>
+    /// <summary>Ends the segment. Its <c>FirstEntry</c> field holds the number of entries in the segment.</summary>
     Footer = 2,
 }
 
@@ -23,7 +23,7 @@ internal readonly record struct BlockHeader(
     public const int Bytes = 64;
     public const byte Version = 1;
 
-    /// <summary>An entry's length is written before it.</summary>
+    /// <summary>The size of the length prefix that precedes each entry.</summary>
     public const int EntryPrefixBytes = 4;
 
     public static ReadOnlySpan<byte> Magic => "WPBK"u8;
@@ -51,7 +51,10 @@ internal readonly record struct BlockHeader(
         BinaryPrimitives.WriteUInt32LittleEndian(to[60..], HeaderCrc(to, log, offset));
     }
 
-    /// <summary>Returns the format version if it is newer than ours. Magic, version and checksum never change offsets.</summary>
+    /// <summary>
+    /// Returns the header's format version if it is newer than this release supports, otherwise null. The magic, version and checksum are
+    /// at the same offsets in every version.
+    /// </summary>
     public static int? LaterVersion(ReadOnlySpan<byte> bytes, string log, long offset) =>
         bytes.Length >= Bytes && bytes.StartsWith(Magic) && bytes[4] > Version
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) == HeaderCrc(bytes, log, offset)
@@ -82,9 +85,9 @@ internal readonly record struct BlockHeader(
 
     private static uint HeaderCrc(ReadOnlySpan<byte> header, string log, long offset)
     {
-        Span<byte> place = stackalloc byte[8 + 200];
-        BinaryPrimitives.WriteInt64LittleEndian(place, offset);
-        var name = Encoding.ASCII.GetBytes(log, place[8..]);
-        return Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Start, place[..(8 + name)]), header[..60]));
+        Span<byte> offsetAndName = stackalloc byte[8 + 200];
+        BinaryPrimitives.WriteInt64LittleEndian(offsetAndName, offset);
+        var nameBytes = Encoding.ASCII.GetBytes(log, offsetAndName[8..]);
+        return Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Start, offsetAndName[..(8 + nameBytes)]), header[..60]));
     }
 }

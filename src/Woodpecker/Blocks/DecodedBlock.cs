@@ -8,13 +8,13 @@ namespace MiniMilvus.Woodpecker.Blocks;
 internal sealed class DecodedBlock
 {
     private readonly ReadOnlyMemory<byte> _payload;
-    private readonly int[] _starts;
+    private readonly int[] _entryOffsets;
 
-    private DecodedBlock(BlockHeader header, ReadOnlyMemory<byte> payload, int[] starts)
+    private DecodedBlock(BlockHeader header, ReadOnlyMemory<byte> payload, int[] entryOffsets)
     {
         Header = header;
         _payload = payload;
-        _starts = starts;
+        _entryOffsets = entryOffsets;
     }
 
     public BlockHeader Header { get; }
@@ -32,7 +32,7 @@ internal sealed class DecodedBlock
     {
         get
         {
-            var start = _starts[index];
+            var start = _entryOffsets[index];
             var length = BinaryPrimitives.ReadInt32LittleEndian(_payload.Span[start..]);
             return new LogEntry(
                 new LogPosition(Header.Segment, Header.FirstEntry + index), _payload.Slice(start + BlockHeader.EntryPrefixBytes, length));
@@ -43,7 +43,9 @@ internal sealed class DecodedBlock
     public static DecodedBlock? TryDecode(BlockHeader header, ReadOnlyMemory<byte> payload) =>
         payload.Length == header.PayloadBytes && Crc32C.Of(payload.Span) == header.PayloadCrc ? TryDecodeTrusted(header, payload) : null;
 
-    /// <summary>Skips the checksum, for bytes that never left memory.</summary>
+    /// <summary>
+    /// Decodes without verifying the checksum. Use it only for a payload that was encoded in memory, not read from storage.
+    /// </summary>
     public static DecodedBlock? TryDecodeTrusted(BlockHeader header, ReadOnlyMemory<byte> payload)
     {
         // Validate the count before allocating.
@@ -52,26 +54,26 @@ internal sealed class DecodedBlock
             return null;
         }
 
-        var starts = new int[header.EntryCount];
+        var entryOffsets = new int[header.EntryCount];
         var span = payload.Span;
-        var at = 0;
-        for (var i = 0; i < starts.Length; i++)
+        var offset = 0;
+        for (var i = 0; i < entryOffsets.Length; i++)
         {
-            if (span.Length - at < BlockHeader.EntryPrefixBytes)
+            if (span.Length - offset < BlockHeader.EntryPrefixBytes)
             {
                 return null;
             }
 
-            starts[i] = at;
-            var length = BinaryPrimitives.ReadInt32LittleEndian(span[at..]);
-            if (length < 0 || length > span.Length - at - BlockHeader.EntryPrefixBytes)
+            entryOffsets[i] = offset;
+            var length = BinaryPrimitives.ReadInt32LittleEndian(span[offset..]);
+            if (length < 0 || length > span.Length - offset - BlockHeader.EntryPrefixBytes)
             {
                 return null;
             }
 
-            at += BlockHeader.EntryPrefixBytes + length;
+            offset += BlockHeader.EntryPrefixBytes + length;
         }
 
-        return at == span.Length ? new DecodedBlock(header, payload, starts) : null;
+        return offset == span.Length ? new DecodedBlock(header, payload, entryOffsets) : null;
     }
 }

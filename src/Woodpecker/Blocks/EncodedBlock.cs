@@ -5,19 +5,19 @@ using MiniMilvus.Storage.Checksums;
 namespace MiniMilvus.Woodpecker.Blocks;
 
 /// <summary>
-/// A data block ready for a gathering write. Small entries are copied into a shared buffer; large ones stay in the caller's memory as
+/// A data block ready for a vectored write. Small entries are copied into a shared buffer; large ones stay in the caller's memory as
 /// separate payload parts. Space for the header is reserved before the first part.
 /// </summary>
 internal sealed class EncodedBlock
 {
-    /// <summary>Below this size, copying an entry is cheaper than adding a buffer to the gathering write.</summary>
+    /// <summary>Below this size, copying an entry is cheaper than adding a buffer to the vectored write.</summary>
     private const int CopiedBytesMax = 4096;
 
-    private readonly ArraySegment<byte> _copied;
+    private readonly ArraySegment<byte> _bufferRange;
     private BlockBuffer? _buffer;
 
-    private EncodedBlock(BlockHeader header, List<ReadOnlyMemory<byte>> payload, ArraySegment<byte> copied, BlockBuffer buffer) =>
-        (Header, Payload, _copied, _buffer) = (header, payload, copied, buffer);
+    private EncodedBlock(BlockHeader header, List<ReadOnlyMemory<byte>> payload, ArraySegment<byte> range, BlockBuffer buffer) =>
+        (Header, Payload, _bufferRange, _buffer) = (header, payload, range, buffer);
 
     public BlockHeader Header { get; }
 
@@ -31,49 +31,49 @@ internal sealed class EncodedBlock
     public static EncodedBlock Encode(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, LogPosition first, long epoch, LogPosition confirmed)
     {
-        BlockBuffer? alone = null;
-        return Encode(entries, from, count, first, epoch, confirmed, ref alone, 0);
+        BlockBuffer? unsharedBuffer = null;
+        return Encode(entries, from, count, first, epoch, confirmed, ref unsharedBuffer, 0);
     }
 
     /// <param name="buffer">The previous block's buffer, or null for the first block.</param>
-    /// <param name="total"><see cref="MeasureCopies"/> of all blocks that will share buffers.</param>
+    /// <param name="totalBytes">The sum of <see cref="RequiredBufferBytes"/> over all blocks that will share buffers.</param>
     public static EncodedBlock Encode(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, LogPosition first, long epoch, LogPosition confirmed,
-        ref BlockBuffer? buffer, long total)
+        ref BlockBuffer? buffer, long totalBytes)
     {
-        var copied = BlockBuffer.Take(ref buffer, checked((int)MeasureCopies(entries, from, count, blocks: 1)), total);
+        var range = BlockBuffer.Take(ref buffer, checked((int)RequiredBufferBytes(entries, from, count, blocks: 1)), totalBytes);
         var parts = new List<ReadOnlyMemory<byte>>();
-        var (at, partStart, bytes) = (BlockHeader.Bytes, BlockHeader.Bytes, 0L);
+        var (offset, partStart, bytes) = (BlockHeader.Bytes, BlockHeader.Bytes, 0L);
         for (var i = from; i < from + count; i++)
         {
             var entry = entries[i];
             bytes += BlockHeader.EntryPrefixBytes + entry.Length;
-            BinaryPrimitives.WriteInt32LittleEndian(copied.AsSpan(at), entry.Length);
-            at += BlockHeader.EntryPrefixBytes;
+            BinaryPrimitives.WriteInt32LittleEndian(range.AsSpan(offset), entry.Length);
+            offset += BlockHeader.EntryPrefixBytes;
             if (entry.Length < CopiedBytesMax)
             {
-                entry.Span.CopyTo(copied.AsSpan(at));
-                at += entry.Length;
+                entry.Span.CopyTo(range.AsSpan(offset));
+                offset += entry.Length;
                 continue;
             }
 
-            parts.Add(copied.AsMemory(partStart, at - partStart));
+            parts.Add(range.AsMemory(partStart, offset - partStart));
             parts.Add(entry);
-            partStart = at;
+            partStart = offset;
         }
 
-        if (at > partStart)
+        if (offset > partStart)
         {
-            parts.Add(copied.AsMemory(partStart, at - partStart));
+            parts.Add(range.AsMemory(partStart, offset - partStart));
         }
 
         var payloadBytes = checked((int)bytes);
         var header = new BlockHeader(BlockType.Data, payloadBytes, count, epoch, first.Segment, first.Entry, confirmed, Checksum(parts));
-        return new EncodedBlock(header, parts, copied, buffer!);
+        return new EncodedBlock(header, parts, range, buffer!);
     }
 
     /// <summary>The buffer space needed for headers, length prefixes and copied entries.</summary>
-    public static long MeasureCopies(IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, int blocks)
+    public static long RequiredBufferBytes(IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, int blocks)
     {
         var bytes = (long)blocks * BlockHeader.Bytes;
         for (var i = from; i < from + count; i++)
@@ -90,14 +90,14 @@ internal sealed class EncodedBlock
     /// <summary>Encodes the header for a file offset and returns it together with the first payload part.</summary>
     public ArraySegment<byte> WriteHeader(string log, long offset)
     {
-        Header.WriteTo(_copied, log, offset);
-        return _copied.Slice(0, BlockHeader.Bytes + Payload[0].Length);
+        Header.WriteTo(_bufferRange, log, offset);
+        return _bufferRange.Slice(0, BlockHeader.Bytes + Payload[0].Length);
     }
 
     /// <summary>Adds references to the block's buffer, each of which must be released once.</summary>
-    public BlockBuffer Hold(int times)
+    public BlockBuffer Hold(int count)
     {
-        _buffer!.Hold(times);
+        _buffer!.Hold(count);
         return _buffer;
     }
 
@@ -113,15 +113,15 @@ internal sealed class EncodedBlock
             return Payload[0];
         }
 
-        var all = new byte[Header.PayloadBytes];
-        var at = 0;
+        var contiguous = new byte[Header.PayloadBytes];
+        var offset = 0;
         foreach (var part in Payload)
         {
-            part.Span.CopyTo(all.AsSpan(at));
-            at += part.Length;
+            part.Span.CopyTo(contiguous.AsSpan(offset));
+            offset += part.Length;
         }
 
-        return all;
+        return contiguous;
     }
 
     private static uint Checksum(List<ReadOnlyMemory<byte>> parts)

@@ -5,8 +5,8 @@ using MiniMilvus.Storage.Checksums;
 namespace MiniMilvus.Woodpecker.Blocks;
 
 /// <summary>
-/// The first 64 bytes of a segment's file: magic "WPSEG", version, segment, epoch, zeros, CRC32C (of the log's name and the 60 bytes
-/// before).
+/// The first 64 bytes of a segment file: magic "WPSEG", version, segment number, epoch, zero padding and a CRC32C. The checksum covers the
+/// log's name and the first 60 bytes of the header.
 /// </summary>
 internal static class SegmentHeader
 {
@@ -24,7 +24,10 @@ internal static class SegmentHeader
         return bytes;
     }
 
-    /// <summary>Returns the format version if it is newer than ours. Magic, version and checksum never change offsets.</summary>
+    /// <summary>
+    /// Returns the header's format version if it is newer than this release supports, otherwise null. The magic, version and checksum are
+    /// at the same offsets in every version.
+    /// </summary>
     public static int? LaterVersion(ReadOnlySpan<byte> bytes, string log) =>
         bytes.Length >= Bytes && bytes.StartsWith(Magic[..^1]) && bytes[7] > Magic[^1]
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) == Crc(bytes, log)

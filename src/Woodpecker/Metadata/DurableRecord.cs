@@ -10,23 +10,26 @@ namespace MiniMilvus.Woodpecker.Metadata;
 /// </summary>
 internal abstract record DurableRecord
 {
-    public const int Newest = 1;
+    public const int DefaultVersion = 1;
 
-    /// <summary>Records without this field are version 1. It has a setter because an absent init property would be read as 0.</summary>
+    /// <summary>
+    /// The format version; 1 if the JSON has no such field. The property uses <c>set</c> because the generated deserializer would overwrite
+    /// a missing <c>init</c> property with 0.
+    /// </summary>
     [JsonPropertyOrder(-1)]
-    public int Version { get; set; } = Newest;
+    public int Version { get; set; } = DefaultVersion;
 
-    /// <param name="newest">The highest supported version of this record type.</param>
-    public static T Read<T>(string key, ReadOnlySpan<byte> bytes, JsonTypeInfo<T> type, int newest = Newest)
+    /// <param name="maxVersion">The highest supported version of this record type.</param>
+    public static T Read<T>(string key, ReadOnlySpan<byte> bytes, JsonTypeInfo<T> type, int maxVersion = DefaultVersion)
         where T : DurableRecord
     {
         try
         {
             var record = JsonSerializer.Deserialize(bytes, type) ?? throw new JsonException("null");
-            return record.Version >= 1 && record.Version <= newest
+            return record.Version >= 1 && record.Version <= maxVersion
                 ? record
                 : throw MiniMilvusException.Corrupted(
-                    $"metadata {key}: expected a record of version 1 to {newest}, found version {record.Version}");
+                    $"metadata {key}: expected a record of version 1 to {maxVersion}, found version {record.Version}");
         }
         catch (JsonException e)
         {

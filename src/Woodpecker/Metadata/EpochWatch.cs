@@ -6,8 +6,9 @@ using MiniMilvus.Woodpecker.Writing;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// Stops this process's writers when a newer term opens their log, using one shared metadata watch. An idle writer never checks its epoch
-/// and would otherwise keep its readers waiting. This is best effort: safety comes from the epoch guard (W1, W3).
+/// Watches the metadata and stops a local writer when its log is opened in a newer term. Without this, an idle writer would never notice
+/// that it is fenced, and its readers would wait forever. The watch is best effort: safety comes from the epoch check after each flush (W1,
+/// W3).
 /// </summary>
 internal sealed class EpochWatch : IAsyncDisposable
 {
@@ -23,7 +24,7 @@ internal sealed class EpochWatch : IAsyncDisposable
     public void Start() => _loop.Start();
 
     /// <summary>Checks a writer's epoch now. A newer term may have opened the log before the writer was registered.</summary>
-    public async ValueTask LookAsync(LogWriter writer, CancellationToken ct) =>
+    public async ValueTask CheckEpochAsync(LogWriter writer, CancellationToken ct) =>
         AbandonIfFenced(writer, (await _metadata.FindLogAsync(writer.Log, ct))?.Record);
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
@@ -34,7 +35,7 @@ internal sealed class EpochWatch : IAsyncDisposable
         {
             try
             {
-                await FollowAsync(ct);
+                await WatchEpochsAsync(ct);
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
@@ -48,31 +49,31 @@ internal sealed class EpochWatch : IAsyncDisposable
         }
     }
 
-    private async Task FollowAsync(CancellationToken ct)
+    private async Task WatchEpochsAsync(CancellationToken ct)
     {
         var from = await _metadata.GetRevisionAsync(ct) + 1;
         foreach (var writer in _logs.Writers)
         {
-            await LookAsync(writer, ct);
+            await CheckEpochAsync(writer, ct);
         }
 
         await foreach (var (log, record) in _metadata.WatchLogsAsync(from, ct))
         {
             // The event may concern a deleted log of the same name, so check the current record.
-            if (_logs.WriterOf(log) is { } writer && IsNewer(record, writer))
+            if (_logs.WriterOf(log) is { } writer && IsFenced(record, writer))
             {
-                await LookAsync(writer, ct);
+                await CheckEpochAsync(writer, ct);
             }
         }
     }
 
-    private static bool IsNewer(LogRecord? found, LogWriter writer) => found is null || found.Epoch > writer.Term.Value;
+    private static bool IsFenced(LogRecord? found, LogWriter writer) => found is null || found.Epoch > writer.Term.Value;
 
     private static void AbandonIfFenced(LogWriter writer, LogRecord? found)
     {
-        if (IsNewer(found, writer))
+        if (IsFenced(found, writer))
         {
-            writer.Abandon(LogMetadata.Deposed(writer.Log, writer.Term, found));
+            writer.Abandon(LogMetadata.FencedError(writer.Log, writer.Term, found));
         }
     }
 }

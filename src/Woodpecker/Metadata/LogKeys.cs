@@ -23,7 +23,7 @@ internal static partial class LogKeys
 
     public static bool IsSegment(string key) => key.Contains("/segments/", StringComparison.Ordinal);
 
-    /// <summary>Used only if the object store lacks conditional puts.</summary>
+    /// <summary>The key of the writer's lock, which is used only if the object store lacks conditional puts.</summary>
     public static string Lock(string log) => $"{Logs}{log}/lock";
 
     /// <summary>Reader leases have a separate prefix, so that renewals do not trigger watches on the logs.</summary>
@@ -34,10 +34,10 @@ internal static partial class LogKeys
     /// <summary>Returns the log name for the key of a log record, otherwise null.</summary>
     public static string? NameOf(string key) => key.IndexOf('/', Logs.Length) < 0 ? key[Logs.Length..] : null;
 
-    public static string Check(string log) => log.Length <= 200 && Allowed().IsMatch(log) && log is not "." and not ".."
+    public static string Check(string log) => log.Length <= 200 && ValidNamePattern().IsMatch(log) && log is not "." and not ".."
         ? log
         : throw MiniMilvusException.Invalid($"log name: expected 1 to 200 letters, digits, '.', '_' or '-', found '{log}'");
 
     [GeneratedRegex(@"\A[A-Za-z0-9._-]+\z")]
-    private static partial Regex Allowed();
+    private static partial Regex ValidNamePattern();
 }

@@ -5,8 +5,9 @@ using MiniMilvus.Core;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// The lock holder and confirmed position of a lock-fenced log (docs/decisions/0008-etcd-lock.md). The first <paramref name="Entries"/>
-/// entries (<paramref name="Blocks"/> blocks) of <paramref name="Segment"/> are confirmed, as are all earlier segments.
+/// The lock that fences a log's writers if the object store lacks conditional puts (docs/decisions/0008-etcd-lock.md). It also stores the
+/// confirmed position: the first <paramref name="Entries"/> entries (<paramref name="Blocks"/> blocks) of <paramref name="Segment"/> are
+/// confirmed, as are all earlier segments.
 /// </summary>
 /// <param name="FencingToken">
 /// The log record's revision when the lock was acquired. Together with the epoch it identifies the acquisition, even across logs of the

@@ -4,8 +4,9 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// Log deletion. Several processes may run it concurrently, and one may stall until the name is reused. Segment numbers are therefore never
-/// reused under a name, and every step compares the revision of the deleted log's record.
+/// Log deletion. Several processes may delete the same log concurrently, and a stalled one may resume after a new log has been created with
+/// the same name. To protect the new log, segment numbers are never reused for a name, and every step is conditional on the revision of the
+/// deleted log's record.
 /// </summary>
 internal sealed partial class LogMetadata
 {
@@ -30,14 +31,15 @@ internal sealed partial class LogMetadata
         {
             while (await FindLogAsync(log, ct) is { Record: { Deleted: true } record, ModRevision: var revision })
             {
-                // Order matters: a concurrent deleter raises the next segment number before it removes segment records.
+                // Read the segments before the counter. A concurrent deletion raises the counter before it removes segment records, so the
+                // counter covers any record that is missing from this list.
                 var segments = await ListSegmentsAsync(log, ct);
-                var numbers = await FindNumbersAsync(ct);
+                var counter = await ReadSegmentCounterAsync(ct);
                 var end = Math.Max(
-                    numbers.First, Math.Max(record.TruncatedSegment, segments.Length > 0 ? segments[^1].Record.Number + 1 : 0));
-                var isSameLog = end == numbers.First
-                    ? (await FindLogAsync(log, ct))?.ModRevision == revision // The reads above saw the same log.
-                    : (await store.TransactAsync([Is(log, revision), numbers.Unchanged],
+                    counter.First, Math.Max(record.TruncatedSegment, segments.Length > 0 ? segments[^1].Record.Number + 1 : 0));
+                var isSameLog = end == counter.First
+                    ? (await FindLogAsync(log, ct))?.ModRevision == revision // Check that the log was not replaced meanwhile.
+                    : (await store.TransactAsync([HasRevision(log, revision), counter.Unchanged],
                         [new MetaOperation.Put(LogKeys.Numbers, SegmentNumberJson.Write(new SegmentNumberRecord(end)))], ct)).Succeeded;
                 if (isSameLog)
                 {
@@ -66,15 +68,16 @@ internal sealed partial class LogMetadata
         }
     }
 
-    /// <summary>False when the log is gone.</summary>
+    /// <summary>Applies the operations, or returns false if the deleted log's record has already been removed.</summary>
     private ValueTask<bool> RemoveAsync(DeletedLog log, ImmutableArray<MetaOperation> operations, CancellationToken ct) =>
         RetryAsync($"delete of log '{log.Name}'",
-            async _ => (await store.TransactAsync([Is(log.Name, log.ModRevision)], operations, ct)).Succeeded, ct);
+            async _ => (await store.TransactAsync([HasRevision(log.Name, log.ModRevision)], operations, ct)).Succeeded, ct);
 
-    private async ValueTask<(long First, MetaCompare Unchanged)> FindNumbersAsync(CancellationToken ct) =>
+    /// <summary>Returns the first segment number for the next new log, and a transaction condition that this number is unchanged.</summary>
+    private async ValueTask<(long First, MetaCompare Unchanged)> ReadSegmentCounterAsync(CancellationToken ct) =>
         await store.GetAsync(LogKeys.Numbers, ct) is { } entry
             ? (SegmentNumberJson.Read(entry.Key, entry.Value.Span).First, new MetaCompare.ModRevision(LogKeys.Numbers, entry.ModRevision))
             : (0, MetaCompare.IsAbsent(LogKeys.Numbers));
 
-    private static MetaCompare Is(string log, long revision) => new MetaCompare.ModRevision(LogKeys.Log(log), revision);
+    private static MetaCompare HasRevision(string log, long revision) => new MetaCompare.ModRevision(LogKeys.Log(log), revision);
 }

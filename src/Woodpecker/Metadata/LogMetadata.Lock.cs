@@ -5,8 +5,9 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// The lock for object stores without conditional puts (decision 8). Every update is a compare-and-set on the revision that the holder last
-/// saw, so acquiring the lock fences all earlier holders, including their requests in flight.
+/// The lock that fences writers on object stores without conditional puts (docs/decisions/0008-etcd-lock.md). Every update is a
+/// compare-and-set on the revision that the holder last saw, so acquiring the lock fences all earlier holders, including their requests in
+/// flight.
 /// </summary>
 internal sealed partial class LogMetadata
 {
@@ -18,8 +19,8 @@ internal sealed partial class LogMetadata
     }
 
     /// <summary>
-    /// Acquires the lock for a term that has raised the epoch, preserving the confirmed position. The transaction also compares the log
-    /// record, so a concurrent deletion leaves no lock behind.
+    /// Acquires the lock and preserves the confirmed position stored in it. The caller must already have raised the log's epoch to its
+    /// term. The transaction requires an unchanged log record, so that it cannot recreate the lock of a concurrently deleted log.
     /// </summary>
     public ValueTask<Versioned<LogLockRecord>> AcquireLockAsync(string log, Term term, CancellationToken ct) =>
         RetryAsync($"lock of log '{log}' in term {term}", async _ =>
@@ -36,18 +37,18 @@ internal sealed partial class LogMetadata
                 }
 
                 var key = LogKeys.Lock(log);
-                var taken = (current?.Record ?? LogLockRecord.Free) with
+                var acquired = (current?.Record ?? LogLockRecord.Free) with
                 {
                     Epoch = term.Value, WriterId = writerId, FencingToken = owned.ModRevision
                 };
                 var result = await store.TransactAsync(
                     [new MetaCompare.ModRevision(LogKeys.Log(log), owned.ModRevision),
                         current is { } old ? new MetaCompare.ModRevision(key, old.ModRevision) : MetaCompare.IsAbsent(key)],
-                    [new MetaOperation.Put(key, LockJson.Write(taken))],
+                    [new MetaOperation.Put(key, LockJson.Write(acquired))],
                     ct);
                 if (result.Succeeded)
                 {
-                    return new(taken, result.Revision);
+                    return new(acquired, result.Revision);
                 }
             }
         }, ct);
@@ -64,8 +65,8 @@ internal sealed partial class LogMetadata
                 return new(next, result.Revision);
             }
 
-            return await FindLockAsync(log, ct) is var found && found is { } mine && mine.Record == next
-                ? mine // Our own write, whose reply was lost: no other writer has this term (W9).
+            return await FindLockAsync(log, ct) is var found && found is { } stored && stored.Record == next
+                ? stored // Our own write, whose reply was lost: no other writer has this term (W9).
                 : throw LockLost(log, new Term(next.Epoch), found?.Record);
         }, ct);
 

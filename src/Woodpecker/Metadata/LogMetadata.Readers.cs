@@ -4,8 +4,8 @@ using MiniMilvus.Storage.Meta;
 namespace MiniMilvus.Woodpecker.Metadata;
 
 /// <summary>
-/// Reader leases (W12). Each process writes only its own records, so plain puts suffice. A changing revision shows that the process is
-/// alive.
+/// Reader leases, which protect segments from garbage collection (W12). Each process writes only its own leases, so no compare-and-set is
+/// needed. Each renewal changes the lease's revision, which shows other processes that the holder is alive.
 /// </summary>
 internal sealed partial class LogMetadata
 {

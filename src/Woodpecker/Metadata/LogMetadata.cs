@@ -14,7 +14,7 @@ namespace MiniMilvus.Woodpecker.Metadata;
 /// </summary>
 internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions options, TimeProvider time, string writerId)
 {
-    /// <summary>The limit per transaction.</summary>
+    /// <summary>The maximum number of operations in one metadata transaction.</summary>
     private const int OperationsMax = 128;
 
     private readonly Retry _retry = new(time, options.MetadataRetryDelay, options.MetadataRetryDelay, options.MetadataAttemptsMax);
@@ -29,8 +29,8 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         return entry is null ? null : new(RecordJson.ReadLog(key, entry.Value.Span), entry.ModRevision);
     }
 
-    /// <summary>Whether this process has written a segment.</summary>
-    public bool IsOurs(LogSegmentRecord segment) => segment.WriterId == writerId;
+    /// <summary>Whether the given segment was created by this process.</summary>
+    public bool IsOwnSegment(LogSegmentRecord segment) => segment.WriterId == writerId;
 
     public async ValueTask<long> GetRevisionAsync(CancellationToken ct) => (await store.RangeAsync(LogKeys.Revision, ct)).Revision;
 
@@ -93,14 +93,14 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             .OrderBy(v => v.Record.Number)];
     }
 
-    /// <summary>False when a log of that name exists.</summary>
-    public ValueTask<bool> TryCreateLogAsync(string log, CancellationToken ct) => RetryAsync($"create of log '{log}'", async tries =>
+    /// <summary>Creates the log's record, or returns false if a log of that name exists.</summary>
+    public ValueTask<bool> TryCreateLogAsync(string log, CancellationToken ct) => RetryAsync($"create of log '{log}'", async retry =>
     {
         while (true)
         {
-            var numbers = await FindNumbersAsync(ct);
-            var record = new LogRecord(0, writerId, numbers.First, 0, false) { First = numbers.First };
-            if ((await SendAsync(tries, [MetaCompare.IsAbsent(LogKeys.Log(log)), numbers.Unchanged],
+            var counter = await ReadSegmentCounterAsync(ct);
+            var record = new LogRecord(0, writerId, counter.First, 0, false) { First = counter.First };
+            if ((await SendAsync(retry, [MetaCompare.IsAbsent(LogKeys.Log(log)), counter.Unchanged],
                 [new MetaOperation.Put(LogKeys.Log(log), RecordJson.Write(record))], ct)).Succeeded)
             {
                 return true;
@@ -109,27 +109,27 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             if (await FindLogAsync(log, ct) is { } found)
             {
                 // Succeed if this is our own write, whose reply was lost.
-                return tries.IsUnanswered && found.Record is { Epoch: 0, Deleted: false } && found.Record.WriterId == writerId;
+                return retry.HasWriteInDoubt && found.Record is { Epoch: 0, Deleted: false } && found.Record.WriterId == writerId;
             }
         }
     }, ct);
 
     /// <summary>Raises the epoch to <paramref name="term"/> (W9). Throws Fenced if it is already that high.</summary>
     public ValueTask<LogRecord> RaiseEpochAsync(string log, Term term, CancellationToken ct) =>
-        RetryAsync($"open of log '{log}' in term {term}", async tries =>
+        RetryAsync($"open of log '{log}' in term {term}", async retry =>
         {
             while (true)
             {
                 var current = await GetLogAsync(log, ct);
                 if (current.Record.Epoch >= term.Value)
                 {
-                    return tries.IsUnanswered && current.Record.Epoch == term.Value && current.Record.WriterId == writerId
+                    return retry.HasWriteInDoubt && current.Record.Epoch == term.Value && current.Record.WriterId == writerId
                         ? current.Record // Our own write, whose reply was lost.
-                        : throw Deposed(log, term, current.Record);
+                        : throw FencedError(log, term, current.Record);
                 }
 
                 var raised = current.Record with { Epoch = term.Value, WriterId = writerId };
-                if (await ReplaceLogAsync(log, current, raised, ct, tries))
+                if (await ReplaceLogAsync(log, current, raised, ct, retry))
                 {
                     return raised;
                 }
@@ -140,16 +140,16 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     public async ValueTask<Term?> FindOwnTermAsync(string log, CancellationToken ct) =>
         await FindLogAsync(log, ct) is { Record: { Deleted: false } record } && record.WriterId == writerId ? new Term(record.Epoch) : null;
 
-    /// <summary>Throws Fenced unless the log is still ours.</summary>
+    /// <summary>Returns the log's record. Throws Fenced unless this process still owns the log in the given term.</summary>
     public async ValueTask<Versioned<LogRecord>> RequireOwnedAsync(string log, Term term, CancellationToken ct)
     {
         var current = await GetLogAsync(log, ct);
         return current.Record.Epoch == term.Value && current.Record.WriterId == writerId
             ? current
-            : throw Deposed(log, term, current.Record);
+            : throw FencedError(log, term, current.Record);
     }
 
-    /// <summary>Checks ownership with retries, so that a brief metadata outage does not fail a durable group.</summary>
+    /// <summary>Checks ownership with retries, so that a brief metadata outage does not fail appends that are already durable.</summary>
     public async ValueTask RequireStillOwnedAsync(string log, Term term, CancellationToken ct) =>
         await RetryAsync($"lookup of the owner of log '{log}'", async _ => await RequireOwnedAsync(log, term, ct), ct);
 
@@ -164,7 +164,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             var record = new LogSegmentRecord(segment, LogSegmentState.Active, -1, term.Value, writerId)
             {
                 FencingToken = fencingToken, Replicas = replicas, Version = replicas is null
-                    ? DurableRecord.Newest
+                    ? DurableRecord.DefaultVersion
                     : RecordJson.VersionWithReplicas
             };
             while (true)
@@ -192,9 +192,9 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
     /// <summary>Permanently fixes the segment's length at <paramref name="entries"/> entries (W4).</summary>
     public ValueTask<bool> CompleteSegmentAsync(string log, Term term, long segment, long entries, CancellationToken ct) =>
-        RetryAsync($"completion of log segment {log}/{segment}", async tries =>
+        RetryAsync($"completion of log segment {log}/{segment}", async retry =>
         {
-            var isTried = tries.IsUnanswered;
+            var hasSentWrite = retry.HasWriteInDoubt;
             while (true)
             {
                 var owned = await RequireOwnedAsync(log, term, ct);
@@ -202,23 +202,23 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
                     ?? throw MiniMilvusException.Corrupted($"log '{log}': segment {segment} has no metadata; expected it to be active");
                 if (current.Record.State != LogSegmentState.Active)
                 {
-                    return isTried && current.Record.LastEntry == entries - 1
-                        ? Ended(log)
+                    return hasSentWrite && current.Record.LastEntry == entries - 1
+                        ? NotifySegmentEnded(log)
                         : throw MiniMilvusException.Fenced($"log '{log}': segment {segment} is {current.Record.State} with last entry "
                             + $"{current.Record.LastEntry}; expected to complete it with {entries - 1}");
                 }
 
                 var completed = current.Record with { State = LogSegmentState.Completed, LastEntry = entries - 1 };
-                isTried = true;
+                hasSentWrite = true;
                 var result = await SendAsync(
-                    tries,
+                    retry,
                     [new MetaCompare.ModRevision(LogKeys.Log(log), owned.ModRevision),
                         new MetaCompare.ModRevision(LogKeys.Segment(log, segment), current.ModRevision)],
                     [new MetaOperation.Put(LogKeys.Segment(log, segment), RecordJson.Write(completed))],
                     ct);
                 if (result.Succeeded)
                 {
-                    return Ended(log);
+                    return NotifySegmentEnded(log);
                 }
 
                 // Retry: a truncation changed the log record, or our own earlier write was applied late.
@@ -226,9 +226,9 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         }, ct);
 
     /// <summary>
-    /// Moves a segment from Completed to Sealed (W8). The sealed copy must be complete and durable. Returns the resulting record, which may
-    /// be that of a competing update, or null if it was removed. Only a new epoch throws Fenced; other changes to the log record cause a
-    /// retry.
+    /// Moves a segment from Completed to Sealed (W8). The sealed (compacted) copy must be complete and durable. Returns the segment's
+    /// resulting record, which a concurrent update may have written, or null if the record was removed. Throws Fenced if the log has a new
+    /// epoch; other changes to the log record cause a retry.
     /// </summary>
     public ValueTask<LogSegmentRecord?> SealSegmentAsync(string log, Term term, long segment, string sealedAs, CancellationToken ct) =>
         RetryAsync($"seal of log segment {log}/{segment}", async _ =>
@@ -243,7 +243,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
 
                 if (current.Record.State != LogSegmentState.Completed)
                 {
-                    return current.Record; // If our own earlier write was applied, the record names our copy.
+                    return current.Record; // This includes an earlier attempt of ours that succeeded but whose reply was lost.
                 }
 
                 var next = current.Record with { State = LogSegmentState.Sealed, SealedAs = sealedAs };
@@ -259,7 +259,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             }
         }, ct);
 
-    /// <summary>Records that only the sealed copy remains. Does nothing unless the segment is Sealed.</summary>
+    /// <summary>Records that the segment's original blocks have been deleted. Does nothing unless the segment is Sealed.</summary>
     public ValueTask<bool> MarkSweptAsync(string log, long segment, CancellationToken ct) =>
         RetryAsync($"sweep of log segment {log}/{segment}", async _ =>
         {
@@ -276,7 +276,7 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             return true;
         }, ct);
 
-    /// <summary>The truncation point never moves back.</summary>
+    /// <summary>Advances the truncation point and returns its resulting value. The truncation point never moves back.</summary>
     public ValueTask<LogPosition> RaiseTruncationAsync(string log, LogPosition until, Term? owner, CancellationToken ct) =>
         RetryAsync($"truncation of log '{log}'", async _ =>
         {
@@ -336,62 +336,64 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
             return true;
         }, ct);
 
-    private bool Ended(string log)
+    private bool NotifySegmentEnded(string log)
     {
         SegmentEnded?.Invoke(log);
         return true;
     }
 
     private async ValueTask<bool> ReplaceLogAsync(
-        string log, Versioned<LogRecord> current, LogRecord next, CancellationToken ct, Tries? tries = null)
+        string log, Versioned<LogRecord> current, LogRecord next, CancellationToken ct, RetryState? retry = null)
     {
         var key = LogKeys.Log(log);
-        return (await SendAsync(tries, [new MetaCompare.ModRevision(key, current.ModRevision)],
+        return (await SendAsync(retry, [new MetaCompare.ModRevision(key, current.ModRevision)],
             [new MetaOperation.Put(key, RecordJson.Write(next))], ct)).Succeeded;
     }
 
-    public static MiniMilvusException Deposed(string log, Term term, LogRecord? found) => MiniMilvusException.Fenced(
+    public static MiniMilvusException FencedError(string log, Term term, LogRecord? found) => MiniMilvusException.Fenced(
         found is null or { Deleted: true }
             ? $"log '{log}' is being deleted"
             : $"log '{log}': expected epoch {term} to be ours, found epoch {found.Epoch} of writer '{found.WriterId}'");
 
-    /// <summary>Sends a transaction and tracks a lost reply, so that the retry can recognize its own write.</summary>
+    /// <summary>
+    /// Sends a transaction. If the call throws, the write stays marked as in doubt, so that the next attempt checks whether it was applied.
+    /// </summary>
     private async ValueTask<MetaTransactionResult> SendAsync(
-        Tries? tries, ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
+        RetryState? retry, ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
     {
-        var before = tries?.IsUnanswered ?? false;
-        if (tries is not null)
+        var hadWriteInDoubt = retry?.HasWriteInDoubt ?? false;
+        if (retry is not null)
         {
-            tries.IsUnanswered = true;
+            retry.HasWriteInDoubt = true;
         }
 
         var result = await store.TransactAsync(compares, operations, ct);
-        if (tries is not null)
+        if (retry is not null)
         {
-            tries.IsUnanswered = before;
+            retry.HasWriteInDoubt = hadWriteInDoubt;
         }
 
         return result;
     }
 
     /// <summary>Retries a step a bounded number of times. The step must recognize its own earlier success.</summary>
-    private async ValueTask<T> RetryAsync<T>(string what, Func<Tries, ValueTask<T>> step, CancellationToken ct)
+    private async ValueTask<T> RetryAsync<T>(string description, Func<RetryState, ValueTask<T>> step, CancellationToken ct)
     {
-        var tries = new Tries();
+        var retry = new RetryState();
         try
         {
-            return await _retry.RunAsync(what, _ => step(tries), ct);
+            return await _retry.RunAsync(description, _ => step(retry), ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {
             throw MiniMilvusException.Unavailable(
-                $"{what}: the metadata store did not respond in {options.MetadataAttemptsMax} attempts: {e.Message}", e);
+                $"{description}: the metadata store did not respond in {options.MetadataAttemptsMax} attempts: {e.Message}", e);
         }
     }
 
-    private sealed class Tries
+    private sealed class RetryState
     {
         /// <summary>Whether an earlier attempt sent a write and got no reply, so it may have been applied.</summary>
-        public bool IsUnanswered { get; set; }
+        public bool HasWriteInDoubt { get; set; }
     }
 }

@@ -6,7 +6,7 @@ namespace MiniMilvus.Woodpecker.Metadata;
 /// <summary>A segment's metadata record. <paramref name="LastEntry"/> is fixed on completion (W4); −1 means empty.</summary>
 internal sealed record LogSegmentRecord(long Number, LogSegmentState State, long LastEntry, long Epoch, string WriterId) : DurableRecord
 {
-    /// <summary>The exclusive end; meaningful unless Active.</summary>
+    /// <summary>The position after the last entry. It is not valid while the segment is Active.</summary>
     [JsonIgnore]
     public LogPosition End => new(Number, LastEntry + 1);
 
@@ -16,13 +16,13 @@ internal sealed record LogSegmentRecord(long Number, LogSegmentState State, long
     public long? FencingToken { get; init; }
 
     /// <summary>
-    /// The <c>ReplicaSet</c> of a replicated segment. Such records have version 2, so that a release without log stores rejects them
-    /// instead of treating the segment as empty.
+    /// The <c>ReplicaSet</c> of a replicated segment. Such records have version 2, so that older releases, which do not support
+    /// replication, reject them instead of treating the segment as empty.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Replicas { get; init; }
 
-    /// <summary>The name of the sealed copy; null if the segment has not been sealed.</summary>
+    /// <summary>The name of the sealed copy that compaction wrote; null if the segment has not been sealed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? SealedAs { get; init; }
 
@@ -30,7 +30,10 @@ internal sealed record LogSegmentRecord(long Number, LogSegmentState State, long
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSwept { get; init; }
 
-    /// <summary>The start of the retention time (W12), by the truncating process's clock. Absent in older records.</summary>
+    /// <summary>
+    /// When the segment was truncated, by the clock of the process that truncated it. The retention period starts then (W12). Records
+    /// written by older releases lack this field.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? TruncatedAt { get; init; }
 }

@@ -1,4 +1,4 @@
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>A record with the revision to compare when it is replaced.</summary>
+/// <summary>A metadata record and the revision of its last change, for use in a compare-and-set.</summary>
 internal readonly record struct Versioned<T>(T Record, long ModRevision);

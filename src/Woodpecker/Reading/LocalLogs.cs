@@ -8,7 +8,7 @@ namespace MiniMilvus.Woodpecker.Reading;
 internal sealed class LocalLogs
 {
     private readonly ConcurrentDictionary<string, State> _logs = new(StringComparer.Ordinal);
-    private readonly AsyncSignal _opened = new();
+    private readonly AsyncSignal _writerOpened = new();
 
     public ReadMetrics Reads { get; } = new();
 
@@ -20,28 +20,28 @@ internal sealed class LocalLogs
     public IEnumerable<LogWriter> Writers =>
         _logs.ToArray().OrderBy(l => l.Key, StringComparer.Ordinal).Select(l => l.Value.Writer).OfType<LogWriter>();
 
-    /// <summary>Enters the log's gate, which serializes opening, truncation and deletion.</summary>
+    /// <summary>Acquires the per-log lock that serializes creation, opening, truncation and deletion.</summary>
     public async ValueTask<AsyncGate.Turn> EnterAsync(string log, CancellationToken ct)
     {
         while (true)
         {
             var state = StateOf(log);
-            var turn = await state.Gate.EnterAsync(ct);
-            if (!state.IsForgotten)
+            var logLock = await state.Gate.EnterAsync(ct);
+            if (!state.IsRemoved)
             {
-                return turn;
+                return logLock;
             }
 
-            turn.Dispose(); // The log was deleted in the meantime, so the name now has a new gate.
+            logLock.Dispose(); // The log was deleted in the meantime, so retry with the new lock for this name.
         }
     }
 
-    /// <summary>Drops a deleted log's state unless it still has readers or a running writer. The caller must hold its gate.</summary>
+    /// <summary>Drops a deleted log's state unless it still has readers or a running writer. The caller must hold its lock.</summary>
     public void Forget(string log)
     {
         if (_logs.TryGetValue(log, out var state) && (state.Writer is null || state.Writer.Stopped.IsCompleted))
         {
-            state.IsForgotten = true;
+            state.IsRemoved = true;
             Interlocked.MemoryBarrier(); // Pairs with AddReader, which registers first and then checks the flag.
             if (state.Readers.IsEmpty)
             {
@@ -49,21 +49,21 @@ internal sealed class LocalLogs
             }
             else
             {
-                state.IsForgotten = false;
+                state.IsRemoved = false;
             }
         }
     }
 
-    /// <param name="takenFrom">The timestamp of the takeover from another process, or null if there was none.</param>
-    public void Opened(string log, LogWriter writer, LogTail tail, long? takenFrom)
+    /// <param name="takeoverTimestamp">The timestamp of the takeover from another process, or null if there was none.</param>
+    public void RegisterWriter(string log, LogWriter writer, LogTail tail, long? takeoverTimestamp)
     {
         var state = StateOf(log);
-        (state.Writer, state.Tail, state.TakenOver) = (writer, tail, takenFrom ?? state.TakenOver);
-        _opened.Pulse();
+        (state.Writer, state.Tail, state.TakeoverTimestamp) = (writer, tail, takeoverTimestamp ?? state.TakeoverTimestamp);
+        _writerOpened.Pulse();
     }
 
     /// <summary>When the log was taken over from another process; null when it was not.</summary>
-    public long? TakenOver(string log) => _logs.TryGetValue(log, out var state) ? state.TakenOver : null;
+    public long? TakeoverTimestampOf(string log) => _logs.TryGetValue(log, out var state) ? state.TakeoverTimestamp : null;
 
     public void AddReader(string log, LogReader reader)
     {
@@ -71,7 +71,7 @@ internal sealed class LocalLogs
         {
             var state = StateOf(log);
             state.Readers.TryAdd(reader, 0);
-            if (!state.IsForgotten)
+            if (!state.IsRemoved)
             {
                 return;
             }
@@ -86,17 +86,20 @@ internal sealed class LocalLogs
     public long OldestSegmentInUse(string log) => StateOf(log).Readers.Keys.Select(r => r.Segment).DefaultIfEmpty(long.MaxValue).Min();
 
     /// <summary>Whether any log has a local reader.</summary>
-    public bool AreRead => _logs.Values.Any(state => !state.Readers.IsEmpty);
+    public bool HasReaders => _logs.Values.Any(state => !state.Readers.IsEmpty);
 
     /// <summary>The logs that have local readers but no local writer, each with its oldest segment in use.</summary>
-    public IEnumerable<(string Log, long Segment)> ReadWithoutWriter() => _logs
+    public IEnumerable<(string Log, long Segment)> ListReadsWithoutLocalWriter() => _logs
         .Where(l => l.Value.Tail is not { IsClosed: false })
         .Select(l => (l.Key, Segment: OldestSegmentInUse(l.Key)))
         .Where(l => l.Segment != long.MaxValue);
 
-    /// <summary>Tells local readers of the segment to switch to its sealed copy on their next read.</summary>
+    /// <summary>
+    /// Records that a segment has been sealed (compacted), so that local readers switch to the sealed copy on their next read.
+    /// </summary>
     public void Sealed(string log, long segment) => StateOf(log).Sealed.TryAdd(segment, 0);
 
+    /// <summary>Stops tracking a sealed segment once its original blocks have been deleted.</summary>
     public void Swept(string log, long segment) => StateOf(log).Sealed.TryRemove(segment, out _);
 
     public bool IsSealed(string log, long segment) => _logs.TryGetValue(log, out var state) && state.Sealed.ContainsKey(segment);
@@ -105,11 +108,11 @@ internal sealed class LocalLogs
     public bool IsReadInBlocks(string log, long segment) =>
         StateOf(log).Readers.Keys.Any(r => r.Segment == segment && r.SealedSegment != segment);
 
-    /// <summary>A bounded wait that ends early when a writer opens here.</summary>
-    public async Task PauseAsync(TimeSpan atMost, TimeProvider time, CancellationToken ct)
+    /// <summary>Waits until the timeout expires or this process opens a writer for any log.</summary>
+    public async Task PauseAsync(TimeSpan timeout, TimeProvider time, CancellationToken ct)
     {
-        var opened = _opened.Next;
-        await await Task.WhenAny(Task.Delay(atMost, time, ct), opened);
+        var opened = _writerOpened.Next;
+        await await Task.WhenAny(Task.Delay(timeout, time, ct), opened);
     }
 
     private State StateOf(string log) => _logs.GetOrAdd(log, static _ => new State());
@@ -118,18 +121,18 @@ internal sealed class LocalLogs
     {
         private volatile LogWriter? _writer;
         private volatile LogTail? _tail;
-        private volatile bool _isForgotten;
+        private volatile bool _isRemoved;
 
         public AsyncGate Gate { get; } = new();
 
         public ConcurrentDictionary<LogReader, byte> Readers { get; } = new();
 
-        /// <summary>Sealed in this process and not swept yet.</summary>
+        /// <summary>The segments that this process has sealed and whose original blocks have not been deleted yet.</summary>
         public ConcurrentDictionary<long, byte> Sealed { get; } = new();
 
-        public long? TakenOver { get; set; }
+        public long? TakeoverTimestamp { get; set; }
 
-        public bool IsForgotten { get => _isForgotten; set => _isForgotten = value; }
+        public bool IsRemoved { get => _isRemoved; set => _isRemoved = value; }
 
         public LogWriter? Writer { get => _writer; set => _writer = value; }
 

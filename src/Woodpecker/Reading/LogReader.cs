@@ -13,8 +13,9 @@ namespace MiniMilvus.Woodpecker.Reading;
 //             ^ truncation point                               ^ confirmed position
 
 /// <summary>
-/// A single read of a log, starting at or above the truncation point. If truncation later passes the reader, it continues, because garbage
-/// collection retains the segments that it still needs (W12). It fails with "truncated" only if the data is gone.
+/// One sequential scan of a log, starting at or above the truncation point. If the truncation point later moves past the reader, the scan
+/// continues, because garbage collection retains the segments that it still needs (W12). The scan fails with a Truncated error only if the
+/// data has been deleted.
 /// </summary>
 /// <remarks>
 /// At the tail of a writer in this process, blocks come from memory and each ack wakes the reader. Otherwise they come from the backend. If
@@ -28,14 +29,14 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     private LogTail? _tail;
     private LogPosition _position;
     private LogPosition _confirmed;
-    private TimeSpan _pause;
-    private TimeSpan _waited;
+    private TimeSpan _pollDelay;
+    private TimeSpan _waitedSinceRefresh;
     private bool _isAtTail;
 
     /// <summary>The segment being read. It is protected from garbage collection (W12).</summary>
     public long Segment => Volatile.Read(ref _segment);
 
-    /// <summary>The segment whose sealed copy is being read, or −1 if none.</summary>
+    /// <summary>The segment whose sealed (compacted) copy is being read, or −1 if none.</summary>
     public long SealedSegment => Volatile.Read(ref _sealedSegment);
 
     private long _segment;
@@ -44,18 +45,20 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     public async IAsyncEnumerable<LogEntry> ReadAsync(LogPosition from, LogPosition until, [EnumeratorCancellation] CancellationToken ct)
     {
         logs.AddReader(log, this);
-        leases.Begin();
+        leases.StartRenewing();
         try
         {
-            await BeginAsync(from, ct);
+            await SeekToStartAsync(from, ct);
             if (logs.TailOf(log) is null)
             {
-                // Take the lease, then check the truncation point again. The garbage collector uses the opposite order (W12).
+                // Take the lease, then check the truncation point again. The garbage collector reads the leases after the truncation point
+                // has moved, so either it sees this lease or this reader sees the truncation (W12).
                 await leases.LeaseAsync(log, Segment, ct);
-                await BeginAsync(from, ct);
+                await SeekToStartAsync(from, ct);
             }
 
-            // A caller may only request an end position that it knows to be confirmed. An unbounded read gives no such guarantee.
+            // An explicit end position is the caller's guarantee that all entries below it are confirmed. An unbounded read gives no such
+            // guarantee.
             var trusted = until == LogPosition.Max ? LogPosition.Beginning : until;
             while (_position < until)
             {
@@ -86,7 +89,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
         }
     }
 
-    private async ValueTask BeginAsync(LogPosition from, CancellationToken ct)
+    private async ValueTask SeekToStartAsync(LogPosition from, CancellationToken ct)
     {
         var record = (await metadata.GetLogAsync(log, ct)).Record;
         if (from < record.TruncatedUntil && from != LogPosition.Beginning)
@@ -101,10 +104,10 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     {
         _tail?.RemoveReader();
         _tail = null;
-        await CloseAsync();
+        await CloseCursorAsync();
     }
 
-    private async ValueTask CloseAsync()
+    private async ValueTask CloseCursorAsync()
     {
         Volatile.Write(ref _sealedSegment, -1);
         if (_cursor is { } cursor)
@@ -117,10 +120,10 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     /// <summary>Returns the next block, or null if the caller should try again (after a wait or a move to another segment).</summary>
     private async ValueTask<DecodedBlock?> NextAsync(LogPosition trusted, CancellationToken ct)
     {
-        var tail = FollowTail();
+        var tail = AttachToCurrentTail();
         if (tail is null)
         {
-            await leases.LeaseAsync(log, Segment, ct); // With a local writer, the garbage collector is local and needs no lease.
+            await leases.LeaseAsync(log, Segment, ct); // Without a local writer, another process may run garbage collection.
             return await NextFromSegmentAsync(null, trusted, ct);
         }
 
@@ -133,7 +136,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
 
         if (tail.Find(_position) is { } block)
         {
-            logs.Reads.Tail();
+            logs.Reads.RecordCacheRead();
             _isAtTail = true;
             return block;
         }
@@ -148,7 +151,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
         return await NextFromSegmentAsync(tail, LogPosition.Beginning, ct);
     }
 
-    private LogTail? FollowTail()
+    private LogTail? AttachToCurrentTail()
     {
         var tail = logs.TailOf(log);
         if (tail != _tail)
@@ -164,12 +167,12 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     private async ValueTask<DecodedBlock?> NextFromSegmentAsync(LogTail? tail, LogPosition trusted, CancellationToken ct)
     {
         var confirmed = _confirmed;
-        if (_cursor is { } stale && (stale.Number != _position.Segment || (!stale.IsSealedForm && logs.IsSealed(log, stale.Number))))
+        if (_cursor is { } stale && (stale.Number != _position.Segment || (!stale.IsSealedCopy && logs.IsSealed(log, stale.Number))))
         {
-            await CloseAsync();
+            await CloseCursorAsync();
         }
 
-        if (_cursor is null && !await OpenAsync(ct))
+        if (_cursor is null && !await TryOpenCursorAsync(ct))
         {
             return null;
         }
@@ -188,8 +191,8 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
 
         if (await ReadAsync(cursor, confirmed, trusted, ct) is { } block)
         {
-            (_pause, _waited) = (TimeSpan.Zero, TimeSpan.Zero);
-            logs.Reads.Segment(_isAtTail && tail is not null);
+            (_pollDelay, _waitedSinceRefresh) = (TimeSpan.Zero, TimeSpan.Zero);
+            logs.Reads.RecordStorageRead(_isAtTail && tail is not null);
             _isAtTail = false;
             if (cursor.Record.State == LogSegmentState.Active || block.End <= cursor.Record.End)
             {
@@ -241,9 +244,9 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     /// </summary>
     private async ValueTask<bool> TrySwitchToSealedAsync(SegmentCursor cursor, CancellationToken ct)
     {
-        if (!cursor.IsSealedForm && await metadata.FindSegmentAsync(log, cursor.Number, ct) is { Record.SealedAs: not null })
+        if (!cursor.IsSealedCopy && await metadata.FindSegmentAsync(log, cursor.Number, ct) is { Record.SealedAs: not null })
         {
-            await CloseAsync();
+            await CloseCursorAsync();
             return true;
         }
 
@@ -252,7 +255,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     }
 
     /// <summary>Opens the current segment. Returns false if the caller should try again.</summary>
-    private async ValueTask<bool> OpenAsync(CancellationToken ct)
+    private async ValueTask<bool> TryOpenCursorAsync(CancellationToken ct)
     {
         var number = _position.Segment;
         if (await metadata.FindSegmentAsync(log, number, ct) is not { } found)
@@ -270,7 +273,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
         if (await backend.OpenSegmentAsync(log, found.Record, ct) is { } reader)
         {
             _cursor = new SegmentCursor(log, found.Record, reader);
-            Volatile.Write(ref _sealedSegment, _cursor.IsSealedForm ? number : -1);
+            Volatile.Write(ref _sealedSegment, _cursor.IsSealedCopy ? number : -1);
             return true;
         }
 
@@ -288,22 +291,22 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     private async ValueTask HandleMissingSegmentAsync(long number, CancellationToken ct)
     {
         await RequireNotTruncatedAsync(ct);
-        var newer = (await metadata.ListSegmentsAsync(log, ct)).Any(s => s.Record.Number > number);
-        if (newer && (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil.Segment == number)
+        var hasNewerSegment = (await metadata.ListSegmentsAsync(log, ct)).Any(s => s.Record.Number > number);
+        if (hasNewerSegment && (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil.Segment == number)
         {
             // The truncation point is the end of this segment, which has been garbage collected. Continue with the next one.
             MoveTo(new LogPosition(number + 1, 0));
             return;
         }
 
-        if (newer)
+        if (hasNewerSegment)
         {
             await RequireNotTruncatedAsync(ct);
             throw MiniMilvusException.Corrupted($"log '{log}': segment {number} has no metadata, though newer segments have");
         }
 
         // A segment's metadata is created before its file, so polling for the file is sufficient and reduces load on the metadata store.
-        for (_waited = TimeSpan.Zero; _waited < MetadataRefreshInterval && logs.TailOf(log) is null;)
+        for (_waitedSinceRefresh = TimeSpan.Zero; _waitedSinceRefresh < MetadataRefreshInterval && logs.TailOf(log) is null;)
         {
             await PauseAsync(ct);
             if (await backend.SegmentExistsAsync(log, number, ct))
@@ -318,9 +321,9 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     private async ValueTask WaitForRemoteWriterAsync(SegmentCursor cursor, LogPosition trusted, CancellationToken ct)
     {
         await PauseAsync(ct);
-        if (_waited >= MetadataRefreshInterval)
+        if (_waitedSinceRefresh >= MetadataRefreshInterval)
         {
-            _waited = TimeSpan.Zero;
+            _waitedSinceRefresh = TimeSpan.Zero;
             await RefreshMetadataAsync(cursor, ct);
             if (cursor.Record.State == LogSegmentState.Active)
             {
@@ -370,16 +373,16 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
     /// <summary>Waits with capped exponential backoff, so that an idle log is rarely polled.</summary>
     private async Task PauseAsync(CancellationToken ct)
     {
-        _pause = _pause == TimeSpan.Zero
+        _pollDelay = _pollDelay == TimeSpan.Zero
             ? options.ForeignPollInterval
-            : TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, options.ForeignPollIntervalMax.Ticks));
-        await logs.PauseAsync(_pause, time, ct);
-        _waited += _pause;
+            : TimeSpan.FromTicks(Math.Min(2 * _pollDelay.Ticks, options.ForeignPollIntervalMax.Ticks));
+        await logs.PauseAsync(_pollDelay, time, ct);
+        _waitedSinceRefresh += _pollDelay;
     }
 
     private void MoveTo(LogPosition position)
     {
-        _pause = position.Segment == Segment ? _pause : TimeSpan.Zero; // A new segment may have data: reset the backoff.
+        _pollDelay = position.Segment == Segment ? _pollDelay : TimeSpan.Zero; // A new segment may have data: reset the backoff.
         _position = position;
         Volatile.Write(ref _segment, position.Segment);
     }

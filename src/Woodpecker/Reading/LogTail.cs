@@ -9,12 +9,14 @@ namespace MiniMilvus.Woodpecker.Reading;
 /// Publishes a writer's confirmed position and newest blocks to readers in the same process. The block cache is bounded and is filled only
 /// while there are readers. A reader that falls behind it reads from storage.
 /// </summary>
-/// <param name="quota">Shared by all logs. A tail that exceeds it evicts only its own blocks.</param>
+/// <param name="quota">
+/// The memory limit shared by the caches of all logs. When it is exceeded, this cache evicts only its own blocks.
+/// </param>
 internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota)
 {
     private readonly Lock _lock = new();
     private readonly AsyncSignal _moved = new();
-    private readonly List<DecodedBlock> _recent = [];
+    private readonly List<DecodedBlock> _cachedBlocks = [];
     private readonly Reservation _memory = quota.Charge();
     private LogPosition _confirmed = start;
     private LogPosition _end = start;
@@ -79,9 +81,10 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
     }
 
     /// <summary>
-    /// Builds blocks that readers can retain; null if there are no readers. It overlaps the flush, to keep copying off the ack path.
+    /// Converts blocks into a form that readers can retain, or returns null if there are no readers. It is called while the blocks are
+    /// being flushed, so that copying does not delay the acknowledgement.
     /// </summary>
-    public List<DecodedBlock>? Prepare(IReadOnlyList<EncodedBlock> blocks)
+    public List<DecodedBlock>? PrepareForReaders(IReadOnlyList<EncodedBlock> blocks)
     {
         lock (_lock)
         {
@@ -94,7 +97,10 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         return blocks.Select(b => DecodedBlock.TryDecodeTrusted(b.Header, b.TakePayload())!).ToList();
     }
 
-    /// <summary>Everything below <paramref name="end"/> is acked (W2: called in order, without gaps).</summary>
+    /// <summary>
+    /// Advances the confirmed position to <paramref name="end"/>, caches the blocks and wakes the readers. Calls must be in log order,
+    /// without gaps (W2).
+    /// </summary>
     public void Confirm(LogPosition end, List<DecodedBlock>? blocks)
     {
         lock (_lock)
@@ -129,7 +135,7 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
         lock (_lock)
         {
             _isClosed = true;
-            _recent.Clear();
+            _cachedBlocks.Clear();
             _memory.Dispose();
         }
 
@@ -144,16 +150,16 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
     {
         lock (_lock)
         {
-            if (_recent.Count == 0 || position < _recent[0].First)
+            if (_cachedBlocks.Count == 0 || position < _cachedBlocks[0].First)
             {
                 return null;
             }
 
-            var (low, high) = (0, _recent.Count);
+            var (low, high) = (0, _cachedBlocks.Count);
             while (low < high)
             {
                 var middle = (low + high) / 2;
-                if (_recent[middle].End <= position)
+                if (_cachedBlocks[middle].End <= position)
                 {
                     low = middle + 1;
                 }
@@ -163,26 +169,26 @@ internal sealed class LogTail(LogPosition start, int bytesMax, MemoryQuota quota
                 }
             }
 
-            return low < _recent.Count ? _recent[low] : null;
+            return low < _cachedBlocks.Count ? _cachedBlocks[low] : null;
         }
     }
 
     private void AddToCache(List<DecodedBlock> blocks)
     {
-        _recent.AddRange(blocks);
+        _cachedBlocks.AddRange(blocks);
         _memory.Add(blocks.Sum(b => (long)b.Bytes));
-        var dropped = 0;
-        while (dropped < _recent.Count && (_memory.Bytes > bytesMax || quota.Used > quota.BytesMax))
+        var evicted = 0;
+        while (evicted < _cachedBlocks.Count && (_memory.Bytes > bytesMax || quota.Used > quota.BytesMax))
         {
-            _memory.Add(-_recent[dropped++].Bytes);
+            _memory.Add(-_cachedBlocks[evicted++].Bytes);
         }
 
-        _recent.RemoveRange(0, dropped);
+        _cachedBlocks.RemoveRange(0, evicted);
     }
 
     private void ClearCache()
     {
-        _recent.Clear();
+        _cachedBlocks.Clear();
         _memory.Resize(0);
     }
 }

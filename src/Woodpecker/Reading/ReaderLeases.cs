@@ -6,9 +6,9 @@ namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>
 /// Protects local readers from garbage collectors in other processes (W12). Each log that is read without a local writer gets one lease,
-/// naming the oldest segment in use. It is written before the read starts, renewed three times per lease period, and expires if the process
-/// dies. If the writer moves to another process, the next renewal covers existing readers, even idle ones; the new owner delays collection
-/// for one lease period.
+/// which names the oldest segment in use. The lease is written before the read starts, is renewed three times per lease period, and expires
+/// if the process dies. If the writer moves to another process, existing readers get a lease at the next renewal. That is early enough,
+/// because the new owner delays garbage collection for one lease period.
 /// </summary>
 internal sealed class ReaderLeases : IAsyncDisposable
 {
@@ -16,7 +16,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
     private readonly LocalLogs _logs;
     private readonly WoodpeckerOptions _options;
     private readonly TimeProvider _time;
-    private readonly AsyncGate _gate = new();
+    private readonly AsyncGate _updateGate = new();
     private readonly AsyncSignal _changed = new();
     private readonly Dictionary<string, long> _leased = new(StringComparer.Ordinal);
     private readonly BackgroundTask _loop;
@@ -26,7 +26,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
         (_metadata, _logs, _options, _time, _loop) = (metadata, logs, options, time, new BackgroundTask(RunAsync));
 
     /// <summary>Starts or wakes the renewal loop when a read begins.</summary>
-    public void Begin()
+    public void StartRenewing()
     {
         _changed.Pulse();
         _loop.Start();
@@ -40,7 +40,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
             return;
         }
 
-        using var turn = await _gate.EnterAsync(ct);
+        using var updateLock = await _updateGate.EnterAsync(ct);
         if (IsLeased(log, segment))
         {
             return;
@@ -63,8 +63,8 @@ internal sealed class ReaderLeases : IAsyncDisposable
 
         try
         {
-            using var limit = new CancellationTokenSource(_options.ReaderLeaseTime / 3, _time);
-            await _metadata.RemoveReadersAsync([.. Leased().Keys], limit.Token);
+            using var timeout = new CancellationTokenSource(_options.ReaderLeaseTime / 3, _time);
+            await _metadata.RemoveReadersAsync([.. SnapshotLeases().Keys], timeout.Token);
         }
         catch (Exception e) when (e is MiniMilvusException or OperationCanceledException)
         {
@@ -79,13 +79,13 @@ internal sealed class ReaderLeases : IAsyncDisposable
             try
             {
                 var changed = _changed.Next;
-                if (Leased().Count == 0 && !_logs.AreRead)
+                if (SnapshotLeases().Count == 0 && !_logs.HasReaders)
                 {
                     await changed.WaitAsync(ct); // No readers, so nothing to renew.
                 }
 
                 await Task.Delay(_options.ReaderLeaseTime / 3, _time, ct);
-                using var turn = await _gate.EnterAsync(ct);
+                using var updateLock = await _updateGate.EnterAsync(ct);
                 await RenewAsync(ct);
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -95,32 +95,33 @@ internal sealed class ReaderLeases : IAsyncDisposable
             catch (MiniMilvusException)
             {
                 // Retries are exhausted; the next renewal tries again. If the lease expires first, a reader may fail with "truncated".
-                _logs.Reads.LeaseNotRenewed();
+                _logs.Reads.RecordMissedLeaseRenewal();
             }
         }
     }
 
     private async ValueTask RenewAsync(CancellationToken ct)
     {
-        List<(string Log, long Segment)> read;
-        List<string> done;
+        List<(string Log, long Segment)> toRenew;
+        List<string> toRelease;
         lock (_lock)
         {
-            // The lock ensures that a new reader is either in this list or finds no lease and waits at the gate to take one.
-            read = [.. _logs.ReadWithoutWriter()];
-            done = [.. _leased.Keys.Except(read.Select(r => r.Log))];
-            done.ForEach(log => _leased.Remove(log));
-            foreach (var (log, segment) in read.Where(r => _leased.ContainsKey(r.Log)))
+            // Holding the lock prevents a race with a new reader: either its lease is renewed here, or it sees that it has no lease and
+            // acquires one after this renewal.
+            toRenew = [.. _logs.ListReadsWithoutLocalWriter()];
+            toRelease = [.. _leased.Keys.Except(toRenew.Select(r => r.Log))];
+            toRelease.ForEach(log => _leased.Remove(log));
+            foreach (var (log, segment) in toRenew.Where(r => _leased.ContainsKey(r.Log)))
             {
                 _leased[log] = segment;
             }
         }
 
-        await _metadata.RemoveReadersAsync(done, ct);
-        await _metadata.PutReadersAsync(read, ct);
+        await _metadata.RemoveReadersAsync(toRelease, ct);
+        await _metadata.PutReadersAsync(toRenew, ct);
         lock (_lock)
         {
-            read.ForEach(r => _leased[r.Log] = r.Segment);
+            toRenew.ForEach(r => _leased[r.Log] = r.Segment);
         }
     }
 
@@ -128,11 +129,11 @@ internal sealed class ReaderLeases : IAsyncDisposable
     {
         lock (_lock)
         {
-            return _leased.TryGetValue(log, out var held) && held <= segment;
+            return _leased.TryGetValue(log, out var oldestLeased) && oldestLeased <= segment;
         }
     }
 
-    private Dictionary<string, long> Leased()
+    private Dictionary<string, long> SnapshotLeases()
     {
         lock (_lock)
         {

@@ -7,8 +7,8 @@ using MiniMilvus.Woodpecker.Metadata;
 namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>
-/// A reader's position in one segment. It compares stored blocks with the confirmed position to distinguish four read outcomes (W10): a
-/// block, end of segment, "not yet" and corruption. <see cref="LogReader"/> detects the fifth, truncation.
+/// A reader's position in one segment. It compares stored blocks with the confirmed position to distinguish four outcomes of a read (W10):
+/// a block, the end of the segment, no data yet, and corruption. Truncation is detected by <see cref="LogReader"/>.
 /// </summary>
 internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmentReader reader) : IAsyncDisposable
 {
@@ -19,20 +19,20 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
 
     public long Number => Record.Number;
 
-    /// <summary>Whether the cursor was opened on the sealed copy.</summary>
-    public bool IsSealedForm { get; } = record.SealedAs is not null;
+    /// <summary>Whether the cursor reads the sealed (compacted) copy of the segment rather than its original blocks.</summary>
+    public bool IsSealedCopy { get; } = record.SealedAs is not null;
 
     public LogSegmentRecord Record { get; private set; } = record;
 
-    /// <summary>Whether the footer has been read. The metadata records the end, or soon will.</summary>
+    /// <summary>Whether the footer has been read. If so, the segment has ended, even if its metadata record is still Active.</summary>
     public bool SawFooter { get; private set; }
 
     public void Update(LogSegmentRecord next) => Record = next;
 
     /// <summary>
     /// Returns the confirmed block that holds <paramref name="position"/>, or null if there is none yet. <paramref name="confirmed"/> comes
-    /// from the writer or the metadata and must be read before this call; <paramref name="trusted"/> is the position that the caller
-    /// vouches for.
+    /// from the writer or the metadata and must be read before this call. The caller also guarantees that all entries below
+    /// <paramref name="trusted"/> are acknowledged, even if storage does not show that yet.
     /// </summary>
     public async ValueTask<DecodedBlock?> NextAsync(LogPosition position, LogPosition confirmed, LogPosition trusted, CancellationToken ct)
     {
@@ -83,14 +83,17 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
                     break;
                 case BlockReadKind.NotYet or BlockReadKind.Bad:
                     var next = _unconfirmed.Count > 0 ? _unconfirmed.Last().End : position;
-                    return next < _confirmed && next.Segment == Number ? throw Damaged(read, next, _confirmed) : null;
+                    return next < _confirmed && next.Segment == Number ? throw DamageError(read, next, _confirmed) : null;
                 default:
                     throw MiniMilvusException.Internal($"unknown kind of block {read.Kind}");
             }
         }
     }
 
-    /// <summary>Throws Corrupted if the next block is unreadable although a later block or the caller confirms it.</summary>
+    /// <summary>
+    /// Throws Corrupted if the next block is unreadable although it is known to be confirmed, either from a later block's header or because
+    /// it starts below <paramref name="trusted"/>.
+    /// </summary>
     public async ValueTask RequireNotDamagedAsync(LogPosition position, LogPosition trusted, CancellationToken ct)
     {
         if (SawFooter)
@@ -98,7 +101,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
             return;
         }
 
-        for (var known = trusted; ;)
+        for (var confirmedEnd = trusted; ;)
         {
             var read = await reader.NextAsync(position.Entry, ct);
             if (read.Kind == BlockReadKind.Block)
@@ -119,13 +122,13 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
             }
 
             var next = _unconfirmed.Count > 0 ? _unconfirmed.Last().End : position;
-            if (next < known)
+            if (next < confirmedEnd)
             {
-                throw Damaged(read, next, known);
+                throw DamageError(read, next, confirmedEnd);
             }
 
-            known = await reader.FindConfirmedAheadAsync(ct);
-            if (next >= known)
+            confirmedEnd = await reader.FindConfirmedAheadAsync(ct);
+            if (next >= confirmedEnd)
             {
                 return;
             }
@@ -134,17 +137,20 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
         }
     }
 
-    /// <summary>Throws Corrupted if a confirmed block is missing. The check costs a request, so it backs off exponentially.</summary>
+    /// <summary>
+    /// Throws Corrupted if a confirmed block is missing. The check needs a storage request, so it runs only when the number of empty polls
+    /// is a power of two.
+    /// </summary>
     private async ValueTask RequireNotLostAsync(LogPosition position, LogPosition trusted, CancellationToken ct)
     {
-        if (!int.IsPow2(++_emptyPolls) || await reader.FindConfirmedBehindAsync(ct) is not { } known)
+        if (!int.IsPow2(++_emptyPolls) || await reader.FindConfirmedBehindAsync(ct) is not { } confirmedEnd)
         {
             return;
         }
 
-        known = trusted.Segment == Number && trusted > known ? trusted : known;
+        confirmedEnd = trusted.Segment == Number && trusted > confirmedEnd ? trusted : confirmedEnd;
         var next = _unconfirmed.Count > 0 ? _unconfirmed.Last().End : position;
-        if (next >= known)
+        if (next >= confirmedEnd)
         {
             return;
         }
@@ -153,7 +159,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
         var read = await reader.NextAsync(position.Entry, ct);
         if (read.Kind == BlockReadKind.NotYet)
         {
-            throw Damaged(read, next, known);
+            throw DamageError(read, next, confirmedEnd);
         }
 
         if (read.Kind == BlockReadKind.Block)
@@ -169,7 +175,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
 
     private void AdvanceConfirmed(LogPosition confirmed) => _confirmed = confirmed > _confirmed ? confirmed : _confirmed;
 
-    private MiniMilvusException Damaged(BlockRead read, LogPosition position, LogPosition confirmed) => MiniMilvusException.Corrupted(
+    private MiniMilvusException DamageError(BlockRead read, LogPosition position, LogPosition confirmed) => MiniMilvusException.Corrupted(
         $"{read.Where}: expected entry {position.Entry} in a valid block, "
         + $"found {(read.Kind == BlockReadKind.NotYet ? "nothing" : "damaged bytes")}; "
         + $"entries below {confirmed} are confirmed (log '{log}')");

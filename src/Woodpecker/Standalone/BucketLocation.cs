@@ -41,7 +41,7 @@ internal sealed class BucketLocation(S3Options bucket, TimeProvider time) : ILog
             Endpoint = endpoint,
         };
 
-        // The location is not quoted, because it may contain a secret.
+        // The error message omits the location, which may contain a secret.
         static MiniMilvusException Malformed() => MiniMilvusException.Invalid(
             "log location: expected a folder, s3://BUCKET/PATH?region=REGION or s3://BUCKET/PATH?endpoint=URL");
     }

@@ -6,19 +6,26 @@ using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Woodpecker.Standalone;
 
-/// <summary>A locked folder with <c>logs/</c> and <c>meta/</c> as in a server's, so that <c>minimilvus inspect</c> can read it.</summary>
+/// <summary>
+/// A folder that one process locks for its log. It has the same <c>logs/</c> and <c>meta/</c> layout as a server's data folder, so that
+/// <c>minimilvus inspect</c> can read it.
+/// </summary>
 internal sealed class FolderLocation(string path, IDisk disk, TimeProvider time) : ILogLocation
 {
     private const string MetaFolder = "meta";
 
-    /// <summary>The lock admits one process at a time. With a constant id, garbage collection does not wait for remote readers.</summary>
+    /// <summary>
+    /// The folder lock admits one process at a time, so all owners can share one id. A restart then does not count as a takeover, which
+    /// would delay garbage collection to protect readers in other processes.
+    /// </summary>
     private const string WriterId = "folder-owner";
 
-    // Preallocated, so that the log can be opened and truncated on a full disk.
+    // Segment files and metadata journal space are preallocated, so that the log can be opened and truncated on a full disk.
     private const int SpareSegmentsMin = 4;
-    private static readonly EmbeddedMetaStoreOptions s_journal = new() { JournalBytesMax = 256 << 10, JournalReserveBytes = 256 << 10 };
+    private static readonly EmbeddedMetaStoreOptions s_metaStoreOptions =
+        new() { JournalBytesMax = 256 << 10, JournalReserveBytes = 256 << 10 };
 
-    /// <summary>These identify a server's folder even if its metadata is in etcd.</summary>
+    /// <summary>Files whose presence identifies a server's data folder, even if the server keeps its metadata in etcd.</summary>
     private static readonly string[] s_serverFiles = [$"objects/{DeploymentMark.ObjectKey}", "logstore/STORE", "STORE"];
 
     private FolderOwner? _owner;
@@ -33,8 +40,8 @@ internal sealed class FolderLocation(string path, IDisk disk, TimeProvider time)
 
         WoodpeckerEngine? engine = null;
         _owner = await FolderOwner.AcquireAsync(
-            Path.Combine(path, MetaFolder), disk.IsRemote, isTrusted: false, time, lost => engine?.AbandonWriter(log, lost), ct);
-        _meta = await EmbeddedMetaStore.OpenAsync(disk, MetaFolder, time, s_journal, ct);
+            Path.Combine(path, MetaFolder), disk.IsRemote, isTrusted: false, time, lockError => engine?.AbandonWriter(log, lockError), ct);
+        _meta = await EmbeddedMetaStore.OpenAsync(disk, MetaFolder, time, s_metaStoreOptions, ct);
         options = options with { SpareSegments = Math.Max(options.SpareSegments, SpareSegmentsMin) };
         return engine = new LocalWoodpecker(disk, _meta, options, time, NoStations.Instance, WriterId);
     }

@@ -6,9 +6,9 @@ namespace MiniMilvus.Woodpecker.Writing;
 internal sealed class AdmissionMetrics : IDisposable
 {
     private readonly Meter _meter = new("MiniMilvus.Woodpecker");
-    private readonly Counter<long> _slowed;
-    private readonly Counter<double> _slowedSeconds;
-    private readonly Counter<long> _refused;
+    private readonly Counter<long> _throttled;
+    private readonly Counter<double> _throttledSeconds;
+    private readonly Counter<long> _rejected;
 
     public AdmissionMetrics(WriteAdmission admission)
     {
@@ -18,21 +18,21 @@ internal sealed class AdmissionMetrics : IDisposable
             "Backpressure from memory: 0 = none, below 1 = throttled, 1 = rejected");
         _meter.CreateObservableGauge("minimilvus_woodpecker_disk_pressure", () => admission.DiskPressure, "",
             "Backpressure from disk space: 0 = none, below 1 = throttled, 1 = rejected");
-        _slowed = _meter.CreateCounter<long>(
+        _throttled = _meter.CreateCounter<long>(
             "minimilvus_woodpecker_slowed_appends", "appends", "Appends delayed by memory or disk pressure");
-        _slowedSeconds = _meter.CreateCounter<double>(
+        _throttledSeconds = _meter.CreateCounter<double>(
             "minimilvus_woodpecker_slowed_seconds", "seconds", "Total delay of appends under memory or disk pressure");
-        _refused = _meter.CreateCounter<long>(
+        _rejected = _meter.CreateCounter<long>(
             "minimilvus_woodpecker_refused_appends", "appends", "Appends rejected for lack of memory or disk space");
     }
 
-    public void Slowed(TimeSpan by)
+    public void RecordThrottled(TimeSpan delay)
     {
-        _slowed.Add(1);
-        _slowedSeconds.Add(by.TotalSeconds);
+        _throttled.Add(1);
+        _throttledSeconds.Add(delay.TotalSeconds);
     }
 
-    public void Refused(string why) => _refused.Add(1, new KeyValuePair<string, object?>("by", why));
+    public void RecordRejected(string resource) => _rejected.Add(1, new KeyValuePair<string, object?>("by", resource));
 
     public void Dispose() => _meter.Dispose();
 }

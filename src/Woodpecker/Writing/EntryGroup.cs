@@ -21,7 +21,7 @@ internal sealed class EntryGroup
 
     public LogPosition End => new(First.Segment, First.Entry + Entries.Count);
 
-    /// <summary>Cleared when the group is released.</summary>
+    /// <summary>The entries, in log order. The list is cleared and returned to a pool once the group is acknowledged.</summary>
     public List<ReadOnlyMemory<byte>> Entries { get; }
 
     /// <summary>Index of the first entry of each block.</summary>
@@ -29,27 +29,27 @@ internal sealed class EntryGroup
 
     public long Bytes { get; private set; }
 
-    private long _blockBytes;
+    private long _lastBlockBytes;
 
     public Task Durable => _durable.Task;
 
-    /// <summary>Returns true if the entry starts a new block.</summary>
+    /// <summary>Adds an entry and returns true if it starts a new block.</summary>
     public bool Add(ReadOnlyMemory<byte> entry, long blockBytesMax)
     {
-        var startsBlock = Entries.Count == 0 || _blockBytes + entry.Length > blockBytesMax;
+        var startsBlock = Entries.Count == 0 || _lastBlockBytes + entry.Length > blockBytesMax;
         if (startsBlock)
         {
             BlockStarts.Add(Entries.Count);
-            _blockBytes = 0;
+            _lastBlockBytes = 0;
         }
 
         Entries.Add(entry);
-        _blockBytes += entry.Length;
+        _lastBlockBytes += entry.Length;
         Bytes += entry.Length;
         return startsBlock;
     }
 
     public void Complete() => _durable.SetResult();
 
-    public void Fail(Exception why) => _durable.TrySetException(why);
+    public void Fail(Exception error) => _durable.TrySetException(error);
 }

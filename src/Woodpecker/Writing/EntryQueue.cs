@@ -7,8 +7,9 @@ using MiniMilvus.Woodpecker.Blocks;
 namespace MiniMilvus.Woodpecker.Writing;
 
 /// <summary>
-/// Assigns positions to entries in call order and batches them into groups for the commit loop. The bytes and entries that are not yet
-/// durable are bounded; when the queue is full, callers wait in FIFO order. It also decides segment rollover, by size, blocks or age.
+/// Assigns positions to entries in call order and batches them into groups, each of which the commit loop flushes as a unit. The size and
+/// number of unacknowledged entries are limited; at the limit, callers wait in FIFO order. The queue also decides when to roll over to a
+/// new segment, by size, block count or age.
 /// </summary>
 internal sealed class EntryQueue : IDisposable
 {
@@ -23,21 +24,21 @@ internal sealed class EntryQueue : IDisposable
     private readonly TimeProvider _time;
     private readonly FlushRateLimiter _flushRate;
     private readonly Reservation _memory;
-    private EntryGroup? _open;
-    private LogPosition _next;
+    private EntryGroup? _openGroup;
+    private LogPosition _nextPosition;
     private long _segmentBytes;
     private int _segmentBlocks;
     private long _segmentStarted;
-    private long _ended = -1;
-    private long _bytes;
-    private int _entries;
+    private long _segmentToEnd = -1;
+    private long _unackedBytes;
+    private int _unackedEntries;
     private Exception? _rejection;
     private bool _isFailed;
 
     public EntryQueue(
         string log, WoodpeckerOptions options, ILogBackend backend, WriteAdmission admission, TimeProvider time, LogPosition start)
     {
-        (_log, _options, _backend, _admission, _time, _next) = (log, options, backend, admission, time, start);
+        (_log, _options, _backend, _admission, _time, _nextPosition) = (log, options, backend, admission, time, start);
         _segmentStarted = time.GetTimestamp();
         _memory = admission.Unacked.Charge();
         _flushRate = new FlushRateLimiter(backend.GroupInterval, time, _changed.Pulse);
@@ -50,13 +51,13 @@ internal sealed class EntryQueue : IDisposable
         {
             lock (_lock)
             {
-                return _next;
+                return _nextPosition;
             }
         }
     }
 
     /// <summary>The group that currently accepts entries, if any. Read without the lock.</summary>
-    public EntryGroup? Collecting => Volatile.Read(ref _open);
+    public EntryGroup? OpenGroup => Volatile.Read(ref _openGroup);
 
     /// <summary>Completes at the next change. Get it before checking the state, to avoid a lost wakeup.</summary>
     public Task Changed => _changed.Next;
@@ -64,7 +65,7 @@ internal sealed class EntryQueue : IDisposable
     /// <param name="isAdmitted">The entry belongs to an admitted batch, so it may exceed the memory limit.</param>
     public ValueTask<PendingAppend> EnqueueAsync(ReadOnlyMemory<byte> entry, bool isAdmitted, CancellationToken ct)
     {
-        PendingAppend placed;
+        PendingAppend pending;
         bool wake;
         lock (_lock)
         {
@@ -79,21 +80,21 @@ internal sealed class EntryQueue : IDisposable
             }
             else if (!_memory.TryAdd(entry.Length))
             {
-                return ValueTask.FromException<PendingAppend>(_admission.Refusal(_log, entry.Length));
+                return ValueTask.FromException<PendingAppend>(_admission.MemoryRejection(_log, entry.Length));
             }
 
             if (_waiting.Count > 0 || !FitsQueue(entry))
             {
-                var waits = WaitAsync(new Waiter(entry), ct);
-                _changed.Pulse(); // A rate-limited group must now be flushed.
-                return new(waits);
+                var enqueued = WaitAsync(new Waiter(entry), ct);
+                _changed.Pulse(); // The queue is full, so wake the commit loop to flush any group that the rate limit is delaying.
+                return new(enqueued);
             }
 
-            var (groups, bytes) = (_groups.Count, _open?.Bytes ?? 0);
-            placed = AssignPosition(entry);
-            wake = _groups.Count > groups
-                || Reaches(_backend.EarlyGroupBytesMin, bytes)
-                || (_flushRate.IsOn && Reaches(_backend.BlockBytesMax, bytes));
+            var (groupsBefore, bytesBefore) = (_groups.Count, _openGroup?.Bytes ?? 0);
+            pending = AssignPosition(entry);
+            wake = _groups.Count > groupsBefore
+                || OpenGroupJustReached(_backend.EarlyGroupBytesMin, bytesBefore)
+                || (_flushRate.IsEnabled && OpenGroupJustReached(_backend.BlockBytesMax, bytesBefore));
         }
 
         if (wake)
@@ -101,20 +102,21 @@ internal sealed class EntryQueue : IDisposable
             _changed.Pulse();
         }
 
-        return new(placed);
+        return new(pending);
     }
 
     /// <summary>Requests a rollover before the next entry.</summary>
-    public void EndSegment(long number)
+    public void RequestRollover(long number)
     {
         lock (_lock)
         {
-            _ended = number;
+            _segmentToEnd = number;
         }
     }
 
     /// <summary>
-    /// Moves an idle queue to a new segment. Returns false if it is closed or has entries, which trigger their own rollover.
+    /// Starts a new segment if the queue is open and empty, and otherwise returns false. A busy queue rolls over when it assigns the next
+    /// position.
     /// </summary>
     public bool TryBeginSegment(long number)
     {
@@ -125,7 +127,7 @@ internal sealed class EntryQueue : IDisposable
                 return false;
             }
 
-            MoveTo(number);
+            StartSegment(number);
             return true;
         }
     }
@@ -143,8 +145,8 @@ internal sealed class EntryQueue : IDisposable
     }
 
     /// <summary>
-    /// Returns the next group, or null if none is ready. An idle caller takes any group. A caller with groups in flight takes only a
-    /// sufficiently large group of the same segment.
+    /// Returns the next group, or null if none is ready. If the commit loop is idle, a group of any size qualifies. While other groups are
+    /// in flight, the group must be large enough and belong to the current segment.
     /// </summary>
     public EntryGroup? TryDequeue(long segment, bool isIdle)
     {
@@ -158,17 +160,16 @@ internal sealed class EntryQueue : IDisposable
             }
 
             _groups.Dequeue();
-            if (group == _open)
+            if (group == _openGroup)
             {
-                _open = null;
+                _openGroup = null;
             }
 
             return group;
         }
     }
 
-    /// <summary>Whether the queue is closed and drained.</summary>
-    public bool IsEnded
+    public bool IsClosedAndDrained
     {
         get
         {
@@ -179,7 +180,9 @@ internal sealed class EntryQueue : IDisposable
         }
     }
 
-    /// <summary>A failed queue means that the writer is deposed and must not decide the segment's end.</summary>
+    /// <summary>
+    /// Throws the queue's failure, if any. A failed writer may have been fenced, so it must not record the end of its segment.
+    /// </summary>
     public void ThrowIfFailed()
     {
         lock (_lock)
@@ -194,69 +197,69 @@ internal sealed class EntryQueue : IDisposable
     /// <summary>Frees a durable group's capacity and admits waiting entries.</summary>
     public void Release(EntryGroup group)
     {
-        List<(Waiter Waiter, PendingAppend Placed)>? served = null;
+        List<(Waiter Waiter, PendingAppend Pending)>? admitted = null;
         lock (_lock)
         {
-            _bytes -= group.Bytes;
+            _unackedBytes -= group.Bytes;
             _memory.Add(-group.Bytes);
-            _entries -= group.Entries.Count;
+            _unackedEntries -= group.Entries.Count;
             _admission.ReturnList(group.Entries);
 
             while (_waiting.First is { } first && FitsQueue(first.Value.Entry))
             {
                 _waiting.RemoveFirst();
-                (served ??= []).Add((first.Value, AssignPosition(first.Value.Entry)));
+                (admitted ??= []).Add((first.Value, AssignPosition(first.Value.Entry)));
             }
         }
 
-        if (served is not null)
+        if (admitted is not null)
         {
             _changed.Pulse();
-            foreach (var (waiter, placed) in served)
+            foreach (var (waiter, pending) in admitted)
             {
-                waiter.Served.TrySetResult(placed);
+                waiter.Completion.TrySetResult(pending);
             }
         }
     }
 
     /// <summary>Rejects new entries. Queued and waiting entries are still written.</summary>
-    public void Close(Exception why)
+    public void Close(Exception error)
     {
         lock (_lock)
         {
-            _rejection ??= why;
+            _rejection ??= error;
         }
 
         _changed.Pulse();
     }
 
     /// <summary>Rejects new entries and fails all queued and waiting ones (W2).</summary>
-    public void Fail(Exception why)
+    public void Fail(Exception error)
     {
         EntryGroup[] groups;
         Waiter[] waiting;
         lock (_lock)
         {
-            (_rejection, _isFailed) = (why, true);
+            (_rejection, _isFailed) = (error, true);
             groups = [.. _groups];
             waiting = [.. _waiting];
 
-            // Groups that are being written stay reserved until their writes end.
+            // Release only the memory of queued and waiting entries. Groups in flight keep theirs until their writes finish.
             _memory.Add(-groups.Sum(g => g.Bytes) - waiting.Sum(w => (long)w.Entry.Length));
             _groups.Clear();
             _waiting.Clear();
-            _open = null;
+            _openGroup = null;
         }
 
         _changed.Pulse();
         foreach (var group in groups)
         {
-            group.Fail(why);
+            group.Fail(error);
         }
 
         foreach (var waiter in waiting)
         {
-            waiter.Served.TrySetException(why);
+            waiter.Completion.TrySetException(error);
         }
     }
 
@@ -273,66 +276,70 @@ internal sealed class EntryQueue : IDisposable
     private bool IsWorthStartingEarly(EntryGroup group, long segment) =>
         group.First.Segment == segment && group.Bytes >= _backend.EarlyGroupBytesMin;
 
-    /// <summary>Delaying is pointless if the group is closed or fills a block, appenders are blocked, or the writer is closing.</summary>
+    /// <summary>
+    /// Whether the group bypasses the flush rate limit: it accepts no more entries, it fills a block, callers are waiting for queue space,
+    /// or the writer is closing.
+    /// </summary>
     private bool MustFlushNow(EntryGroup group) =>
-        group != _open || group.Bytes >= _backend.BlockBytesMax || _waiting.Count > 0 || _rejection is not null;
+        group != _openGroup || group.Bytes >= _backend.BlockBytesMax || _waiting.Count > 0 || _rejection is not null;
 
-    private bool Reaches(int bytes, long before) => _open!.Bytes >= bytes && before < bytes;
+    private bool OpenGroupJustReached(int bytes, long previousBytes) => _openGroup!.Bytes >= bytes && previousBytes < bytes;
 
     private bool FitsQueue(ReadOnlyMemory<byte> entry) =>
-        _entries == 0 || (_bytes + entry.Length <= _options.QueueBytesMax && _entries < _options.QueueEntriesMax);
+        _unackedEntries == 0
+        || (_unackedBytes + entry.Length <= _options.QueueBytesMax && _unackedEntries < _options.QueueEntriesMax);
 
     private PendingAppend AssignPosition(ReadOnlyMemory<byte> entry)
     {
-        if (_next.Entry > 0 && IsSegmentFull(entry.Length))
+        if (_nextPosition.Entry > 0 && IsSegmentFull(entry.Length))
         {
-            MoveTo(_next.Segment + 1);
+            StartSegment(_nextPosition.Segment + 1);
         }
 
-        if (_next.Entry == 0)
+        if (_nextPosition.Entry == 0)
         {
             _segmentStarted = _time.GetTimestamp();
         }
 
-        if (_open is null || _open.Bytes + entry.Length > _options.GroupBytesMax)
+        if (_openGroup is null || _openGroup.Bytes + entry.Length > _options.GroupBytesMax)
         {
-            _open = new EntryGroup(_next, _admission.RentList());
-            _groups.Enqueue(_open);
+            _openGroup = new EntryGroup(_nextPosition, _admission.RentList());
+            _groups.Enqueue(_openGroup);
         }
 
-        if (_open.Add(entry, _backend.BlockBytesMax))
+        if (_openGroup.Add(entry, _backend.BlockBytesMax))
         {
             _segmentBlocks++;
             _segmentBytes += BlockHeader.Bytes;
         }
 
         _segmentBytes += BlockHeader.EntryPrefixBytes + entry.Length;
-        _bytes += entry.Length;
-        _entries++;
-        var place = _next;
-        _next = place.Next;
-        return new PendingAppend(place, _open.Durable);
+        _unackedBytes += entry.Length;
+        _unackedEntries++;
+        var position = _nextPosition;
+        _nextPosition = position.Next;
+        return new PendingAppend(position, _openGroup.Durable);
     }
 
-    private void MoveTo(long segment)
+    private void StartSegment(long segment)
     {
-        _next = new LogPosition(segment, 0);
-        (_segmentBytes, _segmentBlocks, _open) = (0, 0, null);
+        _nextPosition = new LogPosition(segment, 0);
+        (_segmentBytes, _segmentBlocks, _openGroup) = (0, 0, null);
     }
 
     private bool IsSegmentFull(int entryBytes) =>
-        _next.Segment == _ended
+        _nextPosition.Segment == _segmentToEnd
         || _segmentBytes + entryBytes > _options.SegmentBytesMax
         || _segmentBlocks >= _options.SegmentBlocksMax
-        || (_open is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // One clock read per group.
+        || (_openGroup is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // Check the age once per group.
 
     /// <summary>Called under the lock, so that waiters are queued in call order.</summary>
     private Task<PendingAppend> WaitAsync(Waiter waiter, CancellationToken ct)
     {
         var node = _waiting.AddLast(waiter);
-        return ServedAsync();
+        return WaitForPositionAsync();
 
-        async Task<PendingAppend> ServedAsync()
+        async Task<PendingAppend> WaitForPositionAsync()
         {
             await using var registration = ct.UnsafeRegister(
                 _ =>
@@ -348,16 +355,16 @@ internal sealed class EntryQueue : IDisposable
                         _memory.Add(-waiter.Entry.Length);
                     }
 
-                    waiter.Served.TrySetCanceled(ct);
+                    waiter.Completion.TrySetCanceled(ct);
                 },
                 null);
-            return await waiter.Served.Task;
+            return await waiter.Completion.Task;
         }
     }
 
     private sealed class Waiter(ReadOnlyMemory<byte> entry)
     {
         public ReadOnlyMemory<byte> Entry { get; } = entry;
-        public TaskCompletionSource<PendingAppend> Served { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<PendingAppend> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

@@ -1,31 +1,32 @@
 namespace MiniMilvus.Woodpecker.Writing;
 
 /// <summary>
-/// Limits the flushes to a store whose requests cost money: a group that is not full starts at most once per interval, counted from the
-/// last start. So the first append after an idle time is flushed immediately, and a stream of small ones costs a bounded number of puts. A
-/// group that must be flushed now (it is full, or others wait for it) is not delayed. Guarded by the queue's lock.
+/// Limits the flush rate on storage that bills each request. A flush starts no sooner than one interval after the previous one started,
+/// unless it is urgent, for example because the queue is full. The first append after an idle period is therefore flushed immediately,
+/// while a stream of small appends is batched. The caller must hold the entry queue's lock.
 /// </summary>
-/// <param name="interval">Zero: no limit.</param>
-/// <param name="due">Called by a timer when a delayed group may start. Spurious calls are possible.</param>
-internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Action due) : IDisposable
+/// <param name="interval">The minimum time between the starts of two flushes; zero disables the limit.</param>
+/// <param name="onDue">Called by a timer when a delayed flush may start. Spurious calls are possible.</param>
+internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Action onDue) : IDisposable
 {
     private ITimer? _timer;
     private long? _lastStart;
     private bool _isDisposed;
 
-    public bool IsOn => interval > TimeSpan.Zero;
+    public bool IsEnabled => interval > TimeSpan.Zero;
 
-    /// <summary>Records a start and returns true, or returns false and schedules a call to <c>due</c>.</summary>
+    /// <summary>Returns true if a flush may start now, and records its start time. Otherwise schedules a call to <c>onDue</c>.</summary>
     public bool TryStart(bool mustFlushNow)
     {
-        if (!IsOn)
+        if (!IsEnabled)
         {
             return true;
         }
 
-        if (!mustFlushNow && _lastStart is { } last && interval - time.GetElapsedTime(last) is var rest && rest > TimeSpan.Zero)
+        if (!mustFlushNow && _lastStart is { } last && interval - time.GetElapsedTime(last) is var remaining
+            && remaining > TimeSpan.Zero)
         {
-            Arm(rest);
+            ScheduleTimer(remaining);
             return false;
         }
 
@@ -39,7 +40,7 @@ internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Act
         _timer?.Dispose();
     }
 
-    private void Arm(TimeSpan rest)
+    private void ScheduleTimer(TimeSpan remaining)
     {
         if (_isDisposed)
         {
@@ -47,8 +48,8 @@ internal sealed class FlushRateLimiter(TimeSpan interval, TimeProvider time, Act
         }
 
         // Round up: timers truncate to milliseconds, and firing early would cause a busy loop.
-        var roundedUp = TimeSpan.FromMilliseconds(Math.Ceiling(rest.TotalMilliseconds));
-        _timer ??= time.CreateTimer(static d => ((Action)d!)(), due, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        var roundedUp = TimeSpan.FromMilliseconds(Math.Ceiling(remaining.TotalMilliseconds));
+        _timer ??= time.CreateTimer(static d => ((Action)d!)(), onDue, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _timer.Change(roundedUp, Timeout.InfiniteTimeSpan);
     }
 }

@@ -26,7 +26,7 @@ namespace MiniMilvus.Woodpecker.Writing;
 //   4. Ack: advance the confirmed position, hand the blocks to readers at the tail, complete the callers' tasks.
 //   5. Repeat. Entries that arrived in the meantime form the next group, so groups grow with the load.
 //   If a group belongs to the next log segment, the loop rolls over before step 2: it ends the current segment and creates the next.
-//   An idle loop also rolls over when the segment loses redundancy. Otherwise the log stores of an idle log could fail one by one.
+//   An idle loop also rolls over when the segment loses a replica. Otherwise an idle log could lose all of its replicas over time.
 //
 // Invariants:
 //   - An entry is acked only after its flush and the term check that follows it (W1).
@@ -45,7 +45,7 @@ internal sealed class GroupCommit(
 {
     private static readonly TimeSpan s_closeTimeMax = TimeSpan.FromSeconds(3);
     private readonly Queue<(EntryGroup Group, List<EncodedBlock> Blocks, List<DecodedBlock>? ForReaders, Task Durable)> _inFlight = new();
-    private EntryGroup? _starting;
+    private EntryGroup? _startingGroup;
     private ISegmentWriter _segment = firstSegment;
     private long _number = firstNumber;
 
@@ -56,33 +56,33 @@ internal sealed class GroupCommit(
     /// <param name="onThreadBlocked">Called if disk I/O blocks the loop's thread, after all groups in flight have been failed.</param>
     public async Task RunAsync(Action<Exception> onThreadBlocked, CancellationToken ct)
     {
-        watchdog.OnThreadBlocked = why =>
+        watchdog.OnThreadBlocked = error =>
         {
-            var doubt = WriterFailure.InDoubt(why);
-            _starting?.Fail(doubt);
+            var inDoubtError = WriterFailure.InDoubt(error);
+            _startingGroup?.Fail(inDoubtError);
             foreach (var (group, _, _, _) in _inFlight)
             {
-                group.Fail(doubt);
+                group.Fail(inDoubtError);
             }
 
-            onThreadBlocked(why);
+            onThreadBlocked(error);
         };
         try
         {
             while (true)
             {
                 var changed = queue.Changed;
-                var successor = _segment.SuccessorWanted;
-                var needsRollover = successor is { IsCompleted: true };
+                var rolloverRequest = _segment.SuccessorWanted;
+                var needsRollover = rolloverRequest is { IsCompleted: true };
                 if (needsRollover)
                 {
-                    queue.EndSegment(_number);
+                    queue.RequestRollover(_number);
                 }
 
                 await StartGroupsAsync(ct);
                 if (!_inFlight.TryPeek(out var head))
                 {
-                    if (queue.IsEnded)
+                    if (queue.IsClosedAndDrained)
                     {
                         break;
                     }
@@ -95,22 +95,22 @@ internal sealed class GroupCommit(
                         continue;
                     }
 
-                    await (successor is null || needsRollover ? changed : Task.WhenAny(changed, successor));
+                    await (rolloverRequest is null || needsRollover ? changed : Task.WhenAny(changed, rolloverRequest));
                     continue;
                 }
 
                 await (_inFlight.Count < backend.GroupsInFlightMax ? Task.WhenAny(head.Durable, changed) : head.Durable);
                 watchdog.ThrowIfExpired("entries to be durable below", head.Group.End);
-                var woken = 0;
+                var largestAckedGroup = 0;
                 while (_inFlight.TryPeek(out head) && head.Durable.IsCompleted)
                 {
                     await head.Durable;
                     _inFlight.Dequeue();
-                    woken = Math.Max(woken, head.Group.Entries.Count);
+                    largestAckedGroup = Math.Max(largestAckedGroup, head.Group.Entries.Count);
                     Ack(head.Group, head.Blocks, head.ForReaders);
                 }
 
-                if (woken > 1)
+                if (largestAckedGroup > 1)
                 {
                     // Let the callers that were just acked append again, so that their next entries share one flush.
                     await Task.Yield();
@@ -122,9 +122,9 @@ internal sealed class GroupCommit(
         }
         catch (Exception failure)
         {
-            var known = WriterFailure.From(log, term, failure);
-            await FailInFlightAsync(known);
-            throw known;
+            var writerError = WriterFailure.From(log, term, failure);
+            await FailInFlightAsync(writerError);
+            throw writerError;
         }
         finally
         {
@@ -137,7 +137,7 @@ internal sealed class GroupCommit(
     {
         while (_inFlight.Count < backend.GroupsInFlightMax && queue.TryDequeue(_number, isIdle: _inFlight.Count == 0) is { } group)
         {
-            _starting = group;
+            _startingGroup = group;
             if (group.First.Segment != _number)
             {
                 await EndSegmentAsync(ct);
@@ -152,8 +152,8 @@ internal sealed class GroupCommit(
             var blocks = Encode(group);
             var becomesDurable = watchdog.WatchAsync(
                 () => persister.PersistAsync(_segment, blocks, group, ct), "entries to be durable below", group.End);
-            _starting = null;
-            _inFlight.Enqueue((group, blocks, tail.Prepare(blocks), becomesDurable));
+            _startingGroup = null;
+            _inFlight.Enqueue((group, blocks, tail.PrepareForReaders(blocks), becomesDurable));
         }
     }
 
@@ -161,14 +161,14 @@ internal sealed class GroupCommit(
     {
         var confirmed = tail.Confirmed;
         var blocks = new List<EncodedBlock>(group.BlockStarts.Count);
-        var total = EncodedBlock.MeasureCopies(group.Entries, 0, group.Entries.Count, group.BlockStarts.Count);
+        var totalBytes = EncodedBlock.RequiredBufferBytes(group.Entries, 0, group.Entries.Count, group.BlockStarts.Count);
         BlockBuffer? buffer = null;
         for (var i = 0; i < group.BlockStarts.Count; i++)
         {
             var from = group.BlockStarts[i];
             var until = i + 1 < group.BlockStarts.Count ? group.BlockStarts[i + 1] : group.Entries.Count;
             var first = new LogPosition(group.First.Segment, group.First.Entry + from);
-            blocks.Add(EncodedBlock.Encode(group.Entries, from, until - from, first, term.Value, confirmed, ref buffer, total));
+            blocks.Add(EncodedBlock.Encode(group.Entries, from, until - from, first, term.Value, confirmed, ref buffer, totalBytes));
         }
 
         return blocks;
@@ -183,18 +183,18 @@ internal sealed class GroupCommit(
     }
 
     /// <summary>
-    /// Ends the last segment at shutdown. The next owner can also do this, so a timeout keeps an unresponsive store or a stopped
-    /// coordinator from blocking process exit.
+    /// Ends the last segment at shutdown. A timeout keeps an unresponsive store or a stopped coordinator from blocking process exit. Giving
+    /// up is safe, because the next owner ends the segment during recovery.
     /// </summary>
     private async ValueTask CloseSegmentAsync(CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(s_closeTimeMax, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var timeout = new CancellationTokenSource(s_closeTimeMax, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            await EndSegmentAsync(either.Token);
+            await EndSegmentAsync(linked.Token);
         }
-        catch (OperationCanceledException e) when (limit.IsCancellationRequested)
+        catch (OperationCanceledException e) when (timeout.IsCancellationRequested)
         {
             throw MiniMilvusException.Unavailable(
                 $"log '{log}', writer of term {term}: the end of segment {_number} was not written within {s_closeTimeMax.TotalSeconds} s; "
@@ -217,24 +217,24 @@ internal sealed class GroupCommit(
     private async ValueTask BeginSegmentAsync(long number, CancellationToken ct)
     {
         var start = new LogPosition(number, 0);
-        await watchdog.WatchAsync(RecordAsync, "the metadata to begin a segment at", start);
+        await watchdog.WatchAsync(CreateMetadataAsync, "the metadata to begin a segment at", start);
         await watchdog.CloseAsync(_segment, tail.Confirmed);
-        await watchdog.WatchAsync(CreateAsync, "a segment to begin at", start);
+        await watchdog.WatchAsync(CreateStorageAsync, "a segment to begin at", start);
         _number = number;
 
-        async Task RecordAsync()
+        async Task CreateMetadataAsync()
         {
             var replicas = await backend.PlaceSegmentAsync(log, number, ct);
             await metadata.CreateSegmentAsync(log, term, number, persister.Guard.FencingToken, replicas, ct);
         }
 
-        async Task CreateAsync() => _segment = await backend.CreateSegmentAsync(log, number, term, persister.Guard, ct);
+        async Task CreateStorageAsync() => _segment = await backend.CreateSegmentAsync(log, number, term, persister.Guard, ct);
     }
 
     private async ValueTask FailInFlightAsync(Exception failure)
     {
-        var doubt = WriterFailure.InDoubt(failure);
-        _starting?.Fail(doubt);
+        var inDoubtError = WriterFailure.InDoubt(failure);
+        _startingGroup?.Fail(inDoubtError);
         foreach (var (group, _, _, durable) in _inFlight)
         {
             // Every group reports the first failure (W2). Wait for its I/O to finish or time out before the files are closed.
@@ -244,7 +244,7 @@ internal sealed class GroupCommit(
             }
 
             _ = durable.Exception;
-            group.Fail(doubt);
+            group.Fail(inDoubtError);
         }
     }
 }

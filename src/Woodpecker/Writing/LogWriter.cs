@@ -50,7 +50,7 @@ internal sealed class LogWriter : ILogWriter
         // async void is safe here: exceptions from the loop are stored in Failure, and Stopped signals completion.
         try
         {
-            await commit.RunAsync(End, CancellationToken.None);
+            await commit.RunAsync(MarkStopped, CancellationToken.None);
         }
         catch (Exception e)
         {
@@ -66,23 +66,23 @@ internal sealed class LogWriter : ILogWriter
             Fail(e);
         }
 
-        End(null);
+        MarkStopped(null);
     }
 
     public ValueTask<PendingAppend> EnqueueAsync(ReadOnlyMemory<byte> entry, CancellationToken ct)
     {
-        double disk;
+        double diskPressure;
         try
         {
-            disk = ThrowIfDiskFull();
+            diskPressure = CheckDiskPressure();
         }
         catch (MiniMilvusException e)
         {
             return ValueTask.FromException<PendingAppend>(e);
         }
 
-        var enqueued = PlaceAsync(entry, ct);
-        var delay = _admission.DelayAt(disk);
+        var enqueued = ValidateAndEnqueueAsync(entry, ct);
+        var delay = _admission.ThrottleDelay(diskPressure);
         return delay > TimeSpan.Zero ? ThrottleAsync(enqueued, delay, ct) : enqueued;
     }
 
@@ -100,24 +100,24 @@ internal sealed class LogWriter : ILogWriter
             _admission.Admit(Log);
         }
 
-        var placing = _queue.EnqueueBatchAsync(entries);
-        PendingAppend[] placed;
+        var enqueuing = _queue.EnqueueBatchAsync(entries);
+        PendingAppend[] queued;
         try
         {
-            placed = await placing.WaitAsync(ct);
+            queued = await enqueuing.WaitAsync(ct);
         }
         catch (OperationCanceledException)
         {
-            StorageWatchdog.Leave(placing); // Cancellation ends only the wait; the entries are still appended.
+            StorageWatchdog.ObserveException(enqueuing); // Cancellation ends only the wait; the entries are still appended.
             throw;
         }
 
         if (_stations.IsEnabled)
         {
-            Array.ForEach(placed, Emit);
+            Array.ForEach(queued, Emit);
         }
 
-        return placed;
+        return queued;
     }
 
     public async ValueTask<PendingAppend> EnqueueOwedAsync(ReadOnlyMemory<byte> entry, CancellationToken ct) =>
@@ -138,27 +138,27 @@ internal sealed class LogWriter : ILogWriter
         await Stopped;
     }
 
-    /// <summary>Fails the writer externally, for example because its log is being deleted or reopened in this process.</summary>
-    public void Abandon(MiniMilvusException why) => Fail(why);
+    /// <summary>Stops the writer with an error, for example because its log is being deleted or reopened in this process.</summary>
+    public void Abandon(MiniMilvusException error) => Fail(error);
 
     /// <summary>
-    /// Returns the disk pressure, or throws if the disk is full. The check reads the clock, which costs as much as checksumming a small
-    /// entry, so a result of "no pressure" is reused for the rest of the group.
+    /// Returns the disk pressure, or throws if the disk is full. The check reads the clock, which is too slow to do for every small entry,
+    /// so a result of zero is reused for all entries that share the same flush.
     /// </summary>
-    private double ThrowIfDiskFull()
+    private double CheckDiskPressure()
     {
-        var group = _queue.Collecting;
+        var group = _queue.OpenGroup;
         if (group is not null && group == _groupWithoutPressure)
         {
             return 0;
         }
 
-        var pressure = _admission.ThrowIfDiskFull(Log);
+        var pressure = _admission.CheckDiskPressure(Log);
         _groupWithoutPressure = pressure > 0 ? null : group;
         return pressure;
     }
 
-    private ValueTask<PendingAppend> PlaceAsync(ReadOnlyMemory<byte> entry, CancellationToken ct)
+    private ValueTask<PendingAppend> ValidateAndEnqueueAsync(ReadOnlyMemory<byte> entry, CancellationToken ct)
     {
         if (ct.IsCancellationRequested)
         {
@@ -181,9 +181,9 @@ internal sealed class LogWriter : ILogWriter
             return EmitAsync(enqueued);
         }
 
-        var placed = enqueued.Result;
-        Emit(placed);
-        return new(placed);
+        var queued = enqueued.Result;
+        Emit(queued);
+        return new(queued);
     }
 
     /// <summary>
@@ -204,26 +204,26 @@ internal sealed class LogWriter : ILogWriter
         return pending;
     }
 
-    private void Emit(PendingAppend placed) => _stations.Emit(new StationEvent(Station.LogWriter, Log, Timestamp.Zero, placed.Position, 1));
+    private void Emit(PendingAppend queued) => _stations.Emit(new StationEvent(Station.LogWriter, Log, Timestamp.Zero, queued.Position, 1));
 
     private MiniMilvusException TooLarge(ReadOnlyMemory<byte> entry) => MiniMilvusException.Invalid(
         ErrorReason.MessageTooLarge, $"log '{Log}': expected an entry of at most {_options.EntryBytesMax} bytes, found {entry.Length}");
 
     /// <summary>Marks the writer as stopped, even if the commit loop is still blocked on a hung disk.</summary>
-    private void End(Exception? why)
+    private void MarkStopped(Exception? error)
     {
-        if (why is not null)
+        if (error is not null)
         {
-            Fail(why);
+            Fail(error);
         }
 
         _tail.Close();
         _stopped.TrySetResult();
     }
 
-    private void Fail(Exception why)
+    private void Fail(Exception error)
     {
-        _failure ??= WriterFailure.From(Log, Term, why);
+        _failure ??= WriterFailure.From(Log, Term, error);
         _queue.Fail(_failure);
     }
 }

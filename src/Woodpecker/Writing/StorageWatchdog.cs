@@ -7,99 +7,105 @@ namespace MiniMilvus.Woodpecker.Writing;
 /// Fails a writer whose storage hangs (W13), so that callers get an error and another node can take over. The hung write is abandoned, but
 /// may still take effect later (W14).
 /// </summary>
-internal sealed class StorageWatchdog(string log, Term term, TimeSpan limit, TimeProvider time)
+internal sealed class StorageWatchdog(string log, Term term, TimeSpan timeout, TimeProvider time)
 {
-    private readonly Lock _gate = new();
-    private bool _isBeginning;
+    private readonly Lock _lock = new();
+    private bool _isInSynchronousPart;
 
     /// <summary>Whether an operation has timed out.</summary>
     public bool HasExpired { get; private set; }
 
     /// <summary>
-    /// Called from a timer if an operation blocks its calling thread, as a short write to a frozen disk does. That thread cannot report the
-    /// timeout; it sees <see cref="HasExpired"/> when it resumes.
+    /// Called from a timer if an operation blocks its calling thread beyond the timeout, as a synchronous write to a hung disk does. The
+    /// blocked thread cannot report the timeout itself; it sees <see cref="HasExpired"/> when it resumes.
     /// </summary>
     public Action<MiniMilvusException>? OnThreadBlocked { get; set; }
 
-    public async Task WatchAsync(Func<Task> begin, string what, LogPosition at)
+    /// <summary>
+    /// Runs an operation and applies the timeout twice: to its synchronous part, and to the task that it returns.
+    /// <paramref name="expectation"/> and <paramref name="at"/> describe the operation in the error message.
+    /// </summary>
+    public async Task WatchAsync(Func<Task> startOperation, string expectation, LogPosition at)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _isBeginning = true;
+            _isInSynchronousPart = true;
         }
 
-        Task step;
-        await using (time.CreateTimer(_ => ReportIfBlocked(what, at), null, limit, Timeout.InfiniteTimeSpan))
+        Task operation;
+        await using (time.CreateTimer(_ => ReportIfBlocked(expectation, at), null, timeout, Timeout.InfiniteTimeSpan))
         {
-            step = begin();
-            lock (_gate)
+            operation = startOperation();
+            lock (_lock)
             {
-                _isBeginning = false;
+                _isInSynchronousPart = false;
             }
         }
 
         if (HasExpired)
         {
-            Leave(step);
+            ObserveException(operation);
         }
 
-        ThrowIfExpired(what, at);
-        await WatchAsync(step, what, at);
+        ThrowIfExpired(expectation, at);
+        await WatchAsync(operation, expectation, at);
     }
 
-    public async Task WatchAsync(Task step, string what, LogPosition at)
+    public async Task WatchAsync(Task operation, string expectation, LogPosition at)
     {
         try
         {
-            await step.WaitAsync(limit, time);
+            await operation.WaitAsync(timeout, time);
         }
-        catch (TimeoutException e) when (!step.IsCompleted)
+        catch (TimeoutException e) when (!operation.IsCompleted)
         {
             HasExpired = true;
-            Leave(step);
-            throw TimedOut(what, at, e);
+            ObserveException(operation);
+            throw TimedOut(expectation, at, e);
         }
     }
 
     /// <summary>Disposes a resource. After a timeout it does not wait, because the I/O may still hang.</summary>
-    public async ValueTask CloseAsync(IAsyncDisposable closing, LogPosition at)
+    public async ValueTask CloseAsync(IAsyncDisposable resource, LogPosition at)
     {
         if (HasExpired)
         {
-            Leave(closing.DisposeAsync().AsTask());
+            ObserveException(resource.DisposeAsync().AsTask());
         }
         else
         {
-            await WatchAsync(() => closing.DisposeAsync().AsTask(), "a segment to be closed after", at);
+            await WatchAsync(() => resource.DisposeAsync().AsTask(), "a segment to be closed after", at);
         }
     }
 
-    /// <summary>Stops a commit loop whose groups were failed while its thread was blocked.</summary>
-    public void ThrowIfExpired(string what, LogPosition at)
+    /// <summary>
+    /// Throws if an operation has timed out. This stops a commit loop that resumes after its appends were reported as failed.
+    /// </summary>
+    public void ThrowIfExpired(string expectation, LogPosition at)
     {
         if (HasExpired)
         {
-            throw TimedOut(what, at, null);
+            throw TimedOut(expectation, at, null);
         }
     }
 
-    private void ReportIfBlocked(string what, LogPosition at)
+    private void ReportIfBlocked(string expectation, LogPosition at)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (_isBeginning)
+            if (_isInSynchronousPart)
             {
                 HasExpired = true;
-                OnThreadBlocked?.Invoke(TimedOut(what, at, null));
+                OnThreadBlocked?.Invoke(TimedOut(expectation, at, null));
             }
         }
     }
 
-    private MiniMilvusException TimedOut(string what, LogPosition at, Exception? inner) => MiniMilvusException.Unavailable(
-        $"log '{log}', writer of term {term}: expected {what} {at} within {limit}, but its disk or store does not answer; "
+    private MiniMilvusException TimedOut(string expectation, LogPosition at, Exception? inner) => MiniMilvusException.Unavailable(
+        $"log '{log}', writer of term {term}: expected {expectation} {at} within {timeout}, but its disk or store does not answer; "
         + "unacknowledged entries may or may not be durable", inner);
 
     /// <summary>Observes the exception of a task that will not be awaited.</summary>
-    public static void Leave(Task task) => _ = task.ContinueWith(
+    public static void ObserveException(Task task) => _ = task.ContinueWith(
         static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 }

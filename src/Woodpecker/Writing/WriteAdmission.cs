@@ -6,16 +6,19 @@ using MiniMilvus.Woodpecker.Backends;
 namespace MiniMilvus.Woodpecker.Writing;
 
 /// <summary>
-/// Applies backpressure based on the unacked bytes of all writers in the process and on free disk space. Above either low watermark,
-/// appends are delayed in proportion. At the high watermark, they are rejected with a retriable error until space is free; no writer fails.
+/// Applies backpressure based on two resources: the memory held by unacknowledged entries in this process, and disk space. When usage of
+/// either passes its low watermark, appends are delayed in proportion. At its high watermark, appends are rejected with a retriable error,
+/// and the writer remains usable.
 /// </summary>
 internal sealed class WriteAdmission : IDisposable
 {
-    /// <summary>The entry lists of large groups are on the large object heap, so all logs share a small pool.</summary>
-    private const int SpareListsMax = 8;
+    /// <summary>
+    /// All logs share a small pool of entry lists, because each large batch would otherwise allocate its list on the large object heap.
+    /// </summary>
+    private const int PooledListsMax = 8;
 
-    private readonly Stack<List<ReadOnlyMemory<byte>>> _spare = new();
-    private readonly Watermarks _memory;
+    private readonly Stack<List<ReadOnlyMemory<byte>>> _listPool = new();
+    private readonly Watermarks _memoryWatermarks;
     private readonly TimeSpan _delayMax;
     private readonly ILogBackend _backend;
     private readonly TimeProvider _time;
@@ -23,43 +26,43 @@ internal sealed class WriteAdmission : IDisposable
 
     public WriteAdmission(WoodpeckerOptions options, ILogBackend backend, TimeProvider time)
     {
-        (_memory, _delayMax) = (Watermarks.Of(options.UnackedBytesMax, options.UnackedSlowFrom), options.AppendDelayMax);
+        (_memoryWatermarks, _delayMax) = (Watermarks.Of(options.UnackedBytesMax, options.UnackedSlowFrom), options.AppendDelayMax);
         (_backend, _time) = (backend, time);
         Unacked = options.NewQuota(options.UnackedBytesMax);
         _metrics = new AdmissionMetrics(this);
     }
 
-    /// <summary>The entries of all logs that are queued, being written, or waiting for a full queue.</summary>
+    /// <summary>The memory quota for the entries of all logs that are waiting for queue space, queued or being written.</summary>
     public MemoryQuota Unacked { get; }
 
     public long UnackedBytes => Unacked.Used;
 
-    public double MemoryPressure => _memory.PressureAt(UnackedBytes);
+    public double MemoryPressure => _memoryWatermarks.PressureAt(UnackedBytes);
 
     public double DiskPressure => _backend.Headroom.Pressure;
 
     /// <summary>Returns the delay for an append, or throws Unavailable if it must be rejected.</summary>
     public TimeSpan Admit(string log)
     {
-        var disk = ThrowIfDiskFull(log);
+        var diskPressure = CheckDiskPressure(log);
         var unacked = UnackedBytes;
-        return unacked >= _memory.High && unacked > 0 ? throw Refusal(log, 0) : DelayAt(disk);
+        return unacked >= _memoryWatermarks.High && unacked > 0 ? throw MemoryRejection(log, 0) : ThrottleDelay(diskPressure);
     }
 
     /// <summary>Returns the disk pressure, or throws Unavailable (DiskFull).</summary>
-    public double ThrowIfDiskFull(string log)
+    public double CheckDiskPressure(string log)
     {
         var headroom = _backend.Headroom;
-        if (headroom.Refusal is { } refusal)
+        if (headroom.Refusal is { } reason)
         {
-            _metrics.Refused("disk");
-            throw MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"log '{log}': {refusal}");
+            _metrics.RecordRejected("disk");
+            throw MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"log '{log}': {reason}");
         }
 
         return headroom.Pressure;
     }
 
-    public TimeSpan DelayAt(double diskPressure)
+    public TimeSpan ThrottleDelay(double diskPressure)
     {
         var pressure = Math.Max(diskPressure, MemoryPressure);
         return pressure > 0 ? _delayMax * pressure : TimeSpan.Zero;
@@ -67,15 +70,15 @@ internal sealed class WriteAdmission : IDisposable
 
     public Task DelayAsync(TimeSpan delay, CancellationToken ct)
     {
-        _metrics.Slowed(delay);
+        _metrics.RecordThrottled(delay);
         return Task.Delay(delay, _time, ct);
     }
 
     public List<ReadOnlyMemory<byte>> RentList()
     {
-        lock (_spare)
+        lock (_listPool)
         {
-            return _spare.TryPop(out var list) ? list : [];
+            return _listPool.TryPop(out var list) ? list : [];
         }
     }
 
@@ -83,20 +86,20 @@ internal sealed class WriteAdmission : IDisposable
     public void ReturnList(List<ReadOnlyMemory<byte>> list)
     {
         list.Clear();
-        lock (_spare)
+        lock (_listPool)
         {
-            if (_spare.Count < SpareListsMax)
+            if (_listPool.Count < PooledListsMax)
             {
-                _spare.Push(list);
+                _listPool.Push(list);
             }
         }
     }
 
-    public MiniMilvusException Refusal(string log, int bytes)
+    public MiniMilvusException MemoryRejection(string log, int bytes)
     {
-        _metrics.Refused("memory");
+        _metrics.RecordRejected("memory");
         return MiniMilvusException.Unavailable(ErrorReason.RateLimited,
-            $"log '{log}': expected at most {_memory.High} bytes in all logs of this process that are not durable yet, "
+            $"log '{log}': expected at most {_memoryWatermarks.High} bytes in all logs of this process that are not durable yet, "
             + $"found {UnackedBytes} and an entry of {bytes}; retry when the log's storage has caught up");
     }
 
