@@ -73,6 +73,22 @@ public sealed class BlockPrefetchTests
     }
 
     [Fact]
+    public async Task Each_block_is_fetched_once_wherever_the_log_ends()
+    {
+        for (var count = 1; count <= 40; count++)
+        {
+            var units = new PrefetchUnits(count, _ => 10);
+            await using var prefetch = new BlockPrefetch(units, new MemoryQuota(10_000), Window, window: 2, units: 0);
+            for (var i = 0; i < count; i++)
+            {
+                Assert.NotNull(await prefetch.ReadAsync(i, Never));
+            }
+
+            Assert.Equal(count, units.Asked - units.AskedForNothing);
+        }
+    }
+
+    [Fact]
     public async Task Prefetch_wastes_few_requests_near_the_tail()
     {
         var units = new PrefetchUnits(1000, _ => 10);

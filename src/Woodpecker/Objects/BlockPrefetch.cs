@@ -170,8 +170,8 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         var probes = _requests.Keys.Count(n => n >= _knownUnits);
         until = Math.Min(until, _firstMiss); // A missed unit is fetched again only on demand.
         _probeDistance = Math.Min(_probeDistance == 0 && _hitStreak > 1 ? 1 : _probeDistance, _window);
-        if (probes == 0 && _probeDistance > 0 && Math.Max(_knownUnits, Math.Min(from + _probeDistance, until) - 1) is var probe
-            && probe < until && TryPrefetch(probe))
+        var probe = Math.Max(_knownUnits, Math.Min(from + _probeDistance, until) - 1);
+        if (probes == 0 && _probeDistance > 0 && probe >= from && probe < until && TryPrefetch(probe))
         {
             probes++;
         }
