@@ -249,7 +249,8 @@ public sealed class StreamingNodeRole(
             _service.Add(owner);
             hasOpened = true;
             _rebalancer?.ResetBackoff();
-            Log.ChannelOpened(logger, assignment.Channel, assignment.Term, owner.Confirmed, catalog.Current.Collections.Values.Count());
+            var shards = catalog.Current.Collections.Values.SelectMany(c => c.Channels).Count(c => c.PChannel == assignment.Channel);
+            Log.ChannelOpened(logger, assignment.Channel, assignment.Term, owner.Confirmed, shards);
             using var stopTruncation = CancellationTokenSource.CreateLinkedTokenSource(ct);
             var truncation = RunTruncationLoopAsync(owner, stopTruncation.Token);
             try

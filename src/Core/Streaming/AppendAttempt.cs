@@ -3,15 +3,15 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Streaming;
 
-/// <summary>What a client says of an append that it sends.</summary>
-/// <param name="Id">The same each time.</param>
+/// <summary>Identifies an append, so that the streaming node can deduplicate retries.</summary>
+/// <param name="Id">The same in every retry.</param>
 /// <param name="RepeatedSince">
-/// Null when it is sent for the first time. Else a tick of the pchannel that was known before it was first sent: who remembers every append
-/// above that tick, and not this one, has never taken it.
+/// Null in the first attempt. In a retry, a tick of the pchannel that the client knew before the first attempt. If the node remembers all
+/// appends above that tick and this one is not among them, it was never written.
 /// </param>
 public readonly record struct AppendAttempt(AppendId Id, Timestamp? RepeatedSince = null)
 {
-    /// <summary>The trace of the request, when somebody records it.</summary>
+    /// <summary>The trace of the request, if tracing is enabled.</summary>
     public ActivityContext Trace { get; init; }
 
     /// <summary>Null if the request has no idempotency key.</summary>
