@@ -268,6 +268,20 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public async Task Routing_refresh_gives_up_if_the_catalog_does_not_catch_up()
+    {
+        await using var nodes = await Nodes.StartAsync(1);
+        var stalled = new CatalogView(nodes.World.Meta, nodes.World.Time);
+        var router = new ReplicaRouter(stalled, _ => nodes[1], nodes.World.Time);
+
+        var refresh = router.RefreshAsync(nodes.World.Catalog.Current.FindCollection("default", "c")!, default).AsTask();
+        Assert.False(refresh.IsCompleted);
+        nodes.World.Time.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.False(await refresh.WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    [Fact]
     public async Task Progress_comes_from_another_replica_if_one_hangs_and_is_none_if_all_do()
     {
         await using var nodes = await Nodes.StartAsync(2);
