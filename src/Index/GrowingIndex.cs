@@ -8,7 +8,10 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index;
 
-/// <summary>A graph over a growing source. One writer adds rows in order while any number of threads search, without locks.</summary>
+/// <summary>
+/// A graph index over a vector source that is still receiving rows. One writer inserts the rows in order while any number of threads
+/// search, without locks.
+/// </summary>
 public abstract class GrowingIndex : VectorIndex
 {
     private protected GrowingIndex(VectorSource source)
@@ -17,30 +20,31 @@ public abstract class GrowingIndex : VectorIndex
     }
 
     /// <summary>
-    /// False once quantization proves unsuitable for the rows. The index stays searchable but stops growing; use <see cref="HnswGraph"/>,
-    /// which supports any data.
+    /// Whether the index can accept more rows. It becomes false if the vectors turn out to be unsuitable for quantization. The index then
+    /// stays searchable, but the caller should replace it with an <see cref="HnswGraph"/>, which supports any vectors.
     /// </summary>
     public virtual bool ServesRows => true;
 
-    /// <summary>The memory that the growing indexes of this process hold outside the managed heap, including uncollected ones.</summary>
+    /// <summary>The native memory held by all growing indexes in this process, including those that await garbage collection.</summary>
     public static long NativeBytes => GraphMemory.TotalBytes;
 
     /// <summary>Creates an empty graph: quantized if the dimension and M permit, otherwise full-precision.</summary>
     public static GrowingIndex Create(VectorSource source, HnswOptions options) => Create(InstructionSets.Chosen, source, options);
 
     internal static GrowingIndex Create(
-        InstructionSet kernels, VectorSource source, HnswOptions options, LinkedRows? begun = null) => kernels switch
+        InstructionSet kernels, VectorSource source, HnswOptions options, LinkedRows? restored = null) => kernels switch
         {
             _ when !QuantizedLayout.Serves(source.Space, options, 1) => new HnswGraph(source, options),
-            InstructionSet.Avx512 => new GrowingQuantizedGraph<Avx512Kernels>(source, options, begun),
-            InstructionSet.Avx2 => new GrowingQuantizedGraph<Avx2Kernels>(source, options, begun),
-            InstructionSet.Vector128 => new GrowingQuantizedGraph<Vector128Kernels>(source, options, begun),
-            _ => new GrowingQuantizedGraph<ScalarKernels>(source, options, begun),
+            InstructionSet.Avx512 => new GrowingQuantizedGraph<Avx512Kernels>(source, options, restored),
+            InstructionSet.Avx2 => new GrowingQuantizedGraph<Avx2Kernels>(source, options, restored),
+            InstructionSet.Vector128 => new GrowingQuantizedGraph<Vector128Kernels>(source, options, restored),
+            _ => new GrowingQuantizedGraph<ScalarKernels>(source, options, restored),
         };
 
     /// <summary>
-    /// Restores an index of the first rows of the source from the output of <see cref="WriteTo"/>. These rows are searchable after a call
-    /// that adds rows up to or beyond their end. Throws <see cref="InvalidDataException"/> for invalid bytes.
+    /// Restores an index that <see cref="WriteTo"/> saved, which covers the first n rows of the source. To make these rows searchable, call
+    /// <see cref="AddUpTo"/> or <see cref="AddUpToAsync"/> with an end of at least n. Throws <see cref="InvalidDataException"/> if the
+    /// bytes are invalid.
     /// </summary>
     public static GrowingIndex Continue(ReadOnlySpan<byte> written, VectorSource source, HnswOptions options) =>
         LinkedRows.IsLinkedRows(written)
@@ -54,7 +58,7 @@ public abstract class GrowingIndex : VectorIndex
     /// <summary>Inserts rows in parallel. All workers have stopped when it returns or throws.</summary>
     public abstract Task AddUpToAsync(int end, IComputePool pool, int workers, CancellationToken cancellationToken);
 
-    /// <summary>Releases the writer's working memory. A later insert reallocates it, with no loss of quality.</summary>
+    /// <summary>Releases the writer's working memory. Rows can still be inserted afterward, with no loss of recall.</summary>
     public abstract void Finish();
 
     /// <summary>Serializes the index for <see cref="Continue"/>. Must not run during an insert.</summary>

@@ -6,7 +6,7 @@ namespace MiniMilvus.Index;
 /// <summary>The parameters of an index search.</summary>
 public readonly record struct IndexSearch
 {
-    /// <summary>Asks for k rows with beam width ef (raised to k where smaller).</summary>
+    /// <summary>Requests the k nearest rows with a beam width of ef. If ef is less than k, the search uses k.</summary>
     public IndexSearch(int k, int ef)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(k, 1);
@@ -21,19 +21,19 @@ public readonly record struct IndexSearch
     /// <summary>Beam width: larger finds more of the true neighbors and takes longer.</summary>
     public int Ef { get; }
 
-    /// <summary>The filter; null allows all rows. Rows past its end are excluded.</summary>
+    /// <summary>A bitmap of the rows that may be returned, or null to allow all. Rows past the end of the bitmap are excluded.</summary>
     public BitSet? Allowed { get; init; }
 
     /// <summary>
-    /// Excludes rows at or above this limit, giving a snapshot of a growing graph. A caller that scans the rows from
-    /// <see cref="HnswGraph.Count"/> onward passes the count it read, to avoid duplicates.
+    /// Excludes rows at or above this limit. A caller that reads <see cref="HnswGraph.Count"/> and scans the unindexed rows itself passes
+    /// that count here. Otherwise, a row indexed in the meantime could be returned twice.
     /// </summary>
     public int RowLimit { get; init; } = int.MaxValue;
 
     /// <summary>The request's options. <see cref="Ef"/> and <see cref="Farthest"/> hold the effective beam width and radius.</summary>
     public SearchOptions Options { get; init; }
 
-    /// <summary>An int8 graph (HNSW_SQ) reranks this many times k rows at full precision. Values below 1 count as 1.</summary>
+    /// <summary>An int8 graph (HNSW_SQ) reranks RefineK × k rows at full precision. Values below 1 count as 1.</summary>
     public float RefineK { get => Options.RefineK; init => Options = Options with { RefineK = value }; }
 
     /// <summary>The number of IVF lists to scan (Milvus: nprobe); 0 lets the index choose.</summary>
@@ -46,15 +46,15 @@ public readonly record struct IndexSearch
     public float Farthest { get; init; } = float.PositiveInfinity;
 
     /// <summary>
-    /// The caller already has k rows within this distance. The index may skip more distant rows but, unlike in a range search, never widens
-    /// the search to reach this distance.
+    /// A pruning hint: the caller already has k results within this distance, so the index may skip more distant rows. Unlike
+    /// <see cref="Farthest"/>, it never makes the index search more rows.
     /// </summary>
     public float PruneBeyond { get; init; } = float.PositiveInfinity;
 
     /// <summary>Rows beyond this distance may be left out.</summary>
     internal float Cutoff => Math.Min(Farthest, PruneBeyond);
 
-    /// <summary>Whether to let the index choose between itself and a scan.</summary>
+    /// <summary>Whether to use the index, scan the rows, or choose automatically.</summary>
     public SearchPath Path { get; init; }
 }
 

@@ -30,7 +30,7 @@ public sealed class BitSet
     /// <summary>The number of bits.</summary>
     public int Length { get; }
 
-    /// <summary>The words, lowest row first, lowest bit first.</summary>
+    /// <summary>The underlying 64-bit words. Row r is bit r % 64 of word r / 64.</summary>
     public ReadOnlySpan<ulong> Words => _words;
 
     /// <summary>Creates a bitmap from words; bits past the length are dropped.</summary>
@@ -73,16 +73,16 @@ public sealed class BitSet
         CheckRange(first, count);
         if (count == 0) return;
         int last = first + count - 1, firstWord = first >> 6, lastWord = last >> 6;
-        ulong head = ulong.MaxValue << first, tail = ulong.MaxValue >> (63 - (last & 63));
+        ulong firstMask = ulong.MaxValue << first, lastMask = ulong.MaxValue >> (63 - (last & 63));
         if (firstWord == lastWord)
         {
-            Apply(firstWord, head & tail, value);
+            SetMaskedBits(firstWord, firstMask & lastMask, value);
             return;
         }
 
-        Apply(firstWord, head, value);
+        SetMaskedBits(firstWord, firstMask, value);
         _words.AsSpan(firstWord + 1, lastWord - firstWord - 1).Fill(value ? ulong.MaxValue : 0);
-        Apply(lastWord, tail, value);
+        SetMaskedBits(lastWord, lastMask, value);
     }
 
     /// <summary>Intersects this bitmap with the other, in place.</summary>
@@ -160,10 +160,10 @@ public sealed class BitSet
     /// <summary>Enumerates the set rows in ascending order without allocating.</summary>
     public Enumerator GetEnumerator() => new(_words);
 
-    /// <summary>The word at an index with the bits outside first..end−1 cleared.</summary>
+    /// <summary>Returns word number <paramref name="index"/>, keeping only the bits of rows first..end−1.</summary>
     internal ulong WordWithin(int index, int first, int end) => _words[index] & Within(index, first, end);
 
-    /// <summary>The mask that selects rows first..end−1 in the word at an index.</summary>
+    /// <summary>Returns a mask of the bits in word number <paramref name="index"/> that belong to rows first..end−1.</summary>
     internal static ulong Within(int index, int first, int end)
     {
         ulong word = ulong.MaxValue;
@@ -173,7 +173,7 @@ public sealed class BitSet
         return word;
     }
 
-    private void Apply(int index, ulong mask, bool value) => _words[index] = value ? _words[index] | mask : _words[index] & ~mask;
+    private void SetMaskedBits(int index, ulong mask, bool value) => _words[index] = value ? _words[index] | mask : _words[index] & ~mask;
 
     private void ClearUnusedBits()
     {

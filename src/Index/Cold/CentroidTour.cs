@@ -3,7 +3,10 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Cold;
 
-/// <summary>Orders centroids along a short tour (2-opt), so that the lists near a query form few byte ranges.</summary>
+/// <summary>
+/// Orders the centroids so that similar ones are adjacent, using the 2-opt heuristic for the traveling salesman problem. The inverted lists
+/// are stored in this order, so a query can fetch its nearest lists with a few range reads.
+/// </summary>
 internal static class CentroidTour
 {
     private const int Passes = 10;

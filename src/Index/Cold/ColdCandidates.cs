@@ -1,13 +1,16 @@
 namespace MiniMilvus.Index.Cold;
 
 /// <summary>
-/// Collects one query's best estimates across all segments. It is thread-safe, and neither the order of offers nor repeated offers
-/// change the result.
+/// Collects the rows with the smallest estimated distances to one query, across all segments. Thread-safe. The result does not depend on
+/// the order in which rows are offered, or on whether a row is offered twice.
 /// </summary>
 public sealed class ColdCandidates
 {
-    /// <summary>The half-width of an estimate's confidence interval at effort 1, in standard deviations.</summary>
-    private const double Deviations = 1.1;
+    /// <summary>
+    /// At the default search effort of 1, a row's true distance is assumed to be within this many standard deviations of its estimate. This
+    /// range is the row's confidence interval.
+    /// </summary>
+    private const double BaseZScore = 1.1;
     private const int RowsPerHit = 4;
     private const int ExtraRows = 60;
     private const double EffortMax = 8;
@@ -15,7 +18,7 @@ public sealed class ColdCandidates
     private readonly Lock _lock = new();
     private readonly SortedSet<(float Distance, long Key, float Deviation)> _best = [];
     private readonly int _k;
-    private readonly double _capacity, _deviations;
+    private readonly double _capacity, _zScore;
     private volatile float _threshold = float.PositiveInfinity;
 
     /// <summary>Keeps at most (4k + 60) × effort rows, with the effort clamped to 1..8.</summary>
@@ -24,19 +27,20 @@ public sealed class ColdCandidates
         ArgumentOutOfRangeException.ThrowIfLessThan(k, 1);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(effort, 0);
         effort = Math.Clamp(effort, 1, EffortMax);
-        (_k, _capacity, _deviations) = (k, (((double)RowsPerHit * k) + ExtraRows) * effort, Deviations * Math.Pow(effort, 0.25));
+        (_k, _capacity, _zScore) = (k, (((double)RowsPerHit * k) + ExtraRows) * effort, BaseZScore * Math.Pow(effort, 0.25));
     }
 
     /// <summary>
-    /// The distinct keys to re-rank, best estimate first: those whose lower bound does not exceed the k-th smallest upper bound.
+    /// Returns the keys of the rows to re-rank, nearest estimate first. A row is omitted if k other rows have confidence intervals entirely
+    /// below its own, because it is then unlikely to be in the top k.
     /// </summary>
     public long[] Select()
     {
         lock (_lock)
         {
             var rows = _best.DistinctBy(row => row.Key).ToList();
-            double bound = rows.Select(row => row.Distance + (_deviations * row.Deviation)).Order().Take(_k).LastOrDefault();
-            return [.. rows.Where(row => row.Distance - (_deviations * row.Deviation) <= bound).Select(row => row.Key)];
+            double bound = rows.Select(row => row.Distance + (_zScore * row.Deviation)).Order().Take(_k).LastOrDefault();
+            return [.. rows.Where(row => row.Distance - (_zScore * row.Deviation) <= bound).Select(row => row.Key)];
         }
     }
 

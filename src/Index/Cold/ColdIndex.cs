@@ -6,9 +6,10 @@ using MiniMilvus.Index.Sealed;
 namespace MiniMilvus.Index.Cold;
 
 /// <summary>
-/// The head of a cold index: the centroids and directory of inverted lists that stay in object storage. A search fetches the ranges of a
-/// <see cref="ColdPlan"/>, scans them, and re-ranks the <see cref="ColdCandidates"/> with full-precision vectors. It is immutable and does
-/// no I/O. Damage or a mismatch throws <see cref="InvalidDataException"/>.
+/// An IVF index whose inverted lists stay in object storage. This object holds only the head of the file: the centroids and the directory
+/// of the lists. A search fetches the byte ranges that a <see cref="ColdPlan"/> chooses, scans them, and re-ranks the resulting
+/// <see cref="ColdCandidates"/> with full-precision vectors. The class is immutable and does no I/O. It throws
+/// <see cref="InvalidDataException"/> if the file is corrupt or was built from another column.
 /// <code>
 /// [ head │ list 0 │ list 1 │ list 2 │ list 3 ]
 ///                 └─ range read ────┘ ─► 1-bit estimates ─► re-rank
@@ -17,19 +18,20 @@ namespace MiniMilvus.Index.Cold;
 public sealed class ColdIndex
 {
     private readonly ColdLayout.Entry[] _directory;
-    private readonly int[] _starts;
+    private readonly int[] _rowsBeforeList;
     private readonly byte[] _head;
 
     private ColdIndex(ReadOnlySpan<byte> head)
     {
         Layout = ColdLayout.Parse(head);
-        _directory = MemoryMarshal.Cast<byte, ColdLayout.Entry>(head[ColdLayout.HeaderBytes..Layout.OriginAt]).ToArray();
-        _starts = new int[Layout.Lists + 1];
+        _directory = MemoryMarshal.Cast<byte, ColdLayout.Entry>(head[ColdLayout.HeaderBytes..Layout.OriginOffset]).ToArray();
+        _rowsBeforeList = new int[Layout.Lists + 1];
         _head = head[..Layout.HeadBytes].ToArray();
         int rowsMax = Math.Min(Layout.Rows, (Array.MaxLength - Layout.HeadBytes) / Layout.RecordBytes);
         for (int list = 0; list < Layout.Lists; list++)
         {
-            _starts[list + 1] = _starts[list] + Layouts.CheckRange("rows of list", list, 1, rowsMax - _starts[list], _directory[list].Rows);
+            _rowsBeforeList[list + 1] = _rowsBeforeList[list]
+                + Layouts.CheckRange("rows of list", list, 1, rowsMax - _rowsBeforeList[list], _directory[list].Rows);
         }
     }
 
@@ -55,20 +57,21 @@ public sealed class ColdIndex
     }
 
     /// <summary>
-    /// Chooses the lists to scan when only this index is searched (see <see cref="ColdPlan"/>). A higher effort chooses a superset of them.
+    /// Chooses the lists to scan in this index alone; <see cref="ColdPlan"/> does so for several indexes. Raising the effort only adds
+    /// lists.
     /// </summary>
     public ColdProbe Probe(ReadOnlyMemory<float> queries, int k, double effort) =>
         new ColdPlan([this], queries, k, effort, gapBytesMax: 0, CancellationToken.None).Probes[0];
 
-    internal int RowsOf(int fromList, int toList) => _starts[toList] - _starts[fromList];
+    internal int RowsOf(int fromList, int toList) => _rowsBeforeList[toList] - _rowsBeforeList[fromList];
 
-    internal int OffsetOf(int list) => Layout.HeadBytes + (_starts[list] * Layout.RecordBytes);
+    internal int OffsetOf(int list) => Layout.HeadBytes + (_rowsBeforeList[list] * Layout.RecordBytes);
 
     internal void ReadCentroid(int list, Span<float> centroid) => Layout.ReadCentroid(_head, list, centroid);
 
     internal void VerifyList(int list, ReadOnlySpan<byte> bytes) => ColdLayout.Verify($"list {list}", bytes, _directory[list].Checksum);
 
-    /// <summary>The maximal runs of chosen lists; To is exclusive.</summary>
+    /// <summary>Groups consecutive chosen lists into ranges of list numbers. To is exclusive.</summary>
     internal static List<(int From, int To)> Runs(bool[] chosen)
     {
         var runs = new List<(int From, int To)>();

@@ -25,7 +25,10 @@ public static class ColdIndexBuilder
     public static bool Serves(VectorSource s) =>
         s.Space.Dimension >= DimensionMin && s.Count > 0 && (long)s.Count * s.Stored(0).Length > SmallColumnBytes;
 
-    /// <summary>The file and the length of its head. The bytes do not depend on the number of workers.</summary>
+    /// <summary>
+    /// Returns the file's content and the size of its head (the part before the lists). The content does not depend on the number of
+    /// workers.
+    /// </summary>
     public static async Task<(ReadOnlyMemory<byte> File, int HeadBytes)> BuildAsync(
         VectorSource s, uint columnChecksum, IComputePool pool, int workers, CancellationToken ct)
     {
@@ -45,9 +48,9 @@ public static class ColdIndexBuilder
         float[] centroids = await KMeans.TrainAsync(sample, lists, Seed, pool, workers, ct);
         var nearest = new NearestCentre(source, source.Count);
         await nearest.FindAsync(centroids, pool, workers, ct);
-        return await pool.RunAsync(Group, ct);
+        return await pool.RunAsync(GroupRowsByCentroid, ct);
 
-        int[][] Group()
+        int[][] GroupRowsByCentroid()
         {
             ILookup<int, int> rowsOf = rows.ToLookup(row => nearest.CentroidOf[row]);
             int[] tour = CentroidTour.Of(new ContiguousVectors(source.Space, centroids));
@@ -55,7 +58,7 @@ public static class ColdIndexBuilder
         }
     }
 
-    // KMeans samples too, but it would train on the zeros that stand for null vectors.
+    // Samples the non-null rows. KMeans can draw its own sample, but that would include null vectors, which are stored as zeros.
     private static ContiguousVectors Sample(VectorSource source, int[] rows, int count)
     {
         int[] shuffled = [.. rows];
@@ -69,27 +72,27 @@ public static class ColdIndexBuilder
     {
         byte[] file = new byte[checked(layout.HeadBytes + (lists.Sum(rows => rows.Length) * layout.RecordBytes) + sizeof(uint))];
         var directory = new ColdLayout.Entry[lists.Length];
-        var code = new ResidualCode(layout);
+        var encoder = new ResidualCode(layout);
         float[] centroid = new float[layout.Bits], residual = new float[layout.Bits], buffer = new float[source.Space.Dimension];
         if (lists.MaxBy(rows => rows.Length) is { } largest)
-            code.Rotate(Mean(source, largest).Vector, 1, MemoryMarshal.Cast<byte, float>(file.AsSpan(layout.OriginAt)));
-        for (int list = 0, at = layout.HeadBytes; list < lists.Length; list++, Thread.Yield()) // Yield the CPU to searches.
+            encoder.Rotate(Mean(source, largest).Vector, 1, MemoryMarshal.Cast<byte, float>(file.AsSpan(layout.OriginOffset)));
+        for (int list = 0, offset = layout.HeadBytes; list < lists.Length; list++, Thread.Yield()) // Yield the CPU to searches.
         {
             ct.ThrowIfCancellationRequested();
             (float[] mean, float norm) = Mean(source, lists[list]);
-            code.Rotate(mean, 1, centroid);
+            encoder.Rotate(mean, 1, centroid);
             layout.WriteCentroid(file, list, centroid);
             layout.ReadCentroid(file, list, centroid); // Residuals are relative to the rounded centroid that a reader sees.
-            int start = at;
+            int start = offset;
             foreach (int row in lists[list])
             {
-                code.Rotate(source.Row(row, buffer), Normalizer(source, row), residual);
+                encoder.Rotate(source.Row(row, buffer), NormalizationFactor(source, row), residual);
                 TensorPrimitives.Subtract(residual, centroid, residual);
-                code.Encode(row, residual, centroid, file.AsSpan(at));
-                at += layout.RecordBytes;
+                encoder.Encode(row, residual, centroid, file.AsSpan(offset));
+                offset += layout.RecordBytes;
             }
 
-            directory[list] = new(lists[list].Length, Crc32C.Of(file.AsSpan(start..at)), norm);
+            directory[list] = new(lists[list].Length, Crc32C.Of(file.AsSpan(start..offset)), norm);
         }
 
         layout.Seal(file, directory);
@@ -103,14 +106,14 @@ public static class ColdIndexBuilder
     private static (float[] Vector, float Norm) Mean(VectorSource source, int[] rows)
     {
         float[] mean = new float[source.Space.Dimension], buffer = new float[mean.Length];
-        float[] norms = Array.ConvertAll(rows, row => ResidualCode.Norm(source.Row(row, buffer)) * Normalizer(source, row));
+        float[] norms = Array.ConvertAll(rows, row => ResidualCode.Norm(source.Row(row, buffer)) * NormalizationFactor(source, row));
         float normMax = OutlierFactor * norms.Order().ElementAt(rows.Length / 2);
-        int[] typical = [.. rows.Where((_, i) => norms[i] <= normMax)];
-        foreach (int row in typical)
-            TensorPrimitives.MultiplyAdd(source.Row(row, buffer), Normalizer(source, row) / typical.Length, mean, mean);
+        int[] inliers = [.. rows.Where((_, i) => norms[i] <= normMax)];
+        foreach (int row in inliers)
+            TensorPrimitives.MultiplyAdd(source.Row(row, buffer), NormalizationFactor(source, row) / inliers.Length, mean, mean);
         return (mean, norms.Average());
     }
 
-    private static float Normalizer(VectorSource source, int row) =>
+    private static float NormalizationFactor(VectorSource source, int row) =>
         source.Space.Metric == MetricType.Cosine ? source.InverseNorms[row] : 1;
 }

@@ -18,36 +18,43 @@ internal readonly record struct ColdLayout(VectorSpace Space, int Rows, int List
 
     private static ReadOnlySpan<byte> Magic => "MMCOLDIX"u8;
 
-    /// <summary>The dimension, padded to whole 64-bit words.</summary>
+    /// <summary>The number of bits in a quantized vector: one per dimension, rounded up to a multiple of 64.</summary>
     public int Bits => (Space.Dimension + 63) / 64 * 64;
 
     public int RecordBytes => ResidualCode.PrefixBytes + (Bits / 8);
 
-    public int OriginAt => HeaderBytes + (Lists * EntryBytes);
+    public int OriginOffset => HeaderBytes + (Lists * EntryBytes);
 
+    /// <summary>The size of the head, which is everything before the lists: header, directory, origin and centroids.</summary>
     public int HeadBytes => CentroidOffset(Lists);
 
-    public int CentroidOffset(int list) => OriginAt + (Bits * sizeof(float)) + (list * Bits * sizeof(ushort));
+    public int CentroidOffset(int list) => OriginOffset + (Bits * sizeof(float)) + (list * Bits * sizeof(ushort));
 
-    /// <summary>Centroids are bfloat16 offsets from an origin, so they stay precise when all vectors are far from zero.</summary>
+    /// <summary>
+    /// Stores a centroid in bfloat16, as its difference from a reference vector (the origin). Storing the difference preserves precision
+    /// when all vectors are far from zero.
+    /// </summary>
     public void WriteCentroid(Span<byte> head, int list, ReadOnlySpan<float> centroid)
     {
-        ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
-        Span<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidOffset(list)..]);
-        for (int i = 0; i < centroid.Length; i++) offsets[i] = (ushort)(BitConverter.SingleToUInt32Bits(centroid[i] - origin[i]) >> 16);
+        ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginOffset..]);
+        Span<ushort> deltas = MemoryMarshal.Cast<byte, ushort>(head[CentroidOffset(list)..]);
+        for (int i = 0; i < centroid.Length; i++) deltas[i] = (ushort)(BitConverter.SingleToUInt32Bits(centroid[i] - origin[i]) >> 16);
     }
 
     public void ReadCentroid(ReadOnlySpan<byte> head, int list, Span<float> centroid)
     {
-        ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginAt..]);
-        ReadOnlySpan<ushort> offsets = MemoryMarshal.Cast<byte, ushort>(head[CentroidOffset(list)..]);
+        ReadOnlySpan<float> origin = MemoryMarshal.Cast<byte, float>(head[OriginOffset..]);
+        ReadOnlySpan<ushort> deltas = MemoryMarshal.Cast<byte, ushort>(head[CentroidOffset(list)..]);
         Span<uint> bits = MemoryMarshal.Cast<float, uint>(centroid);
-        TensorPrimitives.ConvertTruncating(offsets[..bits.Length], bits);
+        TensorPrimitives.ConvertTruncating(deltas[..bits.Length], bits);
         TensorPrimitives.ShiftLeft<uint>(bits, 16, bits);
         TensorPrimitives.Add(origin[..bits.Length], centroid, centroid);
     }
 
-    /// <summary>Writes the header, the directory, the checksum of the head, and the trailing checksum that a scrub verifies.</summary>
+    /// <summary>
+    /// Completes the file by writing the header, the directory and two checksums. One covers the head; the other covers the whole file and
+    /// is verified by storage scrubs.
+    /// </summary>
     public void Seal(Span<byte> file, ReadOnlySpan<Entry> directory)
     {
         ReadOnlySpan<int> header = [Version, 0, Layouts.NumberOf(Space.Metric), Space.Dimension, Rows, Lists, (int)ColumnChecksum];

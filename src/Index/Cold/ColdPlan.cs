@@ -4,12 +4,13 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Cold;
 
 /// <summary>
-/// Chooses the lists to scan in several cold indexes. Their centroids are ranked together under one budget of rows, so a segment near the
-/// query is scanned in depth and a distant one not at all.
+/// Chooses the inverted lists to scan in the cold indexes of several segments. The lists of all indexes are ranked by the distance from
+/// their centroid to the query, and are chosen in that order until a shared row budget is spent. A segment far from the query may not be
+/// read at all.
 /// </summary>
 public sealed class ColdPlan
 {
-    private const int RangesMax = 4;
+    private const int RangeReadsPerIndexMax = 4;
     private const double ProbedFractionMax = 0.4;
     private const double ProbedRowsPerSqrtRows = 100;
     private const double ProbedRowsPerHit = 10;
@@ -36,14 +37,14 @@ public sealed class ColdPlan
         // were the only one.
         double budget = effort * indexes.Select(index => index.RowsOf(0, index.Layout.Lists))
             .Sum(rows => Math.Max(ProbedRowsPerHit * k, Math.Min(ProbedFractionMax * rows, ProbedRowsPerSqrtRows * Math.Sqrt(rows))));
-        var code = new ResidualCode(layout);
+        var encoder = new ResidualCode(layout);
         var plans = new (float[] Query, int[][] Lists)[_queryCount = queries.Length / dimension];
         for (int i = 0; i < plans.Length; i++)
         {
             ct.ThrowIfCancellationRequested();
             float[] rotated = new float[layout.Bits];
             ReadOnlySpan<float> query = queries.Span.Slice(i * dimension, dimension);
-            code.Rotate(query, layout.Space.Metric == MetricType.Cosine ? InnerProduct.InverseNorm(query) : 1, rotated);
+            encoder.Rotate(query, layout.Space.Metric == MetricType.Cosine ? InnerProduct.InverseNorm(query) : 1, rotated);
             plans[i] = (rotated, ChooseLists(indexes, rotated, budget, gapBytesMax / layout.RecordBytes));
         }
 
@@ -53,7 +54,9 @@ public sealed class ColdPlan
     /// <summary>The lists to scan: one probe per index, in the same order.</summary>
     public IReadOnlyList<ColdProbe> Probes { get; }
 
-    /// <summary>Whether, for any query, fewer than half of the scanned rows were allowed. Call it after the probes are scanned.</summary>
+    /// <summary>
+    /// Whether the filter excluded more than half of the scanned rows for at least one query. Call it after the probes are scanned.
+    /// </summary>
     public bool IsSparse() => Enumerable.Range(0, _queryCount)
         .Any(query => 2 * Probes.Sum(probe => (long)probe.AllowedRowCounts[query]) < Probes.Sum(probe => (long)probe.RowsOf(query)));
 
@@ -67,17 +70,19 @@ public sealed class ColdPlan
         {
             if (budget <= 0) break;
             if (chosen[i][list]) continue;
-            budget -= Choose(i, (list, list + 1));
-            if (Gaps(i) is { Count: >= RangesMax } gaps) budget -= Choose(i, gaps.MinBy(gap => indexes[i].RowsOf(gap.From, gap.To)));
+            budget -= MarkChosen(i, (list, list + 1));
+            // If the index now needs too many range reads, merge two of them by also choosing the lists in the smallest gap.
+            if (Gaps(i) is { Count: >= RangeReadsPerIndexMax } gaps)
+                budget -= MarkChosen(i, gaps.MinBy(gap => indexes[i].RowsOf(gap.From, gap.To)));
         }
 
         return [.. indexes.Select((index, i) =>
         {
-            foreach (var gap in Gaps(i).Where(gap => index.RowsOf(gap.From, gap.To) <= gapRowsMax)) Choose(i, gap);
+            foreach (var gap in Gaps(i).Where(gap => index.RowsOf(gap.From, gap.To) <= gapRowsMax)) MarkChosen(i, gap);
             return Enumerable.Range(0, index.Layout.Lists).Where(list => chosen[i][list]).OrderBy(list => distances[i][list]).ToArray();
         })];
 
-        int Choose(int i, (int From, int To) lists)
+        int MarkChosen(int i, (int From, int To) lists)
         {
             chosen[i].AsSpan(lists.From..lists.To).Fill(true);
             return indexes[i].RowsOf(lists.From, lists.To);

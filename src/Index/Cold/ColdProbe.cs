@@ -13,14 +13,14 @@ public sealed class ColdProbe
 {
     private readonly ColdIndex _index;
     private readonly (float[] Query, int[] Lists)[] _plans;
-    private readonly List<(int From, int To)> _runs;
+    private readonly List<(int From, int To)> _listRanges;
 
     internal ColdProbe(ColdIndex index, (float[] Query, int[] Lists)[] plans)
     {
         bool[] chosen = new bool[index.Layout.Lists];
         foreach (int list in plans.SelectMany(plan => plan.Lists)) chosen[list] = true;
-        (_index, _plans, _runs) = (index, plans, ColdIndex.Runs(chosen));
-        Ranges = _runs.ConvertAll(run => ((long)index.OffsetOf(run.From), index.OffsetOf(run.To) - index.OffsetOf(run.From)));
+        (_index, _plans, _listRanges) = (index, plans, ColdIndex.Runs(chosen));
+        Ranges = _listRanges.ConvertAll(run => ((long)index.OffsetOf(run.From), index.OffsetOf(run.To) - index.OffsetOf(run.From)));
         IsExhaustive = plans.All(plan => plan.Lists.Length == chosen.Length);
         AllowedRowCounts = new int[plans.Length];
     }
@@ -31,7 +31,7 @@ public sealed class ColdProbe
     /// <summary>Whether every query scans every list.</summary>
     public bool IsExhaustive { get; }
 
-    /// <summary>The number of allowed rows that each query saw in the last scan.</summary>
+    /// <summary>For each query, the number of rows that passed the filter in the last scan.</summary>
     internal int[] AllowedRowCounts { get; private set; }
 
     /// <summary>
@@ -40,41 +40,41 @@ public sealed class ColdProbe
     /// </summary>
     /// <param name="ranges">The bytes of <see cref="Ranges"/>.</param>
     /// <param name="allowed">One bit per row of the segment; null allows all.</param>
-    /// <param name="keyBase">Added to a row number to form its key.</param>
+    /// <param name="keyBase">Added to each row number to form a key that identifies the row across segments.</param>
     /// <param name="perQuery">One collector per query.</param>
-    /// <returns>The smallest number of allowed rows that any query saw.</returns>
+    /// <returns>The number of scanned rows that passed the filter. With several queries, the smallest of their counts.</returns>
     public int Scan(IReadOnlyList<ReadOnlyMemory<byte>> ranges, BitSet? allowed, long keyBase, IReadOnlyList<ColdCandidates> perQuery)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(perQuery.Count, _plans.Length);
         if (allowed is not null) ArgumentOutOfRangeException.ThrowIfNotEqual(allowed.Length, _index.Layout.Rows);
-        ReadOnlyMemory<byte>[] lists = VerifiedLists(ranges);
+        ReadOnlyMemory<byte>[] lists = SplitAndVerifyLists(ranges);
         var query = new ResidualQuery(_index.Layout);
         float[] centroid = new float[_index.Layout.Bits];
-        int[] seen = new int[_plans.Length];
+        int[] allowedCounts = new int[_plans.Length];
         for (int i = 0; i < _plans.Length; i++)
         {
             foreach (int list in _plans[i].Lists)
             {
                 _index.ReadCentroid(list, centroid);
                 query.Prepare(_plans[i].Query, centroid);
-                seen[i] += ScanList(lists[list].Span, query, allowed, keyBase, perQuery[i]);
+                allowedCounts[i] += ScanList(lists[list].Span, query, allowed, keyBase, perQuery[i]);
             }
         }
 
-        AllowedRowCounts = seen;
-        return seen.Min();
+        AllowedRowCounts = allowedCounts;
+        return allowedCounts.Min();
     }
 
     internal int RowsOf(int query) => _plans[query].Lists.Sum(list => _index.RowsOf(list, list + 1));
 
-    private ReadOnlyMemory<byte>[] VerifiedLists(IReadOnlyList<ReadOnlyMemory<byte>> ranges)
+    private ReadOnlyMemory<byte>[] SplitAndVerifyLists(IReadOnlyList<ReadOnlyMemory<byte>> ranges)
     {
         Layouts.CheckRange("ranges", Ranges.Count, Ranges.Count, ranges.Count);
         var lists = new ReadOnlyMemory<byte>[_index.Layout.Lists];
         for (int i = 0; i < ranges.Count; i++)
         {
             Layouts.CheckRange("bytes of range", i, Ranges[i].Bytes, Ranges[i].Bytes, ranges[i].Length);
-            for (int list = _runs[i].From, start = _index.OffsetOf(list); list < _runs[i].To; list++)
+            for (int list = _listRanges[i].From, start = _index.OffsetOf(list); list < _listRanges[i].To; list++)
             {
                 lists[list] = ranges[i][(_index.OffsetOf(list) - start)..(_index.OffsetOf(list + 1) - start)];
                 _index.VerifyList(list, lists[list].Span);
@@ -87,7 +87,7 @@ public sealed class ColdProbe
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private int ScanList(ReadOnlySpan<byte> records, ResidualQuery query, BitSet? allowed, long keyBase, ColdCandidates candidates)
     {
-        int seen = 0, recordBytes = _index.Layout.RecordBytes, rows = _index.Layout.Rows;
+        int allowedCount = 0, recordBytes = _index.Layout.RecordBytes, rows = _index.Layout.Rows;
         for (; !records.IsEmpty; records = records[recordBytes..])
         {
             var prefix = MemoryMarshal.Read<ResidualCode.Prefix>(records);
@@ -95,9 +95,9 @@ public sealed class ColdProbe
             if (allowed is not null && !allowed[prefix.Row]) continue;
             (float distance, float deviation) = query.Estimate(prefix, records[ResidualCode.PrefixBytes..recordBytes]);
             candidates.Offer(keyBase + prefix.Row, distance, deviation);
-            seen++;
+            allowedCount++;
         }
 
-        return seen;
+        return allowedCount;
     }
 }

@@ -8,8 +8,9 @@ using MiniMilvus.Index.Quantized;
 namespace MiniMilvus.Index.Cold;
 
 /// <summary>
-/// RaBitQ (Gao and Long 2024). After a random rotation, the residual r of a vector from its centroid is reduced to its signs s and the
-/// scale ‖r‖² / ‖r‖₁. For any v, scale × s·v is an unbiased estimate of r·v.
+/// Quantizes vectors to one bit per dimension with RaBitQ (Gao and Long 2024). A vector is randomly rotated, and its centroid is subtracted
+/// to give the residual r. The record stores the signs s of r, and scale = ‖r‖² / ‖r‖₁. For any vector v, scale × s·v is then an unbiased
+/// estimate of the inner product r·v.
 /// </summary>
 internal sealed class ResidualCode(ColdLayout layout)
 {
@@ -17,7 +18,7 @@ internal sealed class ResidualCode(ColdLayout layout)
     private const ulong RotationSeed = 1;
     private readonly RandomRotation _rotation = new(layout.Bits, RotationSeed);
 
-    /// <summary>The Euclidean norm, even if its square overflows.</summary>
+    /// <summary>Returns the Euclidean norm. The result is correct even if the squared norm would overflow a float.</summary>
     public static float Norm(ReadOnlySpan<float> vector) => InnerProduct.InverseNorm(vector) is > 0 and var inverse ? 1 / inverse : 0;
 
     /// <summary>Multiplies a vector by a factor, pads it and rotates it.</summary>
@@ -38,7 +39,10 @@ internal sealed class ResidualCode(ColdLayout layout)
             record[PrefixBytes + (i / 8)] = (byte)~Vector256.Create(residual[i..]).ExtractMostSignificantBits();
     }
 
-    /// <summary>The fields before a record's sign bits. Term is ‖r‖² for L2, and r·centroid otherwise.</summary>
+    /// <summary>
+    /// The fields stored before a record's sign bits. Term is the part of the distance formula that can be precomputed: ‖r‖² for L2, and
+    /// r·centroid for the other metrics.
+    /// </summary>
     [StructLayout(LayoutKind.Sequential)]
     public readonly record struct Prefix(int Row, float Scale, float Term);
 }

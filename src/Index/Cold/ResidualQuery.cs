@@ -9,9 +9,14 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Cold;
 
 /// <summary>
-/// Estimates distances from a query q to the rows c + r of one list. With v = q − αc, only r·v is unknown:
-/// for L2, α = 1 and the distance is ‖v‖² + ‖r‖² − 2 r·v; otherwise it is −q·c − α r·c − r·v, with the α that makes v shortest.
-/// v is quantized to four bit planes, so a row costs four population counts per 64 dimensions.
+/// Estimates the distances from a query q to the vectors of one inverted list. Each vector is c + r, where c is the list's centroid and r
+/// is the vector's residual. The query has a residual too, v = q − αc:
+/// <code>
+/// L2:          distance = ‖v‖² + ‖r‖² − 2 r·v    α = 1
+/// IP, cosine:  distance = −q·c − α r·c − r·v     α is chosen to minimize ‖v‖
+/// </code>
+/// Every term is known exactly except r·v, which is estimated from the stored sign bits of r. For this, each element of v is quantized to
+/// a 4-bit level. Bit plane p holds bit p of every level, so an estimate costs four population counts per 64 dimensions.
 /// </summary>
 internal sealed class ResidualQuery(ColdLayout layout)
 {
@@ -29,8 +34,8 @@ internal sealed class ResidualQuery(ColdLayout layout)
     public void Prepare(ReadOnlySpan<float> query, ReadOnlySpan<float> centroid)
     {
         bool isL2 = layout.Space.Metric == MetricType.L2;
-        float product = InnerProduct.Compute(query, centroid), inverse = InnerProduct.InverseNorm(centroid);
-        float alpha = isL2 ? 1 : product * inverse * inverse;
+        float product = InnerProduct.Compute(query, centroid), inverseNorm = InnerProduct.InverseNorm(centroid);
+        float alpha = isL2 ? 1 : product * inverseNorm * inverseNorm;
         TensorPrimitives.MultiplyAdd(centroid, -alpha, query, _residual);
         float norm = ResidualCode.Norm(_residual), step = 2 * Math.Abs(TensorPrimitives.MaxMagnitude<float>(_residual)) / LevelMax;
         (_constant, _termWeight, _step, _deviation) = isL2
@@ -39,7 +44,7 @@ internal sealed class ResidualQuery(ColdLayout layout)
         Array.Clear(_planes);
         for (int i = 0; i < _residual.Length; i += 8)
         {
-            // A value is about step × (level − 7.5).
+            // Quantize each element to a level in 0..15, such that the element is approximately step × (level − 7.5).
             Vector256<int> levels = Vector256.ConvertToInt32((Vector256.Create(_residual, i) / step) + Vector256.Create(8f));
             for (int plane = 0; plane < Planes; plane++)
                 _planes[(i / 64 * Planes) + plane] |= (ulong)(levels << (31 - plane)).ExtractMostSignificantBits() << (i % 64);

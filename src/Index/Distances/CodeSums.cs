@@ -5,28 +5,29 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Distance kernels for an int16 query and an int8 vector, exact at every SIMD width. Both are zero-padded to a multiple of
-/// <see cref="Padding"/>; the quantizer keeps the sum within 32 bits.
+/// Distance kernels for an int16 query q and an int8 quantized vector c. They use integer arithmetic, so every SIMD width gives the same
+/// result. Both vectors must be zero-padded to a multiple of <see cref="Padding"/> elements. The quantizer guarantees that the sum fits in
+/// 32 bits.
 /// </summary>
 internal static unsafe class CodeSums
 {
     public const int Padding = 32;
 
-    /// <summary>Σ (q−c)² for L2, which must be read as unsigned, and Σ q·c otherwise.</summary>
+    /// <summary>Returns Σ (q−c)² for L2, and Σ q·c for the other metrics. The caller must interpret the L2 sum as unsigned.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static int One<TMetric>(short* query, sbyte* code, int padded) where TMetric : struct, IMetric
+    public static int One<TMetric>(short* query, sbyte* code, int length) where TMetric : struct, IMetric
     {
         if (Avx512BW.IsSupported)
         {
             Vector512<int> sum = default;
-            for (int i = 0; i < padded; i += 32) sum += Terms<TMetric>(Vector512.Load(query + i), code + i);
+            for (int i = 0; i < length; i += 32) sum += Terms<TMetric>(Vector512.Load(query + i), code + i);
             return Vector512.Sum(sum);
         }
 
         if (Avx2.IsSupported)
         {
             Vector256<int> sum = default;
-            for (int i = 0; i < padded; i += 16)
+            for (int i = 0; i < length; i += 16)
             {
                 Vector256<short> q = Vector256.Load(query + i), c = Avx2.ConvertToVector256Int16(Vector128.Load(code + i));
                 sum += TMetric.IsL2 ? Avx2.MultiplyAddAdjacent(q - c, q - c) : Avx2.MultiplyAddAdjacent(q, c);
@@ -35,23 +36,23 @@ internal static unsafe class CodeSums
             return Vector256.Sum(sum);
         }
 
-        return Scalar<TMetric>(query, code, padded);
+        return Scalar<TMetric>(query, code, length);
     }
 
     /// <summary>As <see cref="One"/>, for four int8 vectors.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector128<int> Four<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
+    public static Vector128<int> Four<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int length)
         where TMetric : struct, IMetric => Avx512BW.IsSupported
-        ? Four512<TMetric>(query, a, b, c, d, padded)
+        ? Four512<TMetric>(query, a, b, c, d, length)
         : Vector128.Create(
-            One<TMetric>(query, a, padded), One<TMetric>(query, b, padded), One<TMetric>(query, c, padded), One<TMetric>(query, d, padded));
+            One<TMetric>(query, a, length), One<TMetric>(query, b, length), One<TMetric>(query, c, length), One<TMetric>(query, d, length));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static Vector128<int> Four512<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int padded)
+    private static Vector128<int> Four512<TMetric>(short* query, sbyte* a, sbyte* b, sbyte* c, sbyte* d, int length)
         where TMetric : struct, IMetric
     {
         Vector512<int> sa = default, sb = default, sc = default, sd = default;
-        for (int i = 0; i < padded; i += 32)
+        for (int i = 0; i < length; i += 32)
         {
             Vector512<short> q = Vector512.Load(query + i);
             sa += Terms<TMetric>(q, a + i);
@@ -63,10 +64,10 @@ internal static unsafe class CodeSums
         return Lanes.Sum4(sa, sb, sc, sd);
     }
 
-    internal static int Scalar<TMetric>(short* query, sbyte* code, int padded) where TMetric : struct, IMetric
+    internal static int Scalar<TMetric>(short* query, sbyte* code, int length) where TMetric : struct, IMetric
     {
         int sum = 0;
-        for (int i = 0; i < padded; i++) sum += TMetric.IsL2 ? (query[i] - code[i]) * (query[i] - code[i]) : query[i] * code[i];
+        for (int i = 0; i < length; i++) sum += TMetric.IsL2 ? (query[i] - code[i]) * (query[i] - code[i]) : query[i] * code[i];
         return sum;
     }
 

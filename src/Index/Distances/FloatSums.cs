@@ -4,17 +4,20 @@ using System.Runtime.Intrinsics;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Σ (a[i]−b[i])² for L2, and Σ a[i]·b[i] otherwise. There is one kernel per register width and a scalar reference. They differ only in
-/// the order of additions, and so in the last bits. The machine and the dimension alone choose the width, so a score does not depend on
-/// the path (scan or graph) that computed it.
+/// Distance kernels for float vectors: Σ (a[i]−b[i])² for L2, and Σ a[i]·b[i] for the other metrics. There is one kernel per SIMD width,
+/// plus a scalar one. They add in different orders, so their rounding errors differ. The choice of kernel depends only on the CPU and the
+/// dimension, so a scan and a graph search compute the same score for a row.
 /// </summary>
 /// <remarks>
-/// Each step tests the metric inline. A shared helper would slow scans by 7%, because the JIT would no longer fold the loads into the
-/// arithmetic instructions.
+/// The check for L2 is deliberately repeated in every statement. Moving it to a helper would slow scans by 7%, because the JIT would no
+/// longer fold the memory loads into the arithmetic instructions.
 /// </remarks>
 internal static class FloatSums<TMetric> where TMetric : struct, IMetric
 {
-    /// <summary>The distance before norms are applied. Products are negated, so that smaller is always nearer.</summary>
+    /// <summary>
+    /// Returns the squared L2 distance or the negated inner product, so that smaller always means nearer. For cosine, the caller must still
+    /// divide by the norms.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static float Distance(ref readonly float a, ref readonly float b, int length)
     {
@@ -67,9 +70,9 @@ internal static class FloatSums<TMetric> where TMetric : struct, IMetric
         if (i < n)
         {
             // The last load overlaps elements already summed, so those lanes are masked out.
-            var fresh = Vector512.GreaterThanOrEqual(Vector512<int>.Indices, Vector512.Create((int)(16 - (n - i)))).AsSingle();
-            s1 = TMetric.IsL2 ? AddSquare((Vector512.LoadUnsafe(in a, n - 16) - Vector512.LoadUnsafe(in b, n - 16)) & fresh, s1)
-                : Vector512.MultiplyAddEstimate(Vector512.LoadUnsafe(in a, n - 16) & fresh, Vector512.LoadUnsafe(in b, n - 16) & fresh, s1);
+            var mask = Vector512.GreaterThanOrEqual(Vector512<int>.Indices, Vector512.Create((int)(16 - (n - i)))).AsSingle();
+            s1 = TMetric.IsL2 ? AddSquare((Vector512.LoadUnsafe(in a, n - 16) - Vector512.LoadUnsafe(in b, n - 16)) & mask, s1)
+                : Vector512.MultiplyAddEstimate(Vector512.LoadUnsafe(in a, n - 16) & mask, Vector512.LoadUnsafe(in b, n - 16) & mask, s1);
         }
 
         return Lanes.Sum(s0 + s1 + (s2 + s3));
@@ -97,9 +100,9 @@ internal static class FloatSums<TMetric> where TMetric : struct, IMetric
                 : Vector256.MultiplyAddEstimate(Vector256.LoadUnsafe(in a, i), Vector256.LoadUnsafe(in b, i), s0);
         if (i < n)
         {
-            var fresh = Vector256.GreaterThanOrEqual(Vector256<int>.Indices, Vector256.Create((int)(8 - (n - i)))).AsSingle();
-            s1 = TMetric.IsL2 ? AddSquare((Vector256.LoadUnsafe(in a, n - 8) - Vector256.LoadUnsafe(in b, n - 8)) & fresh, s1)
-                : Vector256.MultiplyAddEstimate(Vector256.LoadUnsafe(in a, n - 8) & fresh, Vector256.LoadUnsafe(in b, n - 8) & fresh, s1);
+            var mask = Vector256.GreaterThanOrEqual(Vector256<int>.Indices, Vector256.Create((int)(8 - (n - i)))).AsSingle();
+            s1 = TMetric.IsL2 ? AddSquare((Vector256.LoadUnsafe(in a, n - 8) - Vector256.LoadUnsafe(in b, n - 8)) & mask, s1)
+                : Vector256.MultiplyAddEstimate(Vector256.LoadUnsafe(in a, n - 8) & mask, Vector256.LoadUnsafe(in b, n - 8) & mask, s1);
         }
 
         return Lanes.Sum(s0 + s1 + (s2 + s3));
@@ -123,9 +126,9 @@ internal static class FloatSums<TMetric> where TMetric : struct, IMetric
                 : Vector128.MultiplyAddEstimate(Vector128.LoadUnsafe(in a, i), Vector128.LoadUnsafe(in b, i), s0);
         if (i < n)
         {
-            var fresh = Vector128.GreaterThanOrEqual(Vector128<int>.Indices, Vector128.Create((int)(4 - (n - i)))).AsSingle();
-            s1 = TMetric.IsL2 ? AddSquare((Vector128.LoadUnsafe(in a, n - 4) - Vector128.LoadUnsafe(in b, n - 4)) & fresh, s1)
-                : Vector128.MultiplyAddEstimate(Vector128.LoadUnsafe(in a, n - 4) & fresh, Vector128.LoadUnsafe(in b, n - 4) & fresh, s1);
+            var mask = Vector128.GreaterThanOrEqual(Vector128<int>.Indices, Vector128.Create((int)(4 - (n - i)))).AsSingle();
+            s1 = TMetric.IsL2 ? AddSquare((Vector128.LoadUnsafe(in a, n - 4) - Vector128.LoadUnsafe(in b, n - 4)) & mask, s1)
+                : Vector128.MultiplyAddEstimate(Vector128.LoadUnsafe(in a, n - 4) & mask, Vector128.LoadUnsafe(in b, n - 4) & mask, s1);
         }
 
         return Lanes.Sum(s0 + s1);

@@ -4,18 +4,19 @@ using System.Runtime.Intrinsics;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Computes the distances to four rows at once, loading each query element only once. It adds in the same order as
-/// <see cref="FloatSums{TMetric}"/>, so the results are bit-identical. Other SIMD widths and dimensions fall back to four calls.
+/// Computes the distances from a query to four rows at once, loading each query element only once. It adds in the same order as
+/// <see cref="FloatSums{TMetric}"/>, so the results are bit-identical. This requires 512-bit SIMD and a dimension that is a multiple of 64;
+/// otherwise the four distances are computed separately.
 /// </summary>
 internal static class FourRows<TMetric> where TMetric : struct, IMetric
 {
-    private const int Block = 64;
+    private const int BlockFloats = 64;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<float> Distances(
         ref readonly float q, ref readonly float a, ref readonly float b, ref readonly float c, ref readonly float d, int n)
     {
-        Vector128<float> sums = Vector512.IsHardwareAccelerated && n % Block == 0
+        Vector128<float> sums = Vector512.IsHardwareAccelerated && n % BlockFloats == 0
             ? TMetric.IsL2
                 ? SumBlocks<SquareTerm>(in q, in a, in b, in c, in d, (nuint)n)
                 : SumBlocks<ProductTerm>(in q, in a, in b, in c, in d, (nuint)n)
@@ -32,7 +33,7 @@ internal static class FourRows<TMetric> where TMetric : struct, IMetric
     {
         Vector512<float> a0 = default, a1 = default, a2 = default, a3 = default, b0 = default, b1 = default, b2 = default, b3 = default;
         Vector512<float> c0 = default, c1 = default, c2 = default, c3 = default, d0 = default, d1 = default, d2 = default, d3 = default;
-        for (nuint i = 0; i < n; i += Block)
+        for (nuint i = 0; i < n; i += BlockFloats)
         {
             Vector512<float> x = Vector512.LoadUnsafe(in q, i);
             a0 = TTerm.Add(x, in a, i, a0);
@@ -60,18 +61,21 @@ internal static class FourRows<TMetric> where TMetric : struct, IMetric
     }
 }
 
-/// <summary>One step of a sum. A branch on the metric inside the step would keep the JIT from folding the offset into the load.</summary>
+/// <summary>
+/// Adds the terms of 16 dimensions to a running sum. Squared differences and products are separate types, because a branch on the metric
+/// would keep the JIT from folding the offset into the load instruction.
+/// </summary>
 internal interface ITerm
 {
-    static abstract Vector512<float> Add(Vector512<float> query, ref readonly float row, nuint at, Vector512<float> sum);
+    static abstract Vector512<float> Add(Vector512<float> query, ref readonly float row, nuint offset, Vector512<float> sum);
 }
 
 internal readonly struct SquareTerm : ITerm
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector512<float> Add(Vector512<float> query, ref readonly float row, nuint at, Vector512<float> sum)
+    public static Vector512<float> Add(Vector512<float> query, ref readonly float row, nuint offset, Vector512<float> sum)
     {
-        Vector512<float> difference = query - Vector512.LoadUnsafe(in row, at);
+        Vector512<float> difference = query - Vector512.LoadUnsafe(in row, offset);
         return Vector512.MultiplyAddEstimate(difference, difference, sum);
     }
 }
@@ -79,6 +83,6 @@ internal readonly struct SquareTerm : ITerm
 internal readonly struct ProductTerm : ITerm
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector512<float> Add(Vector512<float> query, ref readonly float row, nuint at, Vector512<float> sum) =>
-        Vector512.MultiplyAddEstimate(query, Vector512.LoadUnsafe(in row, at), sum);
+    public static Vector512<float> Add(Vector512<float> query, ref readonly float row, nuint offset, Vector512<float> sum) =>
+        Vector512.MultiplyAddEstimate(query, Vector512.LoadUnsafe(in row, offset), sum);
 }

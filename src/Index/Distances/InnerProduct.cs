@@ -16,11 +16,11 @@ public static class InnerProduct
     public static float InverseNorm(ReadOnlySpan<float> vector)
     {
         float squared = Compute(vector, vector);
-        return float.IsNormal(squared) ? 1f / MathF.Sqrt(squared) : InverseNormOfExtremes(vector);
+        return float.IsNormal(squared) ? 1f / MathF.Sqrt(squared) : InverseNormInDoublePrecision(vector);
     }
 
-    /// <summary>Uses doubles: the norm may fit in a float even if its square does not.</summary>
-    private static float InverseNormOfExtremes(ReadOnlySpan<float> vector)
+    /// <summary>The fallback for a vector whose squared norm overflows or underflows a float.</summary>
+    private static float InverseNormInDoublePrecision(ReadOnlySpan<float> vector)
     {
         double squared = 0;
         foreach (float value in vector) squared += (double)value * value;

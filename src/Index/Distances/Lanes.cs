@@ -5,7 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Distances;
 
 /// <summary>
-/// Horizontal SIMD sums in a fixed order, halves first and then (0+2)+(1+3), so that batched and single sums are bit-identical.
+/// Sums the lanes of a SIMD register. The upper half is added to the lower half until four lanes remain, which are then added as (lane 0 +
+/// lane 2) + (lane 1 + lane 3). Sum and Sum4 both use this order, so their results are bit-identical.
 /// </summary>
 internal static class Lanes
 {
@@ -22,11 +23,11 @@ internal static class Lanes
         return folded.ToScalar() + folded.GetElement(1);
     }
 
-    /// <summary>Requires SSE, which every CPU with 512-bit registers has.</summary>
+    /// <summary>Returns the sums of four registers, one per result lane. Uses SSE, which every CPU with 512-bit registers has.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<float> Sum4(Vector512<float> a, Vector512<float> b, Vector512<float> c, Vector512<float> d)
     {
-        Vector128<float> a4 = Fold(a), b4 = Fold(b), c4 = Fold(c), d4 = Fold(d);
+        Vector128<float> a4 = ReduceTo128(a), b4 = ReduceTo128(b), c4 = ReduceTo128(c), d4 = ReduceTo128(d);
         Vector128<float> ab = Sse.UnpackLow(a4, b4) + Sse.UnpackHigh(a4, b4), cd = Sse.UnpackLow(c4, d4) + Sse.UnpackHigh(c4, d4);
         return Sse.MoveLowToHigh(ab, cd) + Sse.MoveHighToLow(cd, ab);
     }
@@ -34,21 +35,21 @@ internal static class Lanes
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Vector128<int> Sum4(Vector512<int> a, Vector512<int> b, Vector512<int> c, Vector512<int> d)
     {
-        Vector128<int> a4 = Fold(a), b4 = Fold(b), c4 = Fold(c), d4 = Fold(d);
+        Vector128<int> a4 = ReduceTo128(a), b4 = ReduceTo128(b), c4 = ReduceTo128(c), d4 = ReduceTo128(d);
         Vector128<long> ab = (Sse2.UnpackLow(a4, b4) + Sse2.UnpackHigh(a4, b4)).AsInt64();
         Vector128<long> cd = (Sse2.UnpackLow(c4, d4) + Sse2.UnpackHigh(c4, d4)).AsInt64();
         return Sse2.UnpackLow(ab, cd).AsInt32() + Sse2.UnpackHigh(ab, cd).AsInt32();
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<int> Fold(Vector512<int> v)
+    private static Vector128<int> ReduceTo128(Vector512<int> v)
     {
         Vector256<int> half = v.GetLower() + v.GetUpper();
         return half.GetLower() + half.GetUpper();
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<float> Fold(Vector512<float> v)
+    private static Vector128<float> ReduceTo128(Vector512<float> v)
     {
         Vector256<float> half = v.GetLower() + v.GetUpper();
         return half.GetLower() + half.GetUpper();

@@ -11,7 +11,7 @@ namespace MiniMilvus.Index.Distances;
 /// </summary>
 public sealed class VectorListQuery
 {
-    private const int OnStackMax = 256;
+    private const int StackAllocVectorsMax = 256;
     private readonly VectorSpace _space;
     private readonly float[] _vectors;
 
@@ -26,26 +26,26 @@ public sealed class VectorListQuery
     /// <summary>How many vectors the query has.</summary>
     public int Count => _vectors.Length / _space.Dimension;
 
-    /// <summary>The reported score; NaN for an empty list.</summary>
+    /// <summary>Returns the MaxSim score of one row, given the row's vectors concatenated. NaN if the row has no vectors.</summary>
     public float MaxSim(ReadOnlySpan<float> list)
     {
-        Span<Vector128<float>> nearest = Count <= OnStackMax ? stackalloc Vector128<float>[Count] : new Vector128<float>[Count];
+        Span<Vector128<float>> nearest = Count <= StackAllocVectorsMax ? stackalloc Vector128<float>[Count] : new Vector128<float>[Count];
         nearest.Fill(Vector128.Create(float.PositiveInfinity));
         switch (_space.Metric)
         {
-            case MetricType.L2: ComputeDistances<L2Metric>(list, nearest); break;
-            case MetricType.IP: ComputeDistances<InnerProductMetric>(list, nearest); break;
-            default: ComputeDistances<CosineMetric>(list, nearest); break;
+            case MetricType.L2: FindMinDistances<L2Metric>(list, nearest); break;
+            case MetricType.IP: FindMinDistances<InnerProductMetric>(list, nearest); break;
+            default: FindMinDistances<CosineMetric>(list, nearest); break;
         }
 
         float sum = 0;
-        foreach (Vector128<float> four in nearest)
-            sum += Math.Min(Math.Min(four[0], four[1]), Math.Min(four[2], four[3]));
+        foreach (Vector128<float> laneMinima in nearest)
+            sum += Math.Min(Math.Min(laneMinima[0], laneMinima[1]), Math.Min(laneMinima[2], laneMinima[3]));
         return list.IsEmpty ? float.NaN : _space.Score(sum);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void ComputeDistances<TMetric>(ReadOnlySpan<float> list, Span<Vector128<float>> nearest) where TMetric : struct, IMetric
+    private void FindMinDistances<TMetric>(ReadOnlySpan<float> list, Span<Vector128<float>> nearest) where TMetric : struct, IMetric
     {
         int dimension = _space.Dimension, end = list.Length / dimension, row = 0;
         ref readonly float query = ref MemoryMarshal.GetArrayDataReference(_vectors);
@@ -53,7 +53,7 @@ public sealed class VectorListQuery
         {
             ReadOnlySpan<float> a = list.Slice(row * dimension, dimension), b = list.Slice((row + 1) * dimension, dimension);
             ReadOnlySpan<float> c = list.Slice((row + 2) * dimension, dimension), d = list.Slice((row + 3) * dimension, dimension);
-            Vector128<float> norms = TMetric.UsesNorms
+            Vector128<float> inverseNorms = TMetric.UsesNorms
                 ? Vector128.Create(
                     InnerProduct.InverseNorm(a), InnerProduct.InverseNorm(b), InnerProduct.InverseNorm(c), InnerProduct.InverseNorm(d))
                 : Vector128<float>.One;
@@ -61,19 +61,19 @@ public sealed class VectorListQuery
             {
                 Vector128<float> distances = FourRows<TMetric>.Distances(
                     in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in a[0], in b[0], in c[0], in d[0], dimension);
-                nearest[i] = Vector128.Min(nearest[i], distances * norms);
+                nearest[i] = Vector128.Min(nearest[i], distances * inverseNorms);
             }
         }
 
         for (; row < end; row++)
         {
             ReadOnlySpan<float> vector = list.Slice(row * dimension, dimension);
-            float norm = TMetric.UsesNorms ? InnerProduct.InverseNorm(vector) : 1;
+            float inverseNorm = TMetric.UsesNorms ? InnerProduct.InverseNorm(vector) : 1;
             for (int i = 0; i < nearest.Length; i++)
             {
                 float distance =
                     FloatSums<TMetric>.Distance(in Unsafe.Add(ref Unsafe.AsRef(in query), (nint)i * dimension), in vector[0], dimension);
-                nearest[i] = Vector128.Min(nearest[i], Vector128.Create(distance * norm));
+                nearest[i] = Vector128.Min(nearest[i], Vector128.Create(distance * inverseNorm));
             }
         }
     }

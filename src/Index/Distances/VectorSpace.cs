@@ -27,7 +27,7 @@ public readonly record struct VectorSpace
     /// <summary>The metric.</summary>
     public MetricType Metric { get; }
 
-    /// <summary>Floats in a vector.</summary>
+    /// <summary>The number of elements in a vector.</summary>
     public int Dimension { get; }
 
     /// <summary>True if a larger reported score is better (IP, COSINE); false for L2.</summary>

@@ -7,8 +7,9 @@ using MiniMilvus.Index.Values;
 namespace MiniMilvus.Index.Filters;
 
 /// <summary>
-/// A filter compiled for columnar evaluation. It yields a bitmap of the matching rows. Negations are pushed down to the leaves, so one bit
-/// per row suffices for three-valued logic: unknown (null) never sets a bit. Immutable and thread-safe.
+/// A filter compiled for columnar evaluation. It yields a bitmap of the matching rows. As in SQL, a condition on a null value is unknown,
+/// and so is its negation, so NOT cannot simply invert a bitmap. Negations are instead pushed down to the leaves, which never set the bit
+/// of a row whose result is unknown. Immutable and thread-safe.
 /// <code>
 /// not (a == 1 or b == 2)  →  AND ─┬─ a == 1 is false   1101
 ///                           0101  └─ b == 2 is false   0111
@@ -29,27 +30,32 @@ public sealed class ColumnPredicate
     private const int RowsPerCandidateMin = 16;
 
     /// <summary>
-    /// The limit on index lookups per segment, since they cannot be cancelled. Further conditions are evaluated without an index.
+    /// The maximum number of scalar index lookups per segment. It is limited because a lookup cannot be canceled. Conditions beyond the
+    /// limit are evaluated without an index.
     /// </summary>
     private const int LookupsMax = 1024;
 
     /// <summary>The number of 64-bit words in a bitmap of the rows.</summary>
     public static int WordsFor(int rows) => (int)((rows + 63L) >> 6);
 
-    /// <summary>Evaluates the first <paramref name="rows"/> rows into exactly <see cref="WordsFor"/> words. Unused bits are zero.</summary>
+    /// <summary>
+    /// Evaluates the filter on the first <paramref name="rows"/> rows and writes one bit per row. The output must have exactly
+    /// <see cref="WordsFor"/> words; its unused bits are cleared.
+    /// </summary>
     public void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, CancellationToken cancellationToken = default) =>
         Evaluate(columns, rows, into, 0, 0, null, default, cancellationToken);
 
-    /// <summary>The candidate rows according to the scalar indexes, or null if these are not selective enough.</summary>
-    public BitSet? FindFew(FindValues find, int rows) => Find(find, rows)?.Of(rows);
+    /// <summary>Uses scalar indexes to find the rows that may match. Returns null if the indexes are not selective enough.</summary>
+    public BitSet? FindFew(FindValues find, int rows) => FindCandidates(find, rows)?.Of(rows);
 
-    /// <summary>Estimates the number of candidate rows.</summary>
-    public long? CountFew(FindValues find, int rows) => Find(find, rows)?.CountOf(rows);
+    /// <summary>Estimates the number of rows that <see cref="FindFew"/> would return, without building the bitmap.</summary>
+    public long? CountFew(FindValues find, int rows) => FindCandidates(find, rows)?.CountOf(rows);
 
-    private FoundRows? Find(FindValues find, int rows)
+    private FoundRows? FindCandidates(FindValues find, int rows)
     {
         int lookups = 0;
-        return FilterRows.Find(_filter, (of, range) => ++lookups <= LookupsMax ? find(of, range) : null, rows, rows / RowsPerCandidateMin);
+        return FilterRows.Find(
+            _filter, (key, range) => ++lookups <= LookupsMax ? find(key, range) : null, rows, rows / RowsPerCandidateMin);
     }
 
     /// <param name="seed">The seed for random_sample.</param>
@@ -73,8 +79,8 @@ public sealed class ColumnPredicate
 /// <summary>The input of a predicate: the columns of consecutive rows.</summary>
 internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, CancellationToken stop)
 {
-    // Caches the selected rows of each column, so that they are copied only once even if the filter uses a field several times.
-    private readonly Column?[]? _selected;
+    // Caches the picked rows of each column, so that they are copied only once even if the filter uses a field several times.
+    private readonly Column?[]? _pickedColumns;
 
     public CancellationToken Stop { get; } = stop;
 
@@ -85,25 +91,25 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
     /// <summary>The batch's offset in the segment.</summary>
     public int FirstRow { get; init; }
 
-    /// <summary>Null if there is no text index.</summary>
+    /// <summary>Cached text index lookups, or null if there is no text index.</summary>
     public KnownWords? Words { get; init; }
 
     /// <summary>The positions of the rows to evaluate. If empty, the first <see cref="Rows"/> rows are evaluated.</summary>
     public ReadOnlyMemory<int> Picked
     {
         get;
-        init => (field, _selected) = (value, value.IsEmpty ? null : new Column?[columns.Length]);
+        init => (field, _pickedColumns) = (value, value.IsEmpty ? null : new Column?[columns.Length]);
     }
 
-    /// <summary>A row's number in the segment.</summary>
+    /// <summary>Converts a row number in this batch to a row number in the segment.</summary>
     public int NumberOf(int row) => FirstRow + (Picked.IsEmpty ? row : Picked.Span[row]);
 
-    /// <summary>Null when the batch was written before the field existed.</summary>
+    /// <summary>Returns the field's column, or null if the batch was written before the field was added.</summary>
     public Column? Find(Core.FieldId field)
     {
         for (int i = 0; i < columns.Length; i++)
         {
-            if (columns[i].Field == field) return _selected is null ? columns[i] : _selected[i] ??= columns[i].Take(Picked.Span);
+            if (columns[i].Field == field) return _pickedColumns is null ? columns[i] : _pickedColumns[i] ??= columns[i].Take(Picked.Span);
         }
 
         return null;

@@ -4,14 +4,17 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Applies a field's default value to rows that predate the field.</summary>
-internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : PredicateNode
+/// <summary>
+/// Wraps a condition on a field that has a default value. Rows written before the field was added have no stored value, so the condition is
+/// evaluated on the default for them.
+/// </summary>
+internal sealed class DefaultValueNode(FieldSchema field, PredicateNode inner) : PredicateNode
 {
-    // Computed on first use, because the request's cancellation token is not available earlier.
+    // Whether the default value satisfies the condition. Computed on first use, because that needs the request's cancellation token.
     private StrongBox<bool>? _defaultMatches;
 
-    public static PredicateNode Over(FieldSchema field, PredicateNode test) =>
-        field.DefaultValueJson is null ? test : new DefaultValueNode(field, test);
+    public static PredicateNode Wrap(FieldSchema field, PredicateNode inner) =>
+        field.DefaultValueJson is null ? inner : new DefaultValueNode(field, inner);
 
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
@@ -22,7 +25,7 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : 
             return;
         }
 
-        test.Evaluate(batch, into);
+        inner.Evaluate(batch, into);
         for (int row = 0; column.Valid is not null && row < batch.Rows; row++)
         {
             if (column.Valid[row]) continue;
@@ -35,7 +38,7 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode test) : 
     {
         if (_defaultMatches is { } cached) return cached.Value;
         Span<ulong> word = stackalloc ulong[1];
-        test.Evaluate(new ColumnBatch([ColumnTypes.Of(field).NewDefault(field, 1)], 1, stop), word);
+        inner.Evaluate(new ColumnBatch([ColumnTypes.Of(field).NewDefault(field, 1)], 1, stop), word);
         return (_defaultMatches = new(word[0] != 0)).Value;
     }
 }

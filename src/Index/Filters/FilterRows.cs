@@ -5,21 +5,22 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Looks up a range in a scalar index. Returns null if the value is not indexed.</summary>
+/// <summary>Finds the rows whose value is in a range, using a scalar index. Returns null if the field or JSON path has no index.</summary>
 public delegate FoundRows? FindValues(IndexedValue of, ValueRange range);
 
 /// <summary>
-/// Uses scalar indexes to narrow a filter to candidate rows, on which it is then evaluated. The candidates are a superset of the matches,
-/// so an unsupported condition costs time but never changes the result.
+/// Uses scalar indexes to find the candidate rows of a filter. The candidates include every matching row, and the caller rechecks each of
+/// them against the filter. A condition that no index supports therefore costs time but never changes the result.
 /// </summary>
 internal static class FilterRows
 {
     /// <summary>
-    /// A list of more constants than this does not use an index. This many lookups take a few milliseconds on ten million rows.
+    /// The maximum length of a value list, as in IN, for which an index is used. Each value needs one lookup, and 64 lookups take a few
+    /// milliseconds on ten million rows.
     /// </summary>
     private const int ConstantsMax = 64;
 
-    /// <summary>Returns null if any row may match.</summary>
+    /// <summary>Returns the candidate rows, or null if the caller must scan all rows.</summary>
     /// <param name="rows">The segment's row count.</param>
     /// <param name="candidatesMax">With more candidates than this, a scan is cheaper.</param>
     public static FoundRows? Find(FilterExpression filter, FindValues find, int rows, long candidatesMax)

@@ -4,7 +4,7 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>A hash set of constants, with the equality of <see cref="FilterValue.AreEqual"/>.</summary>
+/// <summary>A hash set of a filter's constants. It compares values by the same rules as <see cref="FilterValue.AreEqual"/>.</summary>
 internal sealed class ConstantSet
 {
     private readonly HashSet<long> _integers = [];
@@ -39,7 +39,8 @@ internal sealed class ConstantSet
         // Beyond 2^53, several integers round to the same double, so require exact equality.
         FilterValueKind.Int => _integers.Contains(value.Int)
             || (_floats.Count > 0 && _floats.Contains(value.Number) && FilterValue.AreEqual(value, FilterValue.Of(value.Number))),
-        // Also require exact equality here: the value may be the exact result of an integer overflow, which a double only approximates.
+        // Integer arithmetic that overflows 64 bits yields a Float value that also keeps the exact result. Its Number is then only an
+        // approximation, so require exact equality here too.
         FilterValueKind.Float => (_floats.Contains(value.Number) || ContainsInteger(value.Number))
             && FilterValue.AreEqual(value, FilterValue.Of(value.Number)),
         FilterValueKind.Text => _texts.Contains(value.Text),
@@ -59,17 +60,17 @@ internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool is
     {
         into.Clear();
         Column? column = batch.Find(field);
-        if (column is ScalarColumn<int> narrow)
+        if (column is ScalarColumn<int> int32Column)
         {
-            ReadOnlySpan<int> values = narrow.Values.Span[..batch.Rows];
+            ReadOnlySpan<int> values = int32Column.Values.Span[..batch.Rows];
             for (int row = 0; row < values.Length; row++)
             {
                 if (set.Contains((long)values[row])) into[row >> 6] |= 1UL << row;
             }
         }
-        else if (column is ScalarColumn<long> wide)
+        else if (column is ScalarColumn<long> int64Column)
         {
-            ReadOnlySpan<long> values = wide.Values.Span[..batch.Rows];
+            ReadOnlySpan<long> values = int64Column.Values.Span[..batch.Rows];
             for (int row = 0; row < values.Length; row++)
             {
                 if (set.Contains(values[row])) into[row >> 6] |= 1UL << row;
@@ -80,7 +81,7 @@ internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool is
             return;
         }
 
-        Finish(into, batch.Rows, isNegated, column.Valid);
+        ApplyNegationAndNulls(into, batch.Rows, isNegated, column.Valid);
     }
 }
 

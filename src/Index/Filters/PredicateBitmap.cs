@@ -16,26 +16,26 @@ public sealed class PredicateBitmap(ColumnPredicate predicate, int rowsMax, ulon
     /// <summary>Rows appended so far.</summary>
     public int Rows { get; private set; }
 
-    /// <summary>Evaluates the leading rows of the columns and appends their bits.</summary>
+    /// <summary>Evaluates the predicate on the first <paramref name="rows"/> rows of a batch and appends one bit per row.</summary>
     public void Append(ImmutableArray<Column> columns, int rows, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(rows, rowsMax - Rows);
-        int length = ColumnPredicate.WordsFor(rows), shift = Rows & 63, at = Rows >> 6;
+        int wordCount = ColumnPredicate.WordsFor(rows), shift = Rows & 63, firstWord = Rows >> 6;
         if (shift == 0)
         {
-            predicate.Evaluate(columns, rows, _words.AsSpan(at, length), seed, Rows, _textLookups, default, cancellationToken);
+            predicate.Evaluate(columns, rows, _words.AsSpan(firstWord, wordCount), seed, Rows, _textLookups, default, cancellationToken);
         }
         else
         {
-            ulong[] rented = ArrayPool<ulong>.Shared.Rent(length);
-            Span<ulong> bits = rented.AsSpan(0, length);
+            ulong[] rented = ArrayPool<ulong>.Shared.Rent(wordCount);
+            Span<ulong> bits = rented.AsSpan(0, wordCount);
             predicate.Evaluate(columns, rows, bits, seed, Rows, _textLookups, default, cancellationToken);
             for (int i = 0; i < bits.Length; i++)
             {
-                _words[at + i] |= bits[i] << shift;
+                _words[firstWord + i] |= bits[i] << shift;
                 ulong carry = bits[i] >> (64 - shift);
                 // Bits past the last row are zero, so nothing carries beyond the last word.
-                if (carry != 0) _words[at + i + 1] |= carry;
+                if (carry != 0) _words[firstWord + i + 1] |= carry;
             }
 
             ArrayPool<ulong>.Shared.Return(rented);

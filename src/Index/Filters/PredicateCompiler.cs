@@ -5,7 +5,9 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>Chooses a node for each part of a filter, with negations pushed down (De Morgan).</summary>
+/// <summary>
+/// Compiles a filter expression into a tree of predicate nodes. Negations are pushed down to the leaves by De Morgan's laws.
+/// </summary>
 internal static class PredicateCompiler
 {
     public static PredicateNode Compile(FilterExpression filter, bool isNegated) => filter switch
@@ -13,32 +15,32 @@ internal static class PredicateCompiler
         ConstantFilter f => new ConstantNode(f.Value != isNegated),
         SampleFilter f => new SampleNode(f.Share),
         NotFilter f => Compile(f.Inner, !isNegated),
-        AndFilter f => new JoinNode([.. f.Parts.Select(p => Compile(p, isNegated))], isAnd: !isNegated),
-        OrFilter f => new JoinNode([.. f.Parts.Select(p => Compile(p, isNegated))], isAnd: isNegated),
-        CompareFilter f => Compare(f, isNegated),
-        InFilter f => In(f, isNegated),
+        AndFilter f => new AndOrNode([.. f.Parts.Select(p => Compile(p, isNegated))], isAnd: !isNegated),
+        OrFilter f => new AndOrNode([.. f.Parts.Select(p => Compile(p, isNegated))], isAnd: isNegated),
+        CompareFilter f => CompileComparison(f, isNegated),
+        InFilter f => CompileIn(f, isNegated),
         LikeFilter { Operand: FieldOperand { Kind: FilterValueKind.Text } field } f =>
-            DefaultValueNode.Over(field.Field, new TextNode(field.Field.Id, f.Pattern.IsMatch, isNegated)),
+            DefaultValueNode.Wrap(field.Field, new TextNode(field.Field.Id, f.Pattern.IsMatch, isNegated)),
         LikeFilter f => new LikeRowNode(f.Operand, f.Pattern, isNegated),
         StartsWithFilter f => new StartsWithNode(f, isNegated),
         SpatialFilter f => new SpatialNode(f, isNegated),
-        TextFilter f => DefaultValueNode.Over(f.Operand.Field, new WordsNode(f.Operand.Field.Id, f.Compile(), isNegated)),
+        TextFilter f => DefaultValueNode.Wrap(f.Operand.Field, new WordsNode(f.Operand.Field.Id, f.Compile(), isNegated)),
         IsNullFilter { Operand: FieldOperand field } =>
-            DefaultValueNode.Over(field.Field, new FieldNullNode(field.Field.Id, isNegated)),
+            DefaultValueNode.Wrap(field.Field, new FieldNullNode(field.Field.Id, isNegated)),
         IsNullFilter { Operand: JsonOperand json } => new JsonNullNode(json, isNegated),
         ExistsFilter f => new JsonNullNode(f.Operand, !isNegated),
         ContainsFilter f => new ContainsNode(f.Operand, f.Mode, f.Values, isNegated),
         _ => throw new NotSupportedException(filter.GetType().Name),
     };
 
-    private static PredicateNode Compare(CompareFilter filter, bool isNegated)
+    private static PredicateNode CompileComparison(CompareFilter filter, bool isNegated)
     {
         var (left, op, right) = (filter.Left, filter.Operator, filter.Right);
         if (left is ConstantOperand && right is not ConstantOperand) (left, op, right) = (right, Mirror(op), left);
         if (left is FieldOperand field && right is ConstantOperand constant)
         {
-            FilterValue value = AsStored(field.Field, constant.Value);
-            if (TryColumnar(field.Field, op, value, isNegated) is { } columnar) return DefaultValueNode.Over(field.Field, columnar);
+            FilterValue value = ToFieldPrecision(field.Field, constant.Value);
+            if (TryColumnar(field.Field, op, value, isNegated) is { } columnar) return DefaultValueNode.Wrap(field.Field, columnar);
             right = new ConstantOperand(value);
         }
 
@@ -56,53 +58,55 @@ internal static class PredicateCompiler
         DataType.Double when value.IsNumber && FilterValue.AreEqual(value, FilterValue.Of(value.Number)) =>
             new ScalarCompareNode<double>(field.Id, op, value.Number, isNegated),
         DataType.VarChar or DataType.String when value.Kind == FilterValueKind.Text =>
-            new TextNode(field.Id, TextTest(op, value), isNegated),
+            new TextNode(field.Id, TextComparison(op, value), isNegated),
         _ => null,
     };
 
-    private static Func<string, CancellationToken, bool> TextTest(CompareOperator op, FilterValue value)
+    private static Func<string, CancellationToken, bool> TextComparison(CompareOperator op, FilterValue value)
     {
         string text = value.Text;
         return op switch
         {
-            CompareOperator.Equal => (found, _) => found == text,
-            CompareOperator.NotEqual => (found, _) => found != text,
-            CompareOperator.Less => (found, _) => Utf8Order.Compare(found, text) < 0,
-            CompareOperator.LessOrEqual => (found, _) => Utf8Order.Compare(found, text) <= 0,
-            CompareOperator.Greater => (found, _) => Utf8Order.Compare(found, text) > 0,
-            _ => (found, _) => Utf8Order.Compare(found, text) >= 0,
+            CompareOperator.Equal => (rowText, _) => rowText == text,
+            CompareOperator.NotEqual => (rowText, _) => rowText != text,
+            CompareOperator.Less => (rowText, _) => Utf8Order.Compare(rowText, text) < 0,
+            CompareOperator.LessOrEqual => (rowText, _) => Utf8Order.Compare(rowText, text) <= 0,
+            CompareOperator.Greater => (rowText, _) => Utf8Order.Compare(rowText, text) > 0,
+            _ => (rowText, _) => Utf8Order.Compare(rowText, text) >= 0,
         };
     }
 
-    private static PredicateNode In(InFilter filter, bool isNegated)
+    private static PredicateNode CompileIn(InFilter filter, bool isNegated)
     {
         if (filter.Operand is ArithmeticOperand { IsSingle: true })
         {
-            // Each constant is compared with the precision that == would use for it.
-            ILookup<bool, FilterValue> fits = filter.Values.ToLookup(v => new ConstantOperand(v).FitsSingle);
-            var singles = new ConstantSet([.. fits[true].Select(RowOperand.RoundToFloat32)]);
-            return new JoinNode(
+            // IN must agree with ==, which compares in 32-bit precision if the constant fits in a float, and in 64-bit precision otherwise.
+            // Split the constants into one set for each precision.
+            ILookup<bool, FilterValue> byFitsFloat32 = filter.Values.ToLookup(v => new ConstantOperand(v).FitsSingle);
+            var float32Set = new ConstantSet([.. byFitsFloat32[true].Select(RowOperand.RoundToFloat32)]);
+            return new AndOrNode(
             [
-                new InRowNode(filter.Operand, singles, isNegated, isSingle: true),
-                new InRowNode(filter.Operand, new ConstantSet([.. fits[false]]), isNegated),
+                new InRowNode(filter.Operand, float32Set, isNegated, isFloat32: true),
+                new InRowNode(filter.Operand, new ConstantSet([.. byFitsFloat32[false]]), isNegated),
             ], isAnd: isNegated);
         }
 
         if (filter.Operand is not FieldOperand field) return new InRowNode(filter.Operand, new ConstantSet(filter.Values), isNegated);
-        var set = new ConstantSet([.. filter.Values.Select(v => AsStored(field.Field, v))]);
+        var set = new ConstantSet([.. filter.Values.Select(v => ToFieldPrecision(field.Field, v))]);
         return field.Kind switch
         {
             FilterValueKind.Int or FilterValueKind.Timestamp when set.HasOnlyIntegers =>
-                DefaultValueNode.Over(field.Field, new IntegerInNode(field.Field.Id, set, isNegated)),
+                DefaultValueNode.Wrap(field.Field, new IntegerInNode(field.Field.Id, set, isNegated)),
             FilterValueKind.Text =>
-                DefaultValueNode.Over(field.Field, new TextNode(field.Field.Id, (text, _) => set.Contains(text), isNegated)),
+                DefaultValueNode.Wrap(field.Field, new TextNode(field.Field.Id, (text, _) => set.Contains(text), isNegated)),
             _ => new InRowNode(field, set, isNegated),
         };
     }
 
-    private static FilterValue AsStored(FieldSchema field, FilterValue value) =>
+    private static FilterValue ToFieldPrecision(FieldSchema field, FilterValue value) =>
         field.Type == DataType.Float ? RowOperand.RoundToFloat32(value) : value;
 
+    /// <summary>Returns the operator that gives the same result when the operands are swapped.</summary>
     public static CompareOperator Mirror(CompareOperator op) => op switch
     {
         CompareOperator.Less => CompareOperator.Greater,

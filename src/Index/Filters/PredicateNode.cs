@@ -5,7 +5,10 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>A node of a compiled filter. It overwrites every output word; unused bits are zero.</summary>
+/// <summary>
+/// A node of a compiled filter. Evaluating it overwrites the whole output bitmap: the bits of matching rows are set, and all others,
+/// including those past the last row, are cleared.
+/// </summary>
 internal abstract class PredicateNode
 {
     public abstract void Evaluate(in ColumnBatch batch, Span<ulong> into);
@@ -16,8 +19,10 @@ internal abstract class PredicateNode
         ClearUnusedBits(into, rows);
     }
 
-    /// <summary>Applies the negation, then clears unused bits and those of null rows.</summary>
-    protected static void Finish(Span<ulong> into, int rows, bool isNegated, bool[]? valid)
+    /// <summary>
+    /// Inverts the rows' bits if the condition is negated, then clears the bits of null rows, which match in neither case.
+    /// </summary>
+    protected static void ApplyNegationAndNulls(Span<ulong> into, int rows, bool isNegated, bool[]? valid)
     {
         if (isNegated)
         {
@@ -46,27 +51,27 @@ internal sealed class ConstantNode(bool value) : PredicateNode
     }
 }
 
-/// <summary>AND or OR. AND short-circuits once no row is left.</summary>
-internal sealed class JoinNode(ImmutableArray<PredicateNode> parts, bool isAnd) : PredicateNode
+/// <summary>Combines conditions with AND or OR. AND skips the remaining conditions once no row matches.</summary>
+internal sealed class AndOrNode(ImmutableArray<PredicateNode> parts, bool isAnd) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
         parts[0].Evaluate(batch, into);
         ulong[] rented = ArrayPool<ulong>.Shared.Rent(into.Length);
-        Span<ulong> other = rented.AsSpan(0, into.Length);
+        Span<ulong> partBits = rented.AsSpan(0, into.Length);
         for (int i = 1; i < parts.Length && !(isAnd && !into.ContainsAnyExcept(0UL)); i++)
         {
             batch.Stop.ThrowIfCancellationRequested();
-            parts[i].Evaluate(batch, other);
-            if (isAnd) TensorPrimitives.BitwiseAnd<ulong>(into, other, into);
-            else TensorPrimitives.BitwiseOr<ulong>(into, other, into);
+            parts[i].Evaluate(batch, partBits);
+            if (isAnd) TensorPrimitives.BitwiseAnd<ulong>(into, partBits, into);
+            else TensorPrimitives.BitwiseOr<ulong>(into, partBits, into);
         }
 
         ArrayPool<ulong>.Shared.Return(rented);
     }
 }
 
-/// <summary>Whether a declared field is null.</summary>
+/// <summary>Evaluates IS NULL on a schema field, or IS NOT NULL if negated.</summary>
 internal sealed class FieldNullNode(Core.FieldId field, bool isNegated) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -81,7 +86,7 @@ internal sealed class FieldNullNode(Core.FieldId field, bool isNegated) : Predic
 
         // Compute IS NOT NULL, then invert it for IS NULL.
         SetAll(into, batch.Rows);
-        Finish(into, batch.Rows, isNegated: false, column.Valid);
-        if (!isNegated) Finish(into, batch.Rows, isNegated: true, valid: null);
+        ApplyNegationAndNulls(into, batch.Rows, isNegated: false, column.Valid);
+        if (!isNegated) ApplyNegationAndNulls(into, batch.Rows, isNegated: true, valid: null);
     }
 }

@@ -4,10 +4,13 @@ using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Filters;
 
-/// <summary>The fallback for conditions without a columnar loop: binds the operands once, then evaluates row by row.</summary>
+/// <summary>
+/// The base class of conditions that have no columnar implementation. It binds the operands to a batch's columns once, then evaluates the
+/// condition row by row.
+/// </summary>
 internal abstract class RowNode(bool isNegated) : PredicateNode
 {
-    /// <summary>Returns the row test, which yields null for unknown.</summary>
+    /// <summary>Returns a function that evaluates the condition on one row of the batch. A null result means SQL's UNKNOWN.</summary>
     protected abstract Func<int, bool?> Bind(in ColumnBatch batch);
 
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
@@ -24,12 +27,12 @@ internal abstract class RowNode(bool isNegated) : PredicateNode
 
 internal sealed class CompareRowNode(FilterOperand left, CompareOperator op, FilterOperand right, bool isNegated) : RowNode(isNegated)
 {
-    private readonly bool _isSingle = left.FitsSingle && right.FitsSingle && left is not ConstantOperand;
+    private readonly bool _isFloat32 = left.FitsSingle && right.FitsSingle && left is not ConstantOperand;
 
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
-        RowOperand a = RowOperand.Bind(left, batch, _isSingle, withArrays: right.Kind == FilterValueKind.Array);
-        RowOperand b = RowOperand.Bind(right, batch, _isSingle);
+        RowOperand a = RowOperand.Bind(left, batch, _isFloat32, withArrays: right.Kind == FilterValueKind.Array);
+        RowOperand b = RowOperand.Bind(right, batch, _isFloat32);
         return row =>
         {
             FilterValue x = a.At(row), y = b.At(row);
@@ -38,14 +41,14 @@ internal sealed class CompareRowNode(FilterOperand left, CompareOperator op, Fil
     }
 }
 
-internal sealed class InRowNode(FilterOperand operand, ConstantSet set, bool isNegated, bool isSingle = false) : RowNode(isNegated)
+internal sealed class InRowNode(FilterOperand operand, ConstantSet set, bool isNegated, bool isFloat32 = false) : RowNode(isNegated)
 {
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
-        RowOperand bound = RowOperand.Bind(operand, batch, isSingle);
+        RowOperand reader = RowOperand.Bind(operand, batch, isFloat32);
         return row =>
         {
-            FilterValue value = bound.At(row);
+            FilterValue value = reader.At(row);
             return value.Kind == FilterValueKind.None ? null : set.Contains(value);
         };
     }
@@ -55,11 +58,11 @@ internal sealed class LikeRowNode(FilterOperand operand, LikePattern pattern, bo
 {
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
-        RowOperand bound = RowOperand.Bind(operand, batch);
+        RowOperand reader = RowOperand.Bind(operand, batch);
         CancellationToken stop = batch.Stop;
         return row =>
         {
-            FilterValue value = bound.At(row);
+            FilterValue value = reader.At(row);
             return value.Kind == FilterValueKind.None ? null : value.Kind == FilterValueKind.Text && pattern.IsMatch(value.Text, stop);
         };
     }
@@ -85,15 +88,15 @@ internal sealed class JsonNullNode(JsonOperand operand, bool isNegated) : RowNod
 {
     protected override Func<int, bool?> Bind(in ColumnBatch batch)
     {
-        RowOperand bound = RowOperand.Bind(operand, batch);
-        return row => bound.At(row).IsNothing;
+        RowOperand reader = RowOperand.Bind(operand, batch);
+        return row => reader.At(row).IsNothing;
     }
 }
 
 internal sealed class ContainsNode(JsonOperand operand, ContainsMode mode, ImmutableArray<FilterValue> values, bool isNegated)
     : RowNode(isNegated)
 {
-    /// <summary>Up to this many comparisons are cheaper than building a set.</summary>
+    /// <summary>If comparing every constant with every array element takes more comparisons than this, use a hash set instead.</summary>
     private const int ComparisonsMax = 100;
     private readonly ConstantSet _set = new(values);
     private readonly bool _hasArrays = values.Any(v => v.Kind == FilterValueKind.Array);

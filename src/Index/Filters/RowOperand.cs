@@ -9,13 +9,13 @@ internal abstract class RowOperand
 {
     public abstract FilterValue At(int row);
 
-    /// <param name="isSingle">Computes in single precision.</param>
-    /// <param name="withArrays">Yields a JSON array as a value that can be compared.</param>
+    /// <param name="isFloat32">Whether to round constants and arithmetic results to 32-bit floats.</param>
+    /// <param name="withArrays">Whether to read the content of JSON arrays, which is needed to compare them with an array constant.</param>
     public static RowOperand Bind(
-        FilterOperand operand, in ColumnBatch batch, bool isSingle = false, bool withArrays = false) => operand switch
+        FilterOperand operand, in ColumnBatch batch, bool isFloat32 = false, bool withArrays = false) => operand switch
     {
-        ConstantOperand o => new ConstantValue(isSingle ? RoundToFloat32(o.Value) : o.Value),
-        FieldOperand o => ValueOf(o.Field, batch.Find(o.Field.Id)),
+        ConstantOperand o => new ConstantValue(isFloat32 ? RoundToFloat32(o.Value) : o.Value),
+        FieldOperand o => BindField(o.Field, batch.Find(o.Field.Id)),
         JsonOperand o => batch.Find(o.Field.Id) is JsonColumn c
             ? new JsonValue(c, new JsonPath(o.Path), o.Field.IsArray ? FilterValue.Undefined : FilterValue.Missing, withArrays)
             : new ConstantValue(FilterValue.Null),
@@ -23,20 +23,20 @@ internal abstract class RowOperand
             ? new ArrayLengthValue(c, new JsonPath(o.Array.Path))
             : new ConstantValue(FilterValue.Null),
         ArithmeticOperand o =>
-            new ArithmeticValue(Bind(o.Left, batch, isSingle), o.Operator, Bind(o.Right, batch, isSingle), isSingle, batch.Stop),
+            new ArithmeticValue(Bind(o.Left, batch, isFloat32), o.Operator, Bind(o.Right, batch, isFloat32), isFloat32, batch.Stop),
         StringToDoubleOperand o => new StringToDoubleValue(Bind(o.Operand, batch)),
         IntervalOperand o => new IntervalValue(Bind(o.Operand, batch), o.Interval),
         _ => throw new NotSupportedException(operand.GetType().Name),
     };
 
-    private static RowOperand ValueOf(FieldSchema field, Column? column)
+    private static RowOperand BindField(FieldSchema field, Column? column)
     {
         if (column is not null && (column.Valid is null || field.DefaultValueJson is null)) return new ColumnValue(column);
-        FilterValue missing = field.DefaultValueJson is null ? FilterValue.Null : ColumnTypes.Of(field).NewDefault(field, 1).ValueAt(0);
-        return column is null ? new ConstantValue(missing) : new ColumnValueOrDefault(column, missing);
+        FilterValue fallback = field.DefaultValueJson is null ? FilterValue.Null : ColumnTypes.Of(field).NewDefault(field, 1).ValueAt(0);
+        return column is null ? new ConstantValue(fallback) : new ColumnValueOrDefault(column, fallback);
     }
 
-    /// <summary>Rounds to the precision of a Float field: 0.1f is not 0.1.</summary>
+    /// <summary>Rounds a number to the precision of a Float field. Otherwise, the constant 0.1 would not equal a stored 0.1f.</summary>
     public static FilterValue RoundToFloat32(FilterValue value) => value.IsNumber ? FilterValue.Of((double)(float)value.Number) : value;
 
     private sealed class ConstantValue(FilterValue value) : RowOperand
@@ -49,20 +49,23 @@ internal abstract class RowOperand
         public override FilterValue At(int row) => column.ValueAt(row);
     }
 
-    /// <param name="missing">The default value, for rows that predate the field.</param>
-    private sealed class ColumnValueOrDefault(Column column, FilterValue missing) : RowOperand
+    /// <param name="fallback">The default value, for rows that predate the field.</param>
+    private sealed class ColumnValueOrDefault(Column column, FilterValue fallback) : RowOperand
     {
-        public override FilterValue At(int row) => column.IsNull(row) ? missing : column.ValueAt(row);
+        public override FilterValue At(int row) => column.IsNull(row) ? fallback : column.ValueAt(row);
     }
 
-    /// <param name="absent">The value of a missing path. An out-of-range array element fails both == and !=, as in Milvus.</param>
-    private sealed class JsonValue(JsonColumn column, JsonPath path, FilterValue absent, bool withArrays) : RowOperand
+    /// <param name="missingValue">
+    /// The result if the path does not exist. For an Array field it is Undefined, so that an out-of-range element satisfies neither == nor
+    /// !=, as in Milvus.
+    /// </param>
+    private sealed class JsonValue(JsonColumn column, JsonPath path, FilterValue missingValue, bool withArrays) : RowOperand
     {
         public override FilterValue At(int row)
         {
             if (column.IsNull(row)) return FilterValue.Null;
             FilterValue value = path.Read(column.Values.Span[row].Span, withArrays);
-            return value.Kind == FilterValueKind.None ? absent : value;
+            return value.Kind == FilterValueKind.None ? missingValue : value;
         }
     }
 
@@ -86,14 +89,14 @@ internal abstract class RowOperand
             time.At(row) is { Kind: FilterValueKind.Int } value ? FilterValue.Of(interval.AddTo(value.Int)) : FilterValue.Null;
     }
 
-    private sealed class ArithmeticValue(RowOperand left, ArithmeticOperator op, RowOperand right, bool isSingle, CancellationToken stop)
+    private sealed class ArithmeticValue(RowOperand left, ArithmeticOperator op, RowOperand right, bool isFloat32, CancellationToken stop)
         : RowOperand
     {
         public override FilterValue At(int row)
         {
             stop.ThrowIfCancellationRequested();
             FilterValue value = ArithmeticOperand.Compute(left.At(row), op, right.At(row));
-            return isSingle ? RoundToFloat32(value) : value;
+            return isFloat32 ? RoundToFloat32(value) : value;
         }
     }
 }

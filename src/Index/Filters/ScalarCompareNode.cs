@@ -23,21 +23,21 @@ internal sealed class ScalarCompareNode<T>(Core.FieldId field, CompareOperator o
         bool isInverted = isNegated;
         switch (op)
         {
-            case CompareOperator.Equal: Run<IsEqual>(values, into); break;
-            case CompareOperator.NotEqual: Run<IsEqual>(values, into); isInverted = !isNegated; break;
-            case CompareOperator.Less: Run<IsLess>(values, into); break;
-            case CompareOperator.LessOrEqual: Run<IsLessOrEqual>(values, into); break;
-            case CompareOperator.Greater: Run<IsGreater>(values, into); break;
-            default: Run<IsGreaterOrEqual>(values, into); break;
+            case CompareOperator.Equal: CompareAll<IsEqual>(values, into); break;
+            case CompareOperator.NotEqual: CompareAll<IsEqual>(values, into); isInverted = !isNegated; break;
+            case CompareOperator.Less: CompareAll<IsLess>(values, into); break;
+            case CompareOperator.LessOrEqual: CompareAll<IsLessOrEqual>(values, into); break;
+            case CompareOperator.Greater: CompareAll<IsGreater>(values, into); break;
+            default: CompareAll<IsGreaterOrEqual>(values, into); break;
         }
 
-        Finish(into, batch.Rows, isInverted, column.Valid);
+        ApplyNegationAndNulls(into, batch.Rows, isInverted, column.Valid);
     }
 
-    private void Run<TTest>(ReadOnlySpan<T> values, Span<ulong> into) where TTest : struct, ITest
+    private void CompareAll<TComparison>(ReadOnlySpan<T> values, Span<ulong> into) where TComparison : struct, IComparison
     {
-        ref T origin = ref MemoryMarshal.GetReference(values);
-        Vector256<T> wanted = Vector256.Create(constant);
+        ref T firstValue = ref MemoryMarshal.GetReference(values);
+        Vector256<T> constantVector = Vector256.Create(constant);
         int lanes = Vector256<T>.Count;
         for (int word = 0; word < into.Length; word++)
         {
@@ -45,51 +45,51 @@ internal sealed class ScalarCompareNode<T>(Core.FieldId field, CompareOperator o
             ulong bits = 0;
             for (; row <= end - lanes; row += lanes)
             {
-                Vector256<T> lane = Vector256.LoadUnsafe(ref Unsafe.Add(ref origin, row));
-                bits |= (ulong)TTest.Test(lane, wanted).ExtractMostSignificantBits() << (row - first);
+                Vector256<T> valueVector = Vector256.LoadUnsafe(ref Unsafe.Add(ref firstValue, row));
+                bits |= (ulong)TComparison.Test(valueVector, constantVector).ExtractMostSignificantBits() << (row - first);
             }
 
             for (; row < end; row++)
             {
-                if (TTest.Test(values[row], constant)) bits |= 1UL << (row - first);
+                if (TComparison.Test(values[row], constant)) bits |= 1UL << (row - first);
             }
 
             into[word] = bits;
         }
     }
 
-    private interface ITest
+    private interface IComparison
     {
         static abstract Vector256<T> Test(Vector256<T> a, Vector256<T> b);
 
         static abstract bool Test(T a, T b);
     }
 
-    private readonly struct IsEqual : ITest
+    private readonly struct IsEqual : IComparison
     {
         public static Vector256<T> Test(Vector256<T> a, Vector256<T> b) => Vector256.Equals(a, b);
         public static bool Test(T a, T b) => a == b;
     }
 
-    private readonly struct IsLess : ITest
+    private readonly struct IsLess : IComparison
     {
         public static Vector256<T> Test(Vector256<T> a, Vector256<T> b) => Vector256.LessThan(a, b);
         public static bool Test(T a, T b) => a < b;
     }
 
-    private readonly struct IsLessOrEqual : ITest
+    private readonly struct IsLessOrEqual : IComparison
     {
         public static Vector256<T> Test(Vector256<T> a, Vector256<T> b) => Vector256.LessThanOrEqual(a, b);
         public static bool Test(T a, T b) => a <= b;
     }
 
-    private readonly struct IsGreater : ITest
+    private readonly struct IsGreater : IComparison
     {
         public static Vector256<T> Test(Vector256<T> a, Vector256<T> b) => Vector256.GreaterThan(a, b);
         public static bool Test(T a, T b) => a > b;
     }
 
-    private readonly struct IsGreaterOrEqual : ITest
+    private readonly struct IsGreaterOrEqual : IComparison
     {
         public static Vector256<T> Test(Vector256<T> a, Vector256<T> b) => Vector256.GreaterThanOrEqual(a, b);
         public static bool Test(T a, T b) => a >= b;

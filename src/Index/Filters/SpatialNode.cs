@@ -8,15 +8,19 @@ using NetTopologySuite.Operation.RelateNG;
 namespace MiniMilvus.Index.Filters;
 
 /// <summary>
-/// Evaluates a spatial predicate. Relations are planar and ignore Z and M. RelateNG computes them because, unlike the classic algorithm, it
-/// accepts geometry collections and invalid polygons.
+/// Evaluates a spatial predicate. Topological relations, such as contains and touches, are computed in the XY plane, ignoring Z and M
+/// coordinates. They use NetTopologySuite's RelateNG algorithm, which, unlike the older Relate, accepts geometry collections and invalid
+/// polygons.
 /// </summary>
 internal sealed class SpatialNode(SpatialFilter filter, bool isNegated) : RowNode(isNegated)
 {
-    private readonly Lazy<Geometry> _shape = new(() => Read(filter.Shape));
+    private readonly Lazy<Geometry> _shape = new(() => ParseWkt(filter.Shape));
     private readonly Envelope _bounds = WktBounds.Of(filter.Shape);
 
-    /// <summary>The ranges of <see cref="WktBounds.IndexKey"/> that contain every matching row; null if any row may match.</summary>
+    /// <summary>
+    /// Returns the key ranges to look up in a spatial index, or null if all rows must be scanned. The key of a point is its Y coordinate
+    /// (latitude); all other geometries share one key (see <see cref="WktBounds.IndexKey"/>).
+    /// </summary>
     public static ValueRange[]? KeyRanges(SpatialFilter filter)
     {
         Envelope bounds = WktBounds.Of(filter.Shape);
@@ -24,7 +28,8 @@ internal sealed class SpatialNode(SpatialFilter filter, bool isNegated) : RowNod
         if (filter.Predicate != SpatialPredicate.DWithin)
             return [new ValueRange(bounds.MinY, bounds.MaxY), new ValueRange(WktBounds.NotAPoint, WktBounds.NotAPoint)];
 
-        // The angle between two points is at least the difference of their latitudes, provided that both latitudes are within ±90°.
+        // Convert the distance to degrees: the latitude of a matching point cannot differ by more than that. This holds only for latitudes
+        // within ±90°, so rows outside that range are always candidates.
         double degrees = double.RadiansToDegrees(filter.Meters / SphericalCap.EarthRadiusMeters) + 1e-6;
         return Math.Abs(bounds.MinY) > 90 ? null :
         [
@@ -42,23 +47,27 @@ internal sealed class SpatialNode(SpatialFilter filter, bool isNegated) : RowNod
         return row =>
         {
             if (operand.At(row) is not { Kind: FilterValueKind.Text, Text: var wkt }) return null;
-            if (filter.Predicate == SpatialPredicate.IsValid) return new ShapeComplexity(stop).IsValid(Read(wkt));
+            if (filter.Predicate == SpatialPredicate.IsValid) return new ShapeComplexity(stop).IsValid(ParseWkt(wkt));
             if (filter.Predicate == SpatialPredicate.DWithin)
             {
                 return WktBounds.IsPoint(wkt) && WktBounds.Of(wkt) is var point
                     ? cap.Contains(point.MinX, point.MinY)
-                    : cap.Intersects(Read(wkt), stop);
+                    : cap.Intersects(ParseWkt(wkt), stop);
             }
 
-            // Every relation needs a common point, except the equality of two empty geometries.
+            // Geometries with disjoint bounding boxes satisfy none of the relations. Skip this shortcut for an empty filter shape, which
+            // has no bounding box but can equal another empty geometry.
             if (!_bounds.IsNull && !_bounds.Intersects(WktBounds.Of(wkt))) return false;
-            return (prepared ??= new PreparedShape(_shape.Value, stop)).Evaluate(Read(wkt), Converse(filter.Predicate));
+            return (prepared ??= new PreparedShape(_shape.Value, stop)).Evaluate(ParseWkt(wkt), Converse(filter.Predicate));
         };
     }
 
-    private static Geometry Read(string wkt) => new WKTReader().Read(wkt);
+    private static Geometry ParseWkt(string wkt) => new WKTReader().Read(wkt);
 
-    /// <summary>The relation with the filter's shape as its first argument. A predicate object has state and is used once.</summary>
+    /// <summary>
+    /// Returns the relation with its arguments swapped, because it is evaluated with the filter's shape first: "row contains shape" becomes
+    /// "shape is within row". The returned object is stateful, so it cannot be reused.
+    /// </summary>
     private static TopologyPredicate Converse(SpatialPredicate predicate) => predicate switch
     {
         SpatialPredicate.Equals => RelatePredicate.EqualsTopologically(),

@@ -6,8 +6,8 @@ using MiniMilvus.Index.Bitmaps;
 namespace MiniMilvus.Index.Filters;
 
 /// <summary>
-/// Looks up the rows that contain enough query tokens in a text index. The bitmap may cover only a prefix of the segment. Returns null if
-/// the field is not indexed.
+/// Uses a text index to find the rows that contain the required number of the query's tokens. The bitmap ends at the last indexed row, so
+/// it may be shorter than the segment. Returns null if the field has no text index.
 /// </summary>
 public delegate BitSet? FindWords(FieldId field, TextQuery query);
 
@@ -15,14 +15,14 @@ public delegate BitSet? FindWords(FieldId field, TextQuery query);
 internal sealed class KnownWords(FindWords find)
 {
     /// <summary>Limits the cache to 32 MiB of bitmaps. Once it is full, further conditions scan the text column instead.</summary>
-    private const long BitsMax = 1 << 28;
+    private const long CachedBitsMax = 1 << 28;
 
     private readonly Dictionary<TextQuery, BitSet?> _cache = [];
     private long _cachedBits;
 
     public BitSet? RowsOf(FieldId field, TextQuery query)
     {
-        if (_cache.TryGetValue(query, out BitSet? rows) || _cachedBits >= BitsMax) return rows;
+        if (_cache.TryGetValue(query, out BitSet? rows) || _cachedBits >= CachedBitsMax) return rows;
         _cache[query] = rows = find(field, query);
         _cachedBits += rows?.Length ?? 0;
         return rows;
@@ -38,12 +38,13 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
         if (batch.Find(field) is not StringColumn column) return;
         ReadOnlySpan<string> texts = column.Values.Span[..batch.Rows];
         int indexedRows = 0;
-        BitSet? found = batch.Words?.RowsOf(field, query);
-        if (found is not null && batch.Picked.IsEmpty)
+        BitSet? hits = batch.Words?.RowsOf(field, query);
+        if (hits is not null && batch.Picked.IsEmpty)
         {
-            indexedRows = Math.Clamp(found.Length - batch.FirstRow, 0, batch.Rows);
-            for (int row = NextMatch(found, batch.FirstRow); row < indexedRows; row = NextMatch(found, batch.FirstRow, row + 1))
+            indexedRows = Math.Clamp(hits.Length - batch.FirstRow, 0, batch.Rows);
+            for (int row = NextIndexHit(hits, batch.FirstRow); row < indexedRows; row = NextIndexHit(hits, batch.FirstRow, row + 1))
             {
+                // The index stores no token positions, so a query that depends on token order is rechecked against the text.
                 if (query.HasOrder) batch.Stop.ThrowIfCancellationRequested();
                 if (!query.HasOrder || (!column.IsNull(row) && query.IsMatch(texts[row]))) into[row >> 6] |= 1UL << row;
             }
@@ -53,18 +54,18 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
         {
             batch.Stop.ThrowIfCancellationRequested();
             if (column.IsNull(row)) continue;
-            bool? isFound = batch.Picked.IsEmpty ? null : IsFound(found, batch.NumberOf(row));
-            if (isFound == false) continue;
-            if ((isFound == true && !query.HasOrder) || query.IsMatch(texts[row])) into[row >> 6] |= 1UL << row;
+            bool? isIndexHit = batch.Picked.IsEmpty ? null : IsIndexHit(hits, batch.NumberOf(row));
+            if (isIndexHit == false) continue;
+            if ((isIndexHit == true && !query.HasOrder) || query.IsMatch(texts[row])) into[row >> 6] |= 1UL << row;
         }
 
-        Finish(into, batch.Rows, isNegated, column.Valid);
+        ApplyNegationAndNulls(into, batch.Rows, isNegated, column.Valid);
     }
 
-    /// <summary>Null if the row is not indexed.</summary>
-    private static bool? IsFound(BitSet? found, int row) => found is not null && row < found.Length ? found.Get(row) : null;
+    /// <summary>Whether the index lookup returned the row, or null if the index does not cover the row.</summary>
+    private static bool? IsIndexHit(BitSet? hits, int row) => hits is not null && row < hits.Length ? hits.Get(row) : null;
 
-    /// <summary>The next match, relative to the batch.</summary>
-    private static int NextMatch(BitSet found, int firstRow, int from = 0) =>
-        found.NextSet(firstRow + from) is >= 0 and var row ? row - firstRow : int.MaxValue;
+    /// <summary>Returns the next row that the index lookup found, as a row number in the batch, or int.MaxValue if there is none.</summary>
+    private static int NextIndexHit(BitSet hits, int firstRow, int from = 0) =>
+        hits.NextSet(firstRow + from) is >= 0 and var row ? row - firstRow : int.MaxValue;
 }

@@ -16,7 +16,7 @@ public readonly record struct BuiltIndex(ReadOnlyMemory<byte> Content, int Reuse
 /// <summary>Existing graph links that a build can reuse. At most one member is set.</summary>
 public readonly record struct ReusableLinks(HnswGraph? FullPrecision = null, LinkedRows? Quantized = null, MergedLinks? Merged = null);
 
-/// <summary>The input of an index build, and the builders that <see cref="IndexFormat"/> lists.</summary>
+/// <summary>The input of an index build. The static methods are the build functions, one for each <see cref="IndexFormat"/>.</summary>
 public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool, int Workers)
 {
     /// <summary>Required for a column of dense vectors.</summary>
@@ -36,17 +36,18 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
         ReusableLinks links = await build.FindLinksAsync(QuantizedGraphBuilder.Serves(build.Vectors!, options));
         ReadOnlyMemory<byte>? quantized = links switch
         {
-            { FullPrecision: not null } => default(ReadOnlyMemory<byte>?), // Quantization already failed while the segment grew.
+            // The growing segment already fell back to a full-precision graph, so do not try quantization again.
+            { FullPrecision: not null } => default(ReadOnlyMemory<byte>?),
             { Merged: { } merged } => await QuantizedGraphBuilder.MergeAsync(merged, build.Pool, build.Workers, ct),
             _ => await QuantizedGraphBuilder.BuildAsync(build.Vectors!, options, links.Quantized, build.Pool, build.Workers, ct),
         };
         return quantized is { } content
             ? new(content, links.Merged?.Rows ?? links.Quantized?.Rows ?? 0)
-            : await build.HnswAsync(links.FullPrecision, quantize: false, ct);
+            : await build.BuildHnswAsync(links.FullPrecision, quantize: false, ct);
     }
 
     internal static async Task<BuiltIndex> Int8GraphAsync(IndexBuild build, CancellationToken ct) =>
-        await build.HnswAsync((await build.FindLinksAsync(false)).FullPrecision, quantize: true, ct);
+        await build.BuildHnswAsync((await build.FindLinksAsync(false)).FullPrecision, quantize: true, ct);
 
     internal static async Task<BuiltIndex> ListsAsync(IndexBuild build, CancellationToken ct) =>
         new(await ListsBuilder.BuildAsync(build.Vectors!, IvfOptions.Of(build.Kind), build.Pool, build.Workers, ct));
@@ -57,7 +58,7 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     internal static async Task<BuiltIndex> TextAsync(IndexBuild build, CancellationToken ct) =>
         new(await TextPostingsWriter.BuildAsync((StringColumn)build.Column, build.Analyzer!, build.Pool, ct));
 
-    private async Task<BuiltIndex> HnswAsync(HnswGraph? graph, bool quantize, CancellationToken ct)
+    private async Task<BuiltIndex> BuildHnswAsync(HnswGraph? graph, bool quantize, CancellationToken ct)
     {
         graph ??= new HnswGraph(Vectors!, HnswOptions.Of(Kind));
         int reusedRows = graph.Count;

@@ -35,7 +35,8 @@ public sealed class IndexFormat
 
     public static readonly IndexFormat Lists = new(IndexBuild.ListsAsync, OpenedIndex.OfDense, TuningOptions.Probes)
     {
-        GrowingGraph = _ => new HnswOptions { EfConstruction = 100 }, // The build discards this graph, so half the usual effort is enough.
+        // This graph is used only until the IVF index is built, so half the default efConstruction is enough.
+        GrowingGraph = _ => new HnswOptions { EfConstruction = 100 },
     };
 
     public static readonly IndexFormat Sparse = new(IndexBuild.SparseAsync, OpenedIndex.OfSparse, TuningOptions.None);
@@ -47,7 +48,7 @@ public sealed class IndexFormat
     /// <summary>Builds the content of an index file. The column is no longer read once the task completes.</summary>
     public delegate Task<BuiltIndex> Builder(IndexBuild build, CancellationToken ct);
 
-    /// <param name="content">What the builder returned, in this release or an earlier one.</param>
+    /// <param name="content">The content of the index file, which an earlier release may have written.</param>
     /// <param name="rows">The segment's row count.</param>
     /// <param name="vectors">The indexed column, if it holds dense vectors.</param>
     /// <exception cref="InvalidDataException">The content is not a valid index of these rows.</exception>
@@ -67,7 +68,10 @@ public sealed class IndexFormat
     /// </summary>
     public bool GrowsInFullPrecision { get; private init; }
 
-    /// <summary>Null if the index has no file: its column is scanned, or indexed in a query node's memory.</summary>
+    /// <summary>
+    /// Returns the file format of an index, or null if the index has no file. In that case, a query node scans the column or indexes it in
+    /// memory.
+    /// </summary>
     public static IndexFormat? Of(FieldSchema field, IndexRecord index) => field.Type switch
     {
         DataType.FloatVector => IndexKind.Of(field, index).Structure switch

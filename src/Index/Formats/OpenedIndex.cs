@@ -8,7 +8,10 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Formats;
 
-/// <summary>An index file of any format, ready to be searched. Dispose it after the last search and before its content.</summary>
+/// <summary>
+/// An index file of any format, ready to be searched. Dispose it after the last search, and before releasing the memory that holds the
+/// file's content.
+/// </summary>
 public sealed record OpenedIndex(VectorIndex? Dense = null, ImmutableArray<PackedPostings>? Sparse = null, TextPostings? Text = null)
     : IDisposable
 {

@@ -11,11 +11,16 @@ internal interface IGraphLevel
 {
     bool HasDuplicates { get; }
 
+    /// <summary>The distance from the query to a node.</summary>
     float One(int node);
 
+    /// <summary>The distances from the query to four nodes.</summary>
     Vector128<float> Four(int a, int b, int c, int d);
 
-    /// <summary>Marks and prefetches the unseen neighbors, lists them in <see cref="HnswScratch.Pending"/>, and counts them.</summary>
+    /// <summary>
+    /// Writes the unvisited neighbors of a node to <see cref="HnswScratch.Pending"/> and returns their count. Also marks them as visited
+    /// and prefetches their vectors.
+    /// </summary>
     int Collect(int node);
 
     void PrefetchLinks(int node);
@@ -26,13 +31,23 @@ internal interface IGraphLevel
     int RowOf(int node);
 }
 
-/// <summary>Searches one level of an HNSW graph (Malkov and Yashunin 2016, algorithm 2). Keys are (distance, node).</summary>
+/// <summary>
+/// Searches one level of an HNSW graph (Malkov and Yashunin 2016, algorithm 2). The beam is a sorted array of the ef nearest nodes found so
+/// far. Each element is an <see cref="OrderedKey"/>, which packs a distance, a node and a mark bit. An unfiltered search sets the mark bit
+/// when it expands the node, that is, visits its neighbors.
+/// </summary>
 internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch)
     where TLevel : struct, IGraphLevel, allows ref struct
 {
     private TLevel _graph = graph; // Not readonly, because every call would then copy it.
 
-    /// <summary>Leaves the ef nearest allowed nodes in the beam. Returns false if it gave up, because a scan costs less.</summary>
+    /// <summary>
+    /// Fills the beam with the ef nearest nodes that pass the filter. Returns false if the search was abandoned because it had become more
+    /// expensive than scanning the allowed rows.
+    /// </summary>
+    /// <param name="count">The number of rows in the graph.</param>
+    /// <param name="limit">Rows at or above this limit are excluded.</param>
+    /// <param name="allowed">The number of rows below the limit that pass the filter.</param>
     public bool Run(ulong entry, in IndexSearch search, int count, int limit, int allowed, ref SearchStats stats)
     {
         if (allowed == count)
@@ -44,8 +59,8 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
 
         long budget = search.Path == SearchPath.Walk ? long.MaxValue : allowed;
         return search.Allowed is null
-            ? Filtered(entry, new RowsBelow(limit), budget, ref stats)
-            : Filtered(entry, new RowsInBelow(search.Allowed, limit), budget, ref stats);
+            ? ExploreFiltered(entry, new RowsBelow(limit), budget, ref stats)
+            : ExploreFiltered(entry, new RowsInBelow(search.Allowed, limit), budget, ref stats);
     }
 
     /// <summary>Best-first search from the entry. Leaves the ef nearest nodes in the beam, without their duplicates.</summary>
@@ -74,18 +89,18 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
             ulong worst = scratch.BeamCount == ef ? scratch.Beam[ef - 1] : ulong.MaxValue;
             for (; i + 4 <= count; i += 4)
             {
-                Vector128<float> four = _graph.Four(pending[i], pending[i + 1], pending[i + 2], pending[i + 3]);
+                Vector128<float> fourDistances = _graph.Four(pending[i], pending[i + 1], pending[i + 2], pending[i + 3]);
                 for (int lane = 0; lane < 4; lane++)
                 {
-                    ulong found = OrderedKey.Pack(four.GetElement(lane), pending[i + lane]);
-                    if (found < worst) Take(found, ref next, ref worst);
+                    ulong found = OrderedKey.Pack(fourDistances.GetElement(lane), pending[i + lane]);
+                    if (found < worst) AddToBeam(found, ref next, ref worst);
                 }
             }
 
             for (; i < count; i++)
             {
                 ulong found = OrderedKey.Pack(_graph.One(pending[i]), pending[i]);
-                if (found < worst) Take(found, ref next, ref worst);
+                if (found < worst) AddToBeam(found, ref next, ref worst);
             }
         }
 
@@ -94,11 +109,12 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
     }
 
     /// <summary>
-    /// As <see cref="Explore"/>, but only allowed rows enter the beam. The search passes through all nodes, until the nearest unexpanded
-    /// one is farther than the ef-th allowed one. Returns false once it has computed more distances than the budget.
+    /// Like <see cref="Explore"/>, but only rows that pass the filter enter the beam; the other nodes are still traversed. The search ends
+    /// when the beam is full and the nearest unexpanded node is farther than every node in it. Returns false if the number of distance
+    /// computations exceeds the budget.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool Filtered<TFilter>(ulong entry, TFilter filter, long budget, ref SearchStats stats)
+    private bool ExploreFiltered<TFilter>(ulong entry, TFilter filter, long budget, ref SearchStats stats)
         where TFilter : struct, IRowFilter
     {
         int[] pending = scratch.Pending;
@@ -133,16 +149,19 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
         if (allowed >= 0) scratch.Insert(allowed == node ? key : OrderedKey.Pack(OrderedKey.Distance(key), allowed), ef);
     }
 
-    private void Take(ulong found, ref int next, ref ulong worst)
+    private void AddToBeam(ulong found, ref int next, ref ulong worst)
     {
-        int place = scratch.Insert(found, ef);
-        if (place < 0) return;
-        if (place < next) next = place;
+        int position = scratch.Insert(found, ef);
+        if (position < 0) return;
+        if (position < next) next = position;
         _graph.PrefetchLinks(OrderedKey.Row(found));
         if (scratch.BeamCount == ef) worst = scratch.Beam[ef - 1];
     }
 
-    /// <summary>Adds the duplicates of the vectors found. They have no links, so adding them earlier would only narrow the beam.</summary>
+    /// <summary>
+    /// Adds the rows whose vectors are identical to one in the beam. This runs after the traversal, because duplicates have no links and
+    /// would displace nodes that the search can expand.
+    /// </summary>
     private void AddDuplicates<TFilter>(TFilter filter) where TFilter : struct, IRowFilter
     {
         if (!_graph.HasDuplicates) return;
@@ -153,7 +172,7 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
         {
             for (int node = _graph.NextDuplicate(OrderedKey.Row(key)); node >= 0; node = _graph.NextDuplicate(node))
             {
-                // Keys ascend along the chain, so if the beam rejects one, it rejects the rest.
+                // Duplicates have the same distance and ascending node numbers, so once the beam rejects one, it would reject the rest.
                 ulong duplicate = OrderedKey.Pack(OrderedKey.Distance(key), node) | OrderedKey.Mark;
                 if (filter.Allows(_graph.RowOf(node)) && scratch.Insert(duplicate, ef) < 0) break;
             }

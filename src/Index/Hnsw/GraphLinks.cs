@@ -5,41 +5,41 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Adjacency lists in two flat arrays, which are copied when the graph outgrows them. A list ends at <see cref="End"/> or at its last slot.
-/// Readers need no lock: the writer replaces one aligned int at a time, so a reader may see a mix of the old and new lists, but every entry
-/// is an inserted row.
+/// The neighbor lists of an HNSW graph, in two flat arrays: one for level 0 and one for all upper levels. Each list has a fixed number of
+/// slots, and unused slots hold <see cref="End"/>. Readers need no lock, because the writer updates each slot atomically. A reader may see
+/// a mix of the old and new neighbors, but each is a valid row. To grow, the graph copies its lists to a larger instance.
 /// </summary>
 internal sealed class GraphLinks
 {
     public const int End = -1;
 
     private readonly int[] _baseLayer;
-    private readonly int[] _upper;
+    private readonly int[] _upperLayers;
     private readonly int[] _upperStart;
-    private readonly int[] _duplicates;
+    private readonly int[] _nextDuplicate;
     private int _duplicateCount;
 
     /// <param name="levels">The top level of each row; its length sets the capacity.</param>
     /// <param name="m">Slots per upper-level list.</param>
-    /// <param name="before">Existing links to copy, which must no longer change.</param>
-    public GraphLinks(byte[] levels, int m, GraphLinks? before = null)
+    /// <param name="previous">Existing links to copy, which must no longer change.</param>
+    public GraphLinks(byte[] levels, int m, GraphLinks? previous = null)
     {
         Levels = levels;
         M = m;
-        long upper = 0;
+        long upperSlots = 0;
         _upperStart = new int[levels.Length];
         for (int row = 0; row < levels.Length; row++)
         {
-            _upperStart[row] = (int)upper;
-            upper += (long)levels[row] * m;
-            if (upper > Array.MaxLength || (row + 1L) * 2 * m > Array.MaxLength)
+            _upperStart[row] = (int)upperSlots;
+            upperSlots += (long)levels[row] * m;
+            if (upperSlots > Array.MaxLength || (row + 1L) * 2 * m > Array.MaxLength)
                 throw new ArgumentOutOfRangeException(nameof(m), m, $"expected lists of {levels.Length} rows to fit one array");
         }
 
-        _baseLayer = CopyAndExtend(levels.Length * 2 * m, before?._baseLayer);
-        _upper = CopyAndExtend((int)upper, before?._upper);
-        _duplicates = CopyAndExtend(levels.Length, before?._duplicates);
-        _duplicateCount = before?._duplicateCount ?? 0;
+        _baseLayer = CopyAndExtend(levels.Length * 2 * m, previous?._baseLayer);
+        _upperLayers = CopyAndExtend((int)upperSlots, previous?._upperLayers);
+        _nextDuplicate = CopyAndExtend(levels.Length, previous?._nextDuplicate);
+        _duplicateCount = previous?._duplicateCount ?? 0;
     }
 
     public byte[] Levels { get; }
@@ -49,7 +49,7 @@ internal sealed class GraphLinks
     public int Capacity => Levels.Length;
 
     public long MemoryBytes =>
-        (long)(_baseLayer.Length + _upper.Length + _upperStart.Length + _duplicates.Length) * sizeof(int) + Levels.Length;
+        (long)(_baseLayer.Length + _upperLayers.Length + _upperStart.Length + _nextDuplicate.Length) * sizeof(int) + Levels.Length;
 
     public int Slots(int level) => level == 0 ? 2 * M : M;
 
@@ -57,7 +57,7 @@ internal sealed class GraphLinks
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<int> List(int row, int level) => level == 0
         ? MemoryMarshal.CreateSpan(ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_baseLayer), (nint)row * 2 * M), 2 * M)
-        : _upper.AsSpan(_upperStart[row] + (level - 1) * M, M);
+        : _upperLayers.AsSpan(_upperStart[row] + (level - 1) * M, M);
 
     /// <summary>Prefetches the level-0 list: a row that enters the beam is likely to be expanded soon.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -72,23 +72,24 @@ internal sealed class GraphLinks
     public int DuplicateCount => Volatile.Read(ref _duplicateCount);
 
     /// <summary>
-    /// The next row with an identical vector, or <see cref="End"/>. Only the first such row is a graph node; the rest form an
-    /// ascending chain. As nodes, they would fill each other's lists and become disconnected.
+    /// Returns the next row with an identical vector, or <see cref="End"/>. Among identical vectors, only the first is a graph node; the
+    /// others are chained to it in row order. If all were nodes, they would fill each other's neighbor lists and become disconnected from
+    /// the rest of the graph.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int NextDuplicate(int row) => Volatile.Read(ref _duplicates[row]);
+    public int NextDuplicate(int row) => Volatile.Read(ref _nextDuplicate[row]);
 
     public void AddDuplicate(int row, int next)
     {
-        Volatile.Write(ref _duplicates[row], next);
+        Volatile.Write(ref _nextDuplicate[row], next);
         Volatile.Write(ref _duplicateCount, _duplicateCount + 1);
     }
 
-    private static int[] CopyAndExtend(int length, int[]? before)
+    private static int[] CopyAndExtend(int length, int[]? previous)
     {
         int[] slots = GC.AllocateUninitializedArray<int>(length);
-        before?.CopyTo(slots, 0);
-        slots.AsSpan(before?.Length ?? 0).Fill(End);
+        previous?.CopyTo(slots, 0);
+        slots.AsSpan(previous?.Length ?? 0).Fill(End);
         return slots;
     }
 

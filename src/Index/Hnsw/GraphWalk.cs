@@ -21,7 +21,7 @@ internal static class GraphWalk
     {
         while (true)
         {
-            ulong before = best;
+            ulong previousBest = best;
             ReadOnlySpan<int> list = links.List(OrderedKey.Row(best), level);
             stats.Hops++;
             for (int i = 0; i < list.Length; i++)
@@ -33,12 +33,15 @@ internal static class GraphWalk
                 best = Math.Min(best, OrderedKey.Pack(measure.ToRow(row), row));
             }
 
-            if (best == before) return best;
+            if (best == previousBest) return best;
         }
     }
 }
 
-/// <summary>One level of a growing graph as one query sees it. Nodes are rows, and the limit is as in <see cref="GraphWalk"/>.</summary>
+/// <summary>
+/// One level of a growing graph, with the distances from one query to its nodes. Node numbers equal row numbers. Rows at or above
+/// <c>limit</c> are ignored.
+/// </summary>
 internal readonly ref struct GrowingLevel<TRows, TMetric>(
     Measure<TRows, TMetric> measure, GraphLinks links, int level, int limit, HnswScratch scratch) : IGraphLevel
     where TRows : struct, IRowView, allows ref struct

@@ -10,7 +10,7 @@ internal enum HnswBatchStep
 {
     /// <summary>Each new row searches the graph as of the start of the batch. Read-only.</summary>
     Explore,
-    /// <summary>Each new row selects its neighbors from those results and the batch's earlier rows.</summary>
+    /// <summary>Each new row selects its neighbors from its search results and from the earlier rows of the batch.</summary>
     LinkFrom,
     /// <summary>Each selected neighbor adds reverse links, and prunes lists that overflow.</summary>
     LinkTo,
@@ -23,22 +23,24 @@ internal sealed class HnswBatch
     private const int TargetBits = 31;
     private readonly HnswLinker[] _linkers;
     private readonly GraphLinks _links;
-    private readonly WriterNotes _notes;
-    private readonly Dictionary<int, int> _byHash = [];
-    private readonly List<ulong> _chosenBy = [];
-    private readonly List<int> _targets = [];
+    private readonly WriterNotes _writerState;
+    private readonly Dictionary<int, int> _firstByHash = [];
+    private readonly List<ulong> _reverseLinks = []; // Each packs (level, target row, index of the new row in the batch).
+    private readonly List<int> _groupStarts = []; // Where each (level, target row) group starts in the sorted _reverseLinks.
     private readonly int _efConstruction;
     private ulong[][][] _beams = [];
     private int[] _duplicateOf = [];
     private int _from;
     private int _entry;
-    private int _next;
+    private int _nextItem;
 
-    /// <param name="notes">Shared by the workers. Only the worker that owns a list writes its entry.</param>
-    public HnswBatch(GraphLinks links, int efConstruction, WriterNotes notes, int workers)
+    /// <param name="writerState">
+    /// Shared by the workers. A row's entry is written only by the worker that updates that row's neighbor list.
+    /// </param>
+    public HnswBatch(GraphLinks links, int efConstruction, WriterNotes writerState, int workers)
     {
-        (_links, _efConstruction, _notes) = (links, efConstruction, notes);
-        _linkers = [.. Enumerable.Range(0, workers).Select(_ => new HnswLinker(links, efConstruction, notes))];
+        (_links, _efConstruction, _writerState) = (links, efConstruction, writerState);
+        _linkers = [.. Enumerable.Range(0, workers).Select(_ => new HnswLinker(links, efConstruction, writerState))];
     }
 
     public int Workers => _linkers.Length;
@@ -47,15 +49,18 @@ internal sealed class HnswBatch
 
     public void Begin(int from, int to, int entry)
     {
-        (_from, To, _entry, _next) = (from, to, entry, 0);
+        (_from, To, _entry, _nextItem) = (from, to, entry, 0);
         _beams = new ulong[to - from][][];
         _duplicateOf = new int[to - from];
     }
 
     public int WorkersFor(HnswBatchStep step) =>
-        Math.Clamp(step == HnswBatchStep.LinkTo ? _targets.Count - 1 : To - _from, 1, _linkers.Length);
+        Math.Clamp(step == HnswBatchStep.LinkTo ? _groupStarts.Count - 1 : To - _from, 1, _linkers.Length);
 
-    /// <summary>Processes items until none remain, and returns how many this worker took.</summary>
+    /// <summary>
+    /// Claims and processes the step's work items until none remain, and returns how many this worker processed. An item is a new row or,
+    /// in the LinkTo step, the reverse links to add to one neighbor list.
+    /// </summary>
     public int Run(HnswGraph graph, HnswBatchStep step, int worker, CancellationToken ct) => graph.Source.Space.Metric switch
     {
         MetricType.L2 => Run<L2Metric>(graph, step, worker, ct),
@@ -66,52 +71,57 @@ internal sealed class HnswBatch
     /// <summary>Finds duplicate vectors within the batch. Explore has already found duplicates of existing nodes.</summary>
     public void FindDuplicates(VectorSource source)
     {
-        _next = 0;
-        _byHash.Clear();
+        _nextItem = 0;
+        _firstByHash.Clear();
         for (int i = 0; i < _duplicateOf.Length; i++)
         {
             if (_duplicateOf[i] >= 0) continue;
             ReadOnlySpan<float> row = source.Row(_from + i);
             int hash = HashOf(row);
-            // On a hash collision, only the first row is kept. Missed duplicates waste links but lose no results.
-            if (!_byHash.TryAdd(hash, i) && source.Row(_from + _byHash[hash]).SequenceEqual(row)) _duplicateOf[i] = _from + _byHash[hash];
+            // If different vectors have the same hash, only duplicates of the first are detected. An undetected duplicate becomes an
+            // ordinary node, which wastes links but loses no results.
+            if (!_firstByHash.TryAdd(hash, i) && source.Row(_from + _firstByHash[hash]).SequenceEqual(row))
+                _duplicateOf[i] = _from + _firstByHash[hash];
         }
     }
 
-    /// <summary>Assigns parents and groups the reverse links by target, so that each list has one writer.</summary>
-    public void Gather()
+    /// <summary>
+    /// Attaches each new node to the spanning tree that keeps the graph connected. Then groups the reverse links by the neighbor list that
+    /// receives them, so that only one worker writes each list.
+    /// </summary>
+    public void GroupReverseLinks()
     {
-        _next = 0;
-        _chosenBy.Clear();
-        _targets.Clear();
+        _nextItem = 0;
+        _reverseLinks.Clear();
+        _groupStarts.Clear();
         for (int i = 0; i < _duplicateOf.Length; i++)
         {
-            if (_duplicateOf[i] < 0) _notes.Tree.Adopt(_from + i);
+            if (_duplicateOf[i] < 0) _writerState.Tree.AssignParent(_from + i);
             for (int level = _duplicateOf[i] < 0 ? _links.Levels[_from + i] : -1; level >= 0; level--)
             {
                 foreach (int target in _links.List(_from + i, level))
                 {
                     if (target < 0) break;
-                    _chosenBy.Add((ulong)level << (TargetBits + SourceBits) | (ulong)target << SourceBits | (uint)i);
+                    _reverseLinks.Add((ulong)level << (TargetBits + SourceBits) | (ulong)target << SourceBits | (uint)i);
                 }
             }
         }
 
-        _chosenBy.Sort();
-        for (int i = 0; i < _chosenBy.Count; i++)
+        _reverseLinks.Sort();
+        for (int i = 0; i < _reverseLinks.Count; i++)
         {
-            if (i == 0 || _chosenBy[i] >> SourceBits != _chosenBy[i - 1] >> SourceBits) _targets.Add(i);
+            if (i == 0 || _reverseLinks[i] >> SourceBits != _reverseLinks[i - 1] >> SourceBits) _groupStarts.Add(i);
         }
 
-        _targets.Add(_chosenBy.Count);
+        _groupStarts.Add(_reverseLinks.Count);
     }
 
-    /// <summary>Chains the duplicates and returns the new entry point.</summary>
+    /// <summary>Appends each duplicate row to the chain of rows with the same vector, and returns the graph's new entry point.</summary>
     public int End()
     {
         for (int i = 0; i < _duplicateOf.Length; i++)
         {
-            if (_duplicateOf[i] >= 0) _notes.Duplicates.Append(_from + i, _duplicateOf[i]);
+            if (_duplicateOf[i] >= 0) _writerState.Duplicates.Append(_from + i, _duplicateOf[i]);
             else if (_links.Levels[_from + i] > _links.Levels[_entry]) _entry = _from + i;
         }
 
@@ -121,7 +131,7 @@ internal sealed class HnswBatch
     private static int HashOf(ReadOnlySpan<float> row)
     {
         uint hash = 2166136261;
-        foreach (float value in row) hash = (hash ^ BitConverter.SingleToUInt32Bits(value + 0f)) * 16777619; // −0 equals +0
+        foreach (float value in row) hash = (hash ^ BitConverter.SingleToUInt32Bits(value + 0f)) * 16777619; // Adding 0 turns −0 into +0.
         return (int)hash;
     }
 
@@ -146,8 +156,8 @@ internal sealed class HnswBatch
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int items = step == HnswBatchStep.LinkTo ? _targets.Count - 1 : _duplicateOf.Length, done = 0;
-        for (int i = Interlocked.Increment(ref _next) - 1; i < items; i = Interlocked.Increment(ref _next) - 1, done++)
+        int items = step == HnswBatchStep.LinkTo ? _groupStarts.Count - 1 : _duplicateOf.Length, done = 0;
+        for (int i = Interlocked.Increment(ref _nextItem) - 1; i < items; i = Interlocked.Increment(ref _nextItem) - 1, done++)
         {
             ct.ThrowIfCancellationRequested();
             if (step == HnswBatchStep.LinkTo)
@@ -160,7 +170,7 @@ internal sealed class HnswBatch
             if (step == HnswBatchStep.Explore)
             {
                 Explore(measure, i, linker);
-                Thread.Yield(); // Otherwise, waiting threads run only at the next scheduler tick.
+                Thread.Yield(); // Let waiting threads run now, rather than at the end of this thread's time slice.
             }
             else if (_duplicateOf[i] < 0) LinkFrom(measure, i, linker);
         }
@@ -196,7 +206,7 @@ internal sealed class HnswBatch
         {
             ReadOnlySpan<ulong> beam = level < beams.Length ? beams[level] : [];
             ulong limit = beam.Length == _efConstruction ? beam[^1] : ulong.MaxValue;
-            var candidates = linker.Candidates(beam);
+            var candidates = linker.CopyCandidates(beam);
             for (int j = 0; j < i; j++)
             {
                 if (_duplicateOf[j] >= 0 || _links.Levels[_from + j] < level) continue;
@@ -213,10 +223,10 @@ internal sealed class HnswBatch
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int first = _targets[group], count = _targets[group + 1] - first;
+        int first = _groupStarts[group], count = _groupStarts[group + 1] - first;
         Span<int> rows = stackalloc int[count];
-        for (int k = 0; k < count; k++) rows[k] = _from + (int)(_chosenBy[first + k] & ((1 << SourceBits) - 1));
-        ulong target = _chosenBy[first] >> SourceBits;
+        for (int k = 0; k < count; k++) rows[k] = _from + (int)(_reverseLinks[first + k] & ((1 << SourceBits) - 1));
+        ulong target = _reverseLinks[first] >> SourceBits;
         linker.LinkTo(measure, (int)(target & ((1UL << TargetBits) - 1)), (int)(target >> TargetBits), rows);
     }
 }

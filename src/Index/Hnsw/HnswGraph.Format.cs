@@ -6,11 +6,14 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Hnsw;
 
-// Bytes, little-endian, version 1:
-//   u8 version, u8 metric (0 L2, 1 IP, 2 cosine), i32 dimension, i32 rows, i32 M, i32 efConstruction, u64 seed,
-//   i32 entry row (−1 when empty), u8 level per row, i32 duplicate count, per duplicate i32 row and i32 next row with the same vector,
-//   then the level-0 list of each row, then for each row its lists on levels 1..level.
-//   A list is u16 count and count × i32 row. Vectors and checksums are stored by the enclosing file.
+// The serialized format (version 1, little-endian):
+//   header        u8 version, u8 metric (0 L2, 1 IP, 2 cosine), i32 dimension, i32 rows, i32 M, i32 efConstruction, u64 seed,
+//                 i32 entry row (−1 if the graph is empty)
+//   levels        for each row: u8 top level
+//   duplicates    i32 count, then that many pairs: i32 row, i32 next row with the same vector (a "twin" in error messages)
+//   level 0       for each row: its neighbor list
+//   upper levels  for each row: its neighbor lists from level 1 to its top level
+// A neighbor list is a u16 count followed by that many i32 rows. Vectors and checksums are not part of this format.
 public sealed partial class HnswGraph
 {
     private const byte FormatVersion = 1;
@@ -69,7 +72,7 @@ public sealed partial class HnswGraph
         rest = rest[rows..];
         long lists = rows;
         foreach (byte level in levels) lists += CheckRange("level", 0, HnswLevels.LevelMax, level);
-        // Check that the input can hold the list counts before allocating the lists.
+        // Each list takes at least two bytes. Reject input that is too short before allocating memory for the lists.
         if (rest.Length < lists * sizeof(ushort)) throw Malformed("lists", $"{lists * sizeof(ushort)} bytes or more", rest.Length);
 
         var options = new HnswOptions { M = m, EfConstruction = efConstruction, Seed = seed };
@@ -132,7 +135,8 @@ public sealed partial class HnswGraph
         for (int i = 0; i < count; i++, rest = rest[(2 * sizeof(int))..])
         {
             int row = CheckRange("row with a twin", previous + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest));
-            // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
+            // The rows of a duplicate chain must ascend, which rules out cycles. They must also have equal vectors and belong to no other
+            // chain; otherwise, a search would return wrong distances or the same row twice.
             int next = CheckRange(
                 $"twin of row {row}", row + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[sizeof(int)..]));
             if (duplicates[next] || !Source.Row(row).SequenceEqual(Source.Row(next)))

@@ -10,10 +10,10 @@ public sealed partial class HnswGraph
     private const int BatchRowsMax = 512;
 
     /// <summary>Limits the candidates stored per batch, at 8 bytes each.</summary>
-    private const int BatchKeysMax = 4 << 20;
+    private const int BatchCandidatesMax = 4 << 20;
 
-    /// <summary>Keeps a batch small relative to the graph, because its rows are compared pairwise.</summary>
-    private const int LinkedPerBatchRow = 8;
+    /// <summary>A batch has at most 1/8 as many rows as the graph, because the rows within a batch are compared by brute force.</summary>
+    private const int GraphToBatchRatio = 8;
 
     /// <summary>
     /// Builds a graph of the source's current rows in parallel, with the recall of a sequential build. The result depends only on rows,
@@ -42,20 +42,21 @@ public sealed partial class HnswGraph
         try
         {
             await RunSerialAsync(() => Prepare(end, workers), cancellationToken);
-            int batchRows = Math.Clamp(BatchKeysMax / Options.EfConstruction, 1, BatchRowsMax);
+            int batchRows = Math.Clamp(BatchCandidatesMax / Options.EfConstruction, 1, BatchRowsMax);
             while (_count < end)
             {
                 HnswBatch batch = _batch!;
-                batch.Begin(_count, Math.Min(end, _count + Math.Clamp(_count / LinkedPerBatchRow, 1, batchRows)), _entry);
+                batch.Begin(_count, Math.Min(end, _count + Math.Clamp(_count / GraphToBatchRatio, 1, batchRows)), _entry);
                 await RunAsync(batch, HnswBatchStep.Explore, cancellationToken);
                 await RunSerialAsync(() => batch.FindDuplicates(Source), cancellationToken);
                 await RunAsync(batch, HnswBatchStep.LinkFrom, cancellationToken);
                 isConsistent = false; // The next steps modify existing lists and must not be canceled.
-                await RunSerialAsync(batch.Gather, CancellationToken.None);
+                await RunSerialAsync(batch.GroupReverseLinks, CancellationToken.None);
                 await RunAsync(batch, HnswBatchStep.LinkTo, CancellationToken.None);
                 int entry = batch.End();
+                // Publish the count before the entry point, so that no search starts beyond its row limit.
                 Volatile.Write(ref _count, batch.To);
-                Volatile.Write(ref _entry, entry); // Publish the entry point after the count, as in Add.
+                Volatile.Write(ref _entry, entry);
                 isConsistent = true;
             }
         }
@@ -69,13 +70,14 @@ public sealed partial class HnswGraph
             EnsureCapacity(end);
             if (_count == 0 && end > 0) Add(0);
             if (_count < end && _batch?.Workers != workers)
-                _batch = new HnswBatch(_links, Options.EfConstruction, _notes ??= new WriterNotes(Source, _links, _entry), workers);
+                _batch = new HnswBatch(_links, Options.EfConstruction, _writerState ??= new WriterNotes(Source, _links, _entry), workers);
         }
 
         Task RunAsync(HnswBatch batch, HnswBatchStep step, CancellationToken ct) =>
             SharedWork.RunAsync(pool, batch.WorkersFor(step), w => batch.Run(this, step, w, ct), ct);
 
-        // Serial steps also use the pool: its threads yield to searches, unlike await continuations.
+        // Single-threaded steps also run on the compute pool, whose threads yield the CPU to searches. Run inline, they would use a .NET
+        // thread pool thread, which does not.
         Task RunSerialAsync(Action step, CancellationToken ct) => SharedWork.RunAsync(pool, 1, _ => step(), ct);
     }
 }

@@ -21,12 +21,14 @@ public sealed partial class HnswGraph
     public override int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
-        // Read the entry point first, so that it is below the count (see Add). If there is no entry point yet, start at row 0, which
-        // reaches every row added since. Read the links last, so that they cover every counted row.
+        // The order of these reads matters. The writer publishes a new entry point after the count that includes it, so reading the entry
+        // point first guarantees entry < count. If the graph was still empty at that moment, start at row 0, from which every row is
+        // reachable. Read the links last, so that they cover every counted row.
         int entry = Math.Max(0, Volatile.Read(ref _entry)), count = Count;
         GraphLinks links = Volatile.Read(ref _links);
         if (Wanted(query, search, count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        // Rows inserted after the caller's snapshot must not turn this into a filtered search.
+        // Without a filter, treat the graph as ending at the caller's row limit. Otherwise, newer rows would count as filtered out and
+        // force the slower filtered search.
         if (search.Allowed is null && entry < limit) count = limit;
         int ef = Math.Min(Math.Max(search.Ef, k), count);
         if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * Options.M))
@@ -36,12 +38,12 @@ public sealed partial class HnswGraph
             {
                 scratch.Prepare(count, ef, links.Slots(0), query.Length);
                 Source.Space.Prepare(query, scratch.Query);
-                var walk = new Walk(links, entry, count, limit, ef, allowed, search, scratch);
+                var traversal = new Traversal(links, entry, count, limit, ef, allowed, search, scratch);
                 bool complete = Source.Space.Metric switch
                 {
-                    MetricType.L2 => Run<L2Metric>(walk, ref stats),
-                    MetricType.IP => Run<InnerProductMetric>(walk, ref stats),
-                    _ => Run<CosineMetric>(walk, ref stats),
+                    MetricType.L2 => Traverse<L2Metric>(traversal, ref stats),
+                    MetricType.IP => Traverse<InnerProductMetric>(traversal, ref stats),
+                    _ => Traverse<CosineMetric>(traversal, ref stats),
                 };
                 if (complete && scratch.BeamCount >= k)
                 {
@@ -56,37 +58,37 @@ public sealed partial class HnswGraph
             }
         }
 
-        // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
+        // Scan if that was chosen above, or if the graph search exceeded its budget or found fewer than k rows.
         return Scan(query, search, k, limit, allowed, results, ref stats);
     }
 
-    private bool Run<TMetric>(in Walk walk, ref SearchStats stats) where TMetric : struct, IMetric
+    private bool Traverse<TMetric>(in Traversal traversal, ref SearchStats stats) where TMetric : struct, IMetric
     {
         int dimension = Source.Space.Dimension;
-        ref readonly float query = ref walk.Scratch.Query[0];
+        ref readonly float query = ref traversal.Scratch.Query[0];
         using BatchedRows rows = Source.View();
         return TryGetContiguous(out ReadOnlySpan<float> values)
-            ? Run(
+            ? Traverse(
                 new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in query, dimension),
-                walk, ref stats)
-            : Run(
+                traversal, ref stats)
+            : Traverse(
                 new Measure<BatchedRows, TMetric>(rows, Source.InverseNorms, in query, dimension),
-                walk, ref stats);
+                traversal, ref stats);
     }
 
-    private static bool Run<TRows, TMetric>(in Measure<TRows, TMetric> measure, in Walk walk, ref SearchStats stats)
+    private static bool Traverse<TRows, TMetric>(in Measure<TRows, TMetric> measure, in Traversal traversal, ref SearchStats stats)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        (HnswScratch scratch, GraphLinks links) = (walk.Scratch, walk.Links);
+        (HnswScratch scratch, GraphLinks links) = (traversal.Scratch, traversal.Links);
         stats.DistanceComputations++;
-        ulong best = OrderedKey.Pack(measure.ToRow(walk.Entry), walk.Entry);
-        for (int level = links.Levels[walk.Entry]; level > 0; level--)
-            best = GraphWalk.Descend(measure, links, level, walk.Count, best, ref stats);
-        return new BeamSearch<GrowingLevel<TRows, TMetric>>(new(measure, links, 0, walk.Count, scratch), walk.Ef, scratch)
-            .Run(best, walk.Search, walk.Count, walk.Limit, walk.Allowed, ref stats);
+        ulong best = OrderedKey.Pack(measure.ToRow(traversal.Entry), traversal.Entry);
+        for (int level = links.Levels[traversal.Entry]; level > 0; level--)
+            best = GraphWalk.Descend(measure, links, level, traversal.Count, best, ref stats);
+        return new BeamSearch<GrowingLevel<TRows, TMetric>>(new(measure, links, 0, traversal.Count, scratch), traversal.Ef, scratch)
+            .Run(best, traversal.Search, traversal.Count, traversal.Limit, traversal.Allowed, ref stats);
     }
 
-    private readonly record struct Walk(
+    private readonly record struct Traversal(
         GraphLinks Links, int Entry, int Count, int Limit, int Ef, int Allowed, IndexSearch Search, HnswScratch Scratch);
 }

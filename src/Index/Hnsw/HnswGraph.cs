@@ -21,7 +21,7 @@ public sealed partial class HnswGraph : GrowingIndex
 {
     private const int NoEntry = -1;
     private GraphLinks _links;
-    private WriterNotes? _notes;
+    private WriterNotes? _writerState;
     private HnswInserter? _inserter;
     private HnswBatch? _batch;
     private int _entry = NoEntry;
@@ -47,7 +47,7 @@ public sealed partial class HnswGraph : GrowingIndex
     /// <summary>The number of inserted rows. Rows 0..Count−1 are searchable.</summary>
     public override int Count => Volatile.Read(ref _count);
 
-    /// <summary>Bytes held by links and levels, without the source and without the writer's own memory.</summary>
+    /// <summary>The memory used by links and levels. It excludes the vectors and the writer's working memory.</summary>
     public override long MemoryBytes => Volatile.Read(ref _links).MemoryBytes;
 
     /// <summary>Builds a graph of the source's current rows. Cancellation is checked between rows.</summary>
@@ -88,8 +88,8 @@ public sealed partial class HnswGraph : GrowingIndex
         }
     }
 
-    /// <summary>Releases the writer's working memory. A later insert reallocates it, with no loss of quality.</summary>
-    public override void Finish() => (_notes, _inserter, _batch) = (null, null, null);
+    /// <summary>Releases the writer's working memory. Rows can still be inserted afterward, with no loss of recall.</summary>
+    public override void Finish() => (_writerState, _inserter, _batch) = (null, null, null);
 
     /// <summary>Serializes a <see cref="SealedGraph"/>, optionally with int8 vectors. Must not run during an insert.</summary>
     public byte[] Seal(bool quantize = false)
@@ -116,14 +116,17 @@ public sealed partial class HnswGraph : GrowingIndex
             throw new InvalidOperationException("expected one writer of the graph, found two, or one that failed");
     }
 
-    /// <summary>Grows the arrays. Running searches keep the old ones, which cover their snapshots.</summary>
+    /// <summary>
+    /// Copies the links to larger arrays if needed. Searches in progress keep using the old arrays, which contain every row visible to
+    /// them.
+    /// </summary>
     private void EnsureCapacity(int end)
     {
         if (end <= _links.Capacity) return;
         byte[] levels = DrawLevels(Source.Capacity, Options);
         _links.Levels.CopyTo(levels, 0);
         var links = new GraphLinks(levels, Options.M, _links);
-        _notes?.Grow(links);
+        _writerState?.Grow(links);
         (_inserter, _batch) = (null, null);
         Volatile.Write(ref _links, links);
     }
@@ -139,7 +142,7 @@ public sealed partial class HnswGraph : GrowingIndex
             return;
         }
 
-        _inserter ??= new HnswInserter(_links, Options.EfConstruction, _notes ??= new WriterNotes(Source, _links, _entry));
+        _inserter ??= new HnswInserter(_links, Options.EfConstruction, _writerState ??= new WriterNotes(Source, _links, _entry));
         float[] query = _inserter.Prepare(dimension);
         Source.Space.Prepare(Source.Row(row), query);
         bool linked = Source.Space.Metric switch
@@ -169,8 +172,8 @@ public sealed partial class HnswGraph : GrowingIndex
 
     internal bool TryGetContiguous(out ReadOnlySpan<float> values)
     {
-        bool isFlat = Source is ContiguousVectors && Source.NarrowAt(0).Column is null;
-        values = isFlat ? ((ContiguousVectors)Source).Values.Span : default;
-        return isFlat;
+        bool isContiguous = Source is ContiguousVectors && Source.NarrowAt(0).Column is null;
+        values = isContiguous ? ((ContiguousVectors)Source).Values.Span : default;
+        return isContiguous;
     }
 }

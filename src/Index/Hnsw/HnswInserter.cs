@@ -5,25 +5,31 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Inserts one row: descends to its top level, then on each level finds efConstruction candidates, selects diverse ones and links both ways
-/// (Malkov and Yashunin 2016, algorithms 1 and 4). Owned by the graph's single writer.
+/// Inserts rows into an HNSW graph one at a time (Malkov and Yashunin 2016, algorithms 1 and 4). An insert descends greedily to the new
+/// row's top level. On that level and each one below, it finds efConstruction candidates, selects neighbors among them and adds links in
+/// both directions. Only the graph's single writer uses this class.
 /// </summary>
 internal sealed class HnswInserter
 {
     private readonly GraphLinks _links;
     private readonly HnswLinker _linker;
-    private readonly WriterNotes _notes;
+    private readonly WriterNotes _writerState;
 
-    public HnswInserter(GraphLinks links, int efConstruction, WriterNotes notes)
+    public HnswInserter(GraphLinks links, int efConstruction, WriterNotes writerState)
     {
-        (_links, _notes) = (links, notes);
-        _linker = new HnswLinker(links, efConstruction, notes);
+        (_links, _writerState) = (links, writerState);
+        _linker = new HnswLinker(links, efConstruction, writerState);
     }
 
-    /// <summary>Returns the buffer that must hold the prepared vector before Add.</summary>
+    /// <summary>
+    /// Returns the query buffer. Before calling Add, the caller fills it with the new row's vector (normalized for cosine).
+    /// </summary>
     public float[] Prepare(int dimension) => _linker.Prepare(dimension);
 
-    /// <summary>Inserts the row. Returns false if it was chained as a duplicate instead.</summary>
+    /// <summary>
+    /// Inserts the row as a graph node and returns true. If a node with the same vector is found, records the row as a duplicate of that
+    /// node instead and returns false.
+    /// </summary>
     public bool Add<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, int entryRow)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
@@ -46,7 +52,7 @@ internal sealed class HnswInserter
             if (level == 0 && TryChainDuplicate(measure, row, beam)) return false;
             best = beam[0];
             _linker.LinkFrom(measure, row, l, beam);
-            if (l == 0) _notes.Tree.Adopt(row);
+            if (l == 0) _writerState.Tree.AssignParent(row);
             foreach (int neighbor in _links.List(row, l))
             {
                 if (neighbor < 0) break;
@@ -61,9 +67,9 @@ internal sealed class HnswInserter
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int first = TwinChains.Find(measure, row, beam);
-        if (first < 0) return false;
-        _notes.Duplicates.Append(row, first);
+        int original = TwinChains.Find(measure, row, beam);
+        if (original < 0) return false;
+        _writerState.Duplicates.Append(row, original);
         return true;
     }
 }

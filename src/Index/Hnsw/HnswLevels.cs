@@ -1,8 +1,9 @@
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Draws levels from a geometric distribution with ratio 1/M (Malkov and Yashunin 2016, section 4). Hashing the seed and row number makes
-/// each level repeatable and known before its row arrives.
+/// Assigns each row its top level in an HNSW graph. A row on one level also appears on the next with probability 1/M (Malkov and Yashunin
+/// 2016, section 4). The level comes from a hash of the seed and the row number, so it is deterministic and can be computed before the row
+/// is inserted.
 /// </summary>
 internal static class HnswLevels
 {

@@ -5,26 +5,30 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Finds candidates on a level, selects diverse neighbors and writes the lists (Malkov and Yashunin 2016, algorithms 2 and 4). Holds
-/// working memory, so it is not thread-safe.
+/// Selects the neighbors of HNSW nodes and writes their neighbor lists (Malkov and Yashunin 2016, algorithms 2 and 4). A candidate is
+/// called diverse if it is at least as near to the node as to every neighbor already selected. This class reuses its buffers, so it is not
+/// thread-safe.
 /// </summary>
-internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNotes notes)
+internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNotes writerState)
 {
-    private readonly ReachTree _tree = notes.Tree;
+    private readonly ReachTree _tree = writerState.Tree;
     private readonly HnswScratch _scratch = new();
     private readonly ulong[] _chosen = new ulong[links.Slots(0)];
-    private readonly ulong[] _kept = new ulong[links.Slots(0)];
-    private readonly List<ulong> _more = [];
+    private readonly ulong[] _extraTreeLinks = new ulong[links.Slots(0)];
+    private readonly List<ulong> _candidateList = [];
     private ulong[] _candidates = new ulong[links.Slots(0) + 1];
 
-    /// <summary>Returns the buffer that must hold the prepared vector before <see cref="Explore"/>.</summary>
+    /// <summary>
+    /// Returns the query buffer. Before calling <see cref="Explore"/>, the caller fills it with the new row's vector (normalized for
+    /// cosine).
+    /// </summary>
     public float[] Prepare(int dimension)
     {
         _scratch.Prepare(links.Capacity, efConstruction, links.Slots(0), dimension);
         return _scratch.Query;
     }
 
-    /// <summary>Searches a level for efConstruction candidates, nearest first. Valid until the next call.</summary>
+    /// <summary>Searches a level for efConstruction candidates, nearest first. The result is valid until the next call.</summary>
     public Span<ulong> Explore<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, int level, ulong best)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
@@ -40,11 +44,11 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
     }
 
     /// <summary>Copies the keys into a reusable list, valid until the next call.</summary>
-    public List<ulong> Candidates(ReadOnlySpan<ulong> keys)
+    public List<ulong> CopyCandidates(ReadOnlySpan<ulong> keys)
     {
-        _more.Clear();
-        _more.AddRange(keys);
-        return _more;
+        _candidateList.Clear();
+        _candidateList.AddRange(keys);
+        return _candidateList;
     }
 
     /// <summary>Chooses a row's neighbors on a level among sorted candidates, and writes its list.</summary>
@@ -52,8 +56,8 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int count = Choose(measure, sorted, links.M);
-        Write(row, level, count, count);
+        int count = ChooseDiverse(measure, sorted, links.M);
+        WriteChosen(row, level, count, count);
     }
 
     /// <summary>Adds reverse links from the target to the rows, and prunes its list on overflow.</summary>
@@ -65,50 +69,53 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         int count = GraphLinks.CountOf(list);
         if (count + rows.Length <= list.Length)
         {
-            // Release: a reader that sees the link also sees the new row's list and vector.
+            // The volatile write ensures that a reader that sees the link also sees the new row's list and vector.
             foreach (int row in rows) Volatile.Write(ref list[count++], row);
             return;
         }
 
         foreach (int linked in list[..count]) measure.Prefetch(linked);
-        int diverseCount = level == 0 ? notes.DiversePrefix[target] : 0;
+        int diverseCount = level == 0 ? writerState.DiversePrefix[target] : 0;
         if (_candidates.Length < count + rows.Length) _candidates = new ulong[count + rows.Length];
         Span<ulong> candidates = _candidates.AsSpan(0, count + rows.Length);
         for (int i = 0; i < count; i++)
             candidates[i] = OrderedKey.Pack(measure.Between(list[i], target), list[i]) | (i < diverseCount ? OrderedKey.Mark : 0);
         for (int i = 0; i < rows.Length; i++) candidates[count + i] = OrderedKey.Pack(measure.Between(rows[i], target), rows[i]);
         candidates.Sort();
-        if (level == 0) (diverseCount, count) = ChooseAndKeep(measure, target, candidates, list.Length);
-        else diverseCount = count = Choose(measure, candidates, list.Length);
-        Write(target, level, count, diverseCount);
-    }
-
-    /// <summary>Like <see cref="Choose"/>, but always keeps spanning-tree links. Non-diverse ones go last.</summary>
-    private (int DiverseCount, int Count) ChooseAndKeep<TRows, TMetric>(
-        in Measure<TRows, TMetric> measure, int of, ReadOnlySpan<ulong> sorted, int max)
-        where TRows : struct, IRowView, allows ref struct
-        where TMetric : struct, IMetric
-    {
-        int count = 0, kept = 0, treeLinksLeft = 0;
-        foreach (ulong key in sorted) treeLinksLeft += _tree.Joins(of, OrderedKey.Row(key)) ? 1 : 0;
-        foreach (ulong key in sorted)
-        {
-            bool isTreeLink = treeLinksLeft > 0 && _tree.Joins(of, OrderedKey.Row(key));
-            if (!isTreeLink && count + kept + treeLinksLeft == max) continue;
-            treeLinksLeft -= isTreeLink ? 1 : 0;
-            if (IsDiverse(measure, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
-            else if (isTreeLink) _kept[kept++] = key;
-        }
-
-        _kept.AsSpan(0, kept).CopyTo(_chosen.AsSpan(count));
-        return (count, count + kept);
+        if (level == 0) (diverseCount, count) = ChooseWithTreeLinks(measure, target, candidates, list.Length);
+        else diverseCount = count = ChooseDiverse(measure, candidates, list.Length);
+        WriteChosen(target, level, count, diverseCount);
     }
 
     /// <summary>
-    /// Keeps, nearest first, each candidate that is nearer to the base than to every candidate kept so far. Marked candidates are known
-    /// to satisfy that among themselves.
+    /// Like <see cref="ChooseDiverse"/>, but never drops a link of the spanning tree that keeps the graph connected. Tree links that are
+    /// not diverse are placed after the diverse neighbors.
     /// </summary>
-    private int Choose<TRows, TMetric>(in Measure<TRows, TMetric> measure, ReadOnlySpan<ulong> sorted, int max)
+    private (int DiverseCount, int Count) ChooseWithTreeLinks<TRows, TMetric>(
+        in Measure<TRows, TMetric> measure, int owner, ReadOnlySpan<ulong> sorted, int max)
+        where TRows : struct, IRowView, allows ref struct
+        where TMetric : struct, IMetric
+    {
+        int count = 0, extraCount = 0, treeLinksLeft = 0;
+        foreach (ulong key in sorted) treeLinksLeft += _tree.HasEdge(owner, OrderedKey.Row(key)) ? 1 : 0;
+        foreach (ulong key in sorted)
+        {
+            bool isTreeLink = treeLinksLeft > 0 && _tree.HasEdge(owner, OrderedKey.Row(key));
+            if (!isTreeLink && count + extraCount + treeLinksLeft == max) continue;
+            treeLinksLeft -= isTreeLink ? 1 : 0;
+            if (IsDiverse(measure, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
+            else if (isTreeLink) _extraTreeLinks[extraCount++] = key;
+        }
+
+        _extraTreeLinks.AsSpan(0, extraCount).CopyTo(_chosen.AsSpan(count));
+        return (count, count + extraCount);
+    }
+
+    /// <summary>
+    /// Selects up to <paramref name="max"/> diverse candidates, nearest first, and returns their count. Candidates whose mark bit is set
+    /// were selected together earlier, so they are not compared with each other again.
+    /// </summary>
+    private int ChooseDiverse<TRows, TMetric>(in Measure<TRows, TMetric> measure, ReadOnlySpan<ulong> sorted, int max)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -127,21 +134,21 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         where TMetric : struct, IMetric
     {
         int row = OrderedKey.Row(key);
-        float toBase = OrderedKey.Distance(key);
+        float distanceToOwner = OrderedKey.Distance(key);
         foreach (ulong other in chosen)
         {
             if ((key & other & OrderedKey.Mark) != 0) continue;
-            if (measure.Between(row, OrderedKey.Row(other)) < toBase) return false;
+            if (measure.Between(row, OrderedKey.Row(other)) < distanceToOwner) return false;
         }
 
         return true;
     }
 
-    private void Write(int row, int level, int count, int diverseCount)
+    private void WriteChosen(int row, int level, int count, int diverseCount)
     {
         Span<int> list = links.List(row, level);
         for (int i = 0; i < count; i++) Volatile.Write(ref list[i], OrderedKey.Row(_chosen[i]));
         for (int i = count; i < list.Length; i++) Volatile.Write(ref list[i], GraphLinks.End);
-        if (level == 0) notes.DiversePrefix[row] = (ushort)diverseCount;
+        if (level == 0) writerState.DiversePrefix[row] = (ushort)diverseCount;
     }
 }

@@ -2,14 +2,15 @@ using MiniMilvus.Core.Catalog;
 
 namespace MiniMilvus.Index.Hnsw;
 
-/// <summary>How a graph is built. The names and bounds are Milvus's: M, efConstruction.</summary>
+/// <summary>The build parameters of an HNSW graph. M and efConstruction have the same meaning as in Milvus.</summary>
 public sealed record HnswOptions
 {
     /// <summary>The maximum efConstruction. Larger values slow the build without improving a segment's graph.</summary>
     public const int EfConstructionMax = 32768;
 
     /// <summary>
-    /// The cap on an index definition's M. Larger values bring no benefit, and a large segment's lists would not fit in a file.
+    /// An index definition may request a larger M, but <see cref="Of"/> reduces it to this value. Larger values bring no benefit, and the
+    /// neighbor lists of a large segment would not fit in an index file.
     /// </summary>
     public const int MMax = 256;
 

@@ -10,18 +10,21 @@ namespace MiniMilvus.Index.Hnsw;
 /// </summary>
 internal sealed class HnswScratch
 {
-    private const int SeenLogMax = 4096;
-    private readonly int[] _seenLog = new int[SeenLogMax];
-    private ulong[] _seen = [];
-    private int _seenCount;
+    /// <summary>Up to this many visited rows are tracked in a list, so that a reset need not clear the whole visited bitmap.</summary>
+    private const int TrackedRowsMax = 4096;
+    private readonly int[] _trackedRows = new int[TrackedRowsMax];
+    private ulong[] _visited = [];
+    private int _visitedCount;
 
+    /// <summary>The nearest nodes found so far, as sorted keys that each pack a distance and a node.</summary>
     public ulong[] Beam { get; private set; } = [];
 
     public int BeamCount { get; set; }
 
     /// <summary>The visited bitmap, for searches that set bits directly; see <see cref="RequireFullReset"/>.</summary>
-    public Span<ulong> Seen => _seen;
+    public Span<ulong> Seen => _visited;
 
+    /// <summary>The neighbors of the current node whose distances have yet to be computed.</summary>
     public int[] Pending { get; private set; } = [];
 
     public float[] Query { get; private set; } = [];
@@ -34,39 +37,45 @@ internal sealed class HnswScratch
     {
         Reset();
         int words = (rows + 63) >> 6;
-        if (_seen.Length < words) _seen = new ulong[words + words / 4]; // Headroom avoids reallocating every 64 rows.
+        if (_visited.Length < words) _visited = new ulong[words + words / 4]; // Headroom avoids reallocating every 64 rows.
         if (Beam.Length < ef) Beam = new ulong[ef];
         if (Pending.Length < slots) Pending = new int[slots];
         if (Query.Length < dimension) Query = new float[dimension];
     }
 
-    /// <summary>Clears the beam and the visited set: only the logged rows, unless the log overflowed.</summary>
+    /// <summary>Clears the beam, the candidate heap and the visited bitmap.</summary>
     public void Reset()
     {
-        if (_seenCount > SeenLogMax) Array.Clear(_seen);
-        else foreach (int row in _seenLog.AsSpan(0, _seenCount)) _seen[row >> 6] = 0;
-        _seenCount = 0;
+        if (_visitedCount > TrackedRowsMax) Array.Clear(_visited);
+        else foreach (int row in _trackedRows.AsSpan(0, _visitedCount)) _visited[row >> 6] = 0;
+        _visitedCount = 0;
         BeamCount = 0;
         Candidates.Clear();
     }
 
-    /// <summary>Makes the next reset clear the whole bitmap, for searches that bypass the log.</summary>
-    public void RequireFullReset() => _seenCount = SeenLogMax + 1;
+    /// <summary>
+    /// Makes the next reset clear the whole visited bitmap. A search that sets bits through <see cref="Seen"/> must call this, because
+    /// those rows are not tracked.
+    /// </summary>
+    public void RequireFullReset() => _visitedCount = TrackedRowsMax + 1;
 
-    /// <summary>Marks a row; false when it was marked already.</summary>
+    /// <summary>Marks a row as visited. Returns false if it was already visited.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryMark(int row)
     {
-        ref ulong word = ref _seen[row >> 6];
+        ref ulong word = ref _visited[row >> 6];
         ulong bit = 1UL << row;
         if ((word & bit) != 0) return false;
         word |= bit;
-        if (_seenCount < SeenLogMax) _seenLog[_seenCount] = row;
-        _seenCount = Math.Min(_seenCount + 1, SeenLogMax + 1);
+        if (_visitedCount < TrackedRowsMax) _trackedRows[_visitedCount] = row;
+        _visitedCount = Math.Min(_visitedCount + 1, TrackedRowsMax + 1);
         return true;
     }
 
-    /// <summary>Inserts a key into the sorted beam of at most ef keys; returns its place, or −1 when it is too far.</summary>
+    /// <summary>
+    /// Inserts a key into the sorted beam and returns its position. If the beam already has ef keys, the farthest key is dropped; if that
+    /// is the new key, the result is −1.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Insert(ulong key, int ef)
     {

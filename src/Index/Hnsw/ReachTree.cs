@@ -1,85 +1,85 @@
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// A spanning tree that keeps level 0 connected. Diversity pruning can remove the last link to a row (up to a seventh of the rows in tight
-/// clusters). Each row therefore keeps permanent links to and from a parent, so a wide enough search reaches every row from any other. Used
-/// only by the writer.
+/// A spanning tree that keeps level 0 of an HNSW graph connected. Pruning a neighbor list can remove the last link to a row; on tightly
+/// clustered data, up to a seventh of the rows would become unreachable. Each row therefore has a parent, and the links between the two are
+/// never pruned. Only the graph's writer uses this class.
 /// </summary>
 internal sealed class ReachTree
 {
     private const int None = -1;
     private GraphLinks _links;
     private int[] _parent;
-    private int[] _child; // One child per row, for descending the tree.
-    private ushort[] _children;
+    private int[] _lastChild; // One child per row, for descending the tree.
+    private ushort[] _childCount;
 
     public ReachTree(GraphLinks links)
     {
         _links = links;
         _parent = new int[links.Capacity];
         _parent.AsSpan().Fill(None);
-        _child = new int[links.Capacity];
-        _children = new ushort[links.Capacity];
+        _lastChild = new int[links.Capacity];
+        _childCount = new ushort[links.Capacity];
     }
 
     public void Grow(GraphLinks links)
     {
-        int before = _parent.Length;
+        int oldCapacity = _parent.Length;
         _links = links;
         Array.Resize(ref _parent, links.Capacity);
-        Array.Resize(ref _child, links.Capacity);
-        Array.Resize(ref _children, links.Capacity);
-        _parent.AsSpan(before).Fill(None);
+        Array.Resize(ref _lastChild, links.Capacity);
+        Array.Resize(ref _childCount, links.Capacity);
+        _parent.AsSpan(oldCapacity).Fill(None);
     }
 
-    public bool Joins(int a, int b) => _parent[a] == b || _parent[b] == a;
+    public bool HasEdge(int a, int b) => _parent[a] == b || _parent[b] == a;
 
     /// <summary>
-    /// Assigns a parent to a new row that has only outgoing links: its first neighbor that can take a child, or else a descendant of its
-    /// nearest neighbor, which is then added to the row's list.
+    /// Assigns a parent to a new row, before any links to the row are added. The parent is the nearest neighbor that can take another
+    /// child. If none can, a descendant of the nearest neighbor becomes the parent and is appended to the row's neighbor list.
     /// </summary>
-    public void Adopt(int row)
+    public void AssignParent(int row)
     {
         Span<int> neighbors = _links.List(row, 0);
         int count = GraphLinks.CountOf(neighbors), parent = None;
         for (int i = 0; i < count && parent == None; i++)
         {
-            if (HasCapacity(neighbors[i])) parent = neighbors[i];
+            if (CanAddChild(neighbors[i])) parent = neighbors[i];
         }
 
         if (parent == None)
         {
             parent = neighbors[0];
-            while (!HasCapacity(parent)) parent = _child[parent];
+            while (!CanAddChild(parent)) parent = _lastChild[parent];
             neighbors[count] = parent;
         }
 
-        Join(row, parent);
+        AddEdge(row, parent);
     }
 
-    /// <summary>Rebuilds a tree from bidirectional links after the writer's state was released.</summary>
+    /// <summary>Rebuilds the tree for an existing graph, by a breadth-first search over the links that exist in both directions.</summary>
     public void Rebuild(int entry)
     {
-        var next = new Queue<int>([entry]);
-        while (next.TryDequeue(out int row))
+        var queue = new Queue<int>([entry]);
+        while (queue.TryDequeue(out int row))
         {
             foreach (int neighbor in _links.List(row, 0))
             {
                 if (neighbor < 0) break;
                 if (neighbor == entry || _parent[neighbor] != None || !_links.List(neighbor, 0).Contains(row)) continue;
-                Join(neighbor, row);
-                next.Enqueue(neighbor);
+                AddEdge(neighbor, row);
+                queue.Enqueue(neighbor);
             }
         }
     }
 
-    // The parent and children, including a new one, use at most M + 1 of the 2M slots.
-    private bool HasCapacity(int row) => _children[row] < _links.M;
+    // A row has at most M children and one parent, so tree links use at most M + 1 of its 2M neighbor slots.
+    private bool CanAddChild(int row) => _childCount[row] < _links.M;
 
-    private void Join(int row, int parent)
+    private void AddEdge(int row, int parent)
     {
         _parent[row] = parent;
-        _child[parent] = row;
-        _children[parent]++;
+        _lastChild[parent] = row;
+        _childCount[parent]++;
     }
 }

@@ -5,26 +5,28 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// Chains duplicate vectors to their first occurrence (<see cref="GraphLinks.NextDuplicate"/>). Null vectors, stored as zeros, are not
-/// chained: they never match, and a search reaching them would visit them all. Used only by the writer.
+/// Keeps rows with identical vectors in a linked list (a chain) that starts at the first such row; see
+/// <see cref="GraphLinks.NextDuplicate"/>. Null vectors, which are stored as zeros, are left out: they are never returned, so a search
+/// would traverse their whole chain for nothing. Only the graph's writer uses this class.
 /// </summary>
 internal sealed class TwinChains(VectorSource source, GraphLinks links)
 {
-    private readonly Dictionary<int, int> _last = [];
+    private readonly Dictionary<int, int> _chainTails = [];
     private GraphLinks _links = links;
 
     public void Grow(GraphLinks larger) => _links = larger;
 
-    /// <summary>Returns the row in the beam that has the same vector, or −1.</summary>
+    /// <summary>Returns a row among the search results (the beam) whose vector equals that of the given row, or −1.</summary>
     public static int Find<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, ReadOnlySpan<ulong> beam)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        // A duplicate has exactly the row's distance to itself, which for IP need not be the smallest.
-        ulong self = OrderedKey.Pack(measure.ToRow(row), 0);
+        // The distance to a duplicate equals the distance from the row to itself. With inner product, other rows can be nearer than that,
+        // so check the whole beam. The upper 32 bits of a key hold its distance.
+        ulong selfKey = OrderedKey.Pack(measure.ToRow(row), 0);
         foreach (ulong key in beam)
         {
-            if (key >> 32 == self >> 32 && measure.AreEqual(row, OrderedKey.Row(key))) return OrderedKey.Row(key);
+            if (key >> 32 == selfKey >> 32 && measure.AreEqual(row, OrderedKey.Row(key))) return OrderedKey.Row(key);
         }
 
         return -1;
@@ -34,9 +36,9 @@ internal sealed class TwinChains(VectorSource source, GraphLinks links)
     public void Append(int row, int first)
     {
         if (source.IsAbsent(row)) return;
-        int last = _last.GetValueOrDefault(first, first);
+        int last = _chainTails.GetValueOrDefault(first, first);
         for (int next = _links.NextDuplicate(last); next >= 0; next = _links.NextDuplicate(next)) last = next;
         _links.AddDuplicate(last, row);
-        _last[first] = row;
+        _chainTails[first] = row;
     }
 }

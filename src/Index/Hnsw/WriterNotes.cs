@@ -2,7 +2,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Hnsw;
 
-/// <summary>Writer state shared by sequential and batch insertion.</summary>
+/// <summary>The state that the writer of an HNSW graph keeps between inserts, whether sequential or batched.</summary>
 internal sealed class WriterNotes
 {
     private ushort[] _diversePrefix;
@@ -20,8 +20,9 @@ internal sealed class WriterNotes
     public TwinChains Duplicates { get; }
 
     /// <summary>
-    /// Per row, the length of the level-0 list prefix that was selected in one pass. These neighbors are mutually diverse, so the next
-    /// pruning need not compare them, which saves about half of the distance computations.
+    /// For each row, how many neighbors at the start of its level-0 list were chosen by the last run of the neighbor selection heuristic.
+    /// They have already been compared with each other, so the next pruning skips those pairs. This saves about half of the distance
+    /// computations.
     /// </summary>
     public Span<ushort> DiversePrefix => _diversePrefix;
 

@@ -19,7 +19,7 @@ namespace MiniMilvus.Index.Ivf;
 ///        └─► centroid 1: rows 0 4 7 ─┘
 ///            centroid 2: rows 1 3 6 8    (not probed)
 /// </code>
-/// The bytes, an array or a memory-mapped file, are validated on opening and searched in place. They must not change.
+/// The serialized index is validated when opened and then searched in place, so its array or memory-mapped file must not change.
 /// </summary>
 public sealed class InvertedLists : VectorIndex
 {
@@ -27,7 +27,7 @@ public sealed class InvertedLists : VectorIndex
     private const int ProbesDefault = 8;
 
     /// <summary>By default, at least 1/16 of the lists are probed.</summary>
-    private const int ListsPerProbe = 16;
+    private const int DefaultProbeDivisor = 16;
 
     private readonly ReadOnlyMemory<byte> _bytes;
     private readonly ListsLayout _layout;
@@ -47,7 +47,10 @@ public sealed class InvertedLists : VectorIndex
     /// <summary>Whether the bytes start with this format's magic number.</summary>
     public static bool IsInvertedLists(ReadOnlySpan<byte> bytes) => bytes.StartsWith(ListsLayout.Magic);
 
-    /// <summary>Opens an index of the source's rows. Damage or a mismatch throws <see cref="InvalidDataException"/>.</summary>
+    /// <summary>
+    /// Opens an index of the source's rows. Throws <see cref="InvalidDataException"/> if the bytes are malformed, or if their metric,
+    /// dimension or row count differs from the source's.
+    /// </summary>
     public static InvertedLists Open(ReadOnlyMemory<byte> bytes, VectorSource source)
     {
         ListsLayout layout = ListsLayout.Parse(bytes.Span);
@@ -62,7 +65,7 @@ public sealed class InvertedLists : VectorIndex
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        int probes = ProbesOf(search.Probes), probedRows = RowsOf(search.Probes);
+        int probes = EffectiveProbes(search.Probes), probedRows = RowsOf(search.Probes);
         if (search.Path == SearchPath.Scan || (search.Path == SearchPath.Auto && allowed <= probedRows))
             return Scan(query, search, k, limit, allowed, results, ref stats);
         float[] prepared = ArrayPool<float>.Shared.Rent(query.Length);
@@ -93,14 +96,15 @@ public sealed class InvertedLists : VectorIndex
     }
 
     /// <summary>Estimates how many rows a search scans.</summary>
-    /// <param name="probes">As in <see cref="IndexSearch.Probes"/>.</param>
-    public int RowsOf(int probes) => (int)((long)Count * ProbesOf(probes) / Lists);
+    /// <param name="probes">The number of lists to probe (nprobe), or 0 for the default.</param>
+    public int RowsOf(int probes) => (int)((long)Count * EffectiveProbes(probes) / Lists);
 
     public override long CostOf(in IndexSearch search) => (long)RowsOf(search.Probes) * _layout.Dimension;
 
     public override bool ReadsEveryRow(in IndexSearch search) => RowsOf(search.Probes) >= Math.Min(Count, search.RowLimit);
 
-    private int ProbesOf(int requested) => Math.Min(Lists, requested > 0 ? requested : Math.Max(ProbesDefault, Lists / ListsPerProbe));
+    private int EffectiveProbes(int requested) =>
+        Math.Min(Lists, requested > 0 ? requested : Math.Max(ProbesDefault, Lists / DefaultProbeDivisor));
 
     private void Probe<TMetric, TCentroidMetric>(
         float[] query, in IndexSearch search, int limit, ProbeEffort effort, ref TopKHeap heap, ref SearchStats stats)
@@ -116,7 +120,7 @@ public sealed class InvertedLists : VectorIndex
     }
 
     private void Probe<TMetric, TCentroidMetric, TFilter>(
-        float[] query, TFilter filter, ProbeEffort effort, float farthest, ref TopKHeap heap, ref SearchStats stats)
+        float[] query, TFilter filter, ProbeEffort effort, float radius, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
         where TCentroidMetric : struct, IMetric
         where TFilter : struct, IRowFilter
@@ -131,14 +135,14 @@ public sealed class InvertedLists : VectorIndex
         var measure = new Measure<ContiguousRows, TMetric>(vectors, norms, in query[0], dimension);
         using ListOrder order = ListOrder.Of<TCentroidMetric>(
             ListsLayout.Section<float>(bytes, ListsLayout.CentroidsAt, Lists * dimension), Lists, in query[0], dimension);
-        while (!effort.IsEnough(heap.Count) && order.TryNext(out int list))
+        while (!effort.CanStop(heap.Count) && order.TryNext(out int list))
         {
             (int from, int to) = (starts[list], starts[list + 1]);
             if (from == to) continue; // An empty list does not count as a probe.
-            int computed = ScanList(measure, rows, from, to, filter, farthest, ref heap, out bool hasHit);
-            effort.Add(to - from, computed, hasHit);
+            int scoredRows = ScanList(measure, rows, from, to, filter, radius, ref heap, out bool hasHit);
+            effort.Add(to - from, scoredRows, hasHit);
             stats.Hops++;
-            stats.DistanceComputations += computed;
+            stats.DistanceComputations += scoredRows;
         }
 
         stats.DistanceComputations += Lists;
@@ -147,33 +151,33 @@ public sealed class InvertedLists : VectorIndex
     /// <summary>Offers the allowed rows of a list to the heap and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int ScanList<TMetric, TFilter>(
-        in Measure<ContiguousRows, TMetric> measure, ReadOnlySpan<int> rows, int from, int to, TFilter filter, float farthest,
+        in Measure<ContiguousRows, TMetric> measure, ReadOnlySpan<int> rows, int from, int to, TFilter filter, float radius,
         ref TopKHeap heap, out bool hasHit)
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
         int at = from;
-        float threshold = Math.Min(heap.Threshold, farthest);
+        float threshold = Math.Min(heap.Threshold, radius);
         hasHit = false;
         for (; typeof(TFilter) == typeof(AllRows) && at + 4 <= to; at += 4)
         {
             Vector128<float> distances = measure.ToRows(at, at + 1, at + 2, at + 3);
             if (Vector128.GreaterThanAll(distances, Vector128.Create(threshold))) continue;
             for (int lane = 0; lane < 4; lane++) hasHit |= !(distances[lane] > threshold) && heap.Push(rows[at + lane], distances[lane]);
-            threshold = Math.Min(heap.Threshold, farthest);
+            threshold = Math.Min(heap.Threshold, radius);
         }
 
-        int computed = at - from;
+        int scoredRows = at - from;
         for (; at < to; at++)
         {
             if (!filter.Allows(rows[at])) continue;
-            computed++;
+            scoredRows++;
             float distance = measure.ToRow(at);
             if (distance > threshold) continue;
             hasHit |= heap.Push(rows[at], distance);
-            threshold = Math.Min(heap.Threshold, farthest);
+            threshold = Math.Min(heap.Threshold, radius);
         }
 
-        return computed;
+        return scoredRows;
     }
 }

@@ -13,9 +13,12 @@ namespace MiniMilvus.Index.Ivf;
 internal sealed class KMeans
 {
     private const int Iterations = 10;
-    private const int RowsPerCentroid = 64;
+    private const int SampleRowsPerCentroid = 64;
 
-    /// <summary>How far a split moves each centroid, as a fraction of the distance to the farthest row.</summary>
+    /// <summary>
+    /// When a cluster is split, its two new centroids move in opposite directions by this fraction of the distance to the cluster's
+    /// farthest row.
+    /// </summary>
     private const float SplitOffset = 1f / 8;
 
     private readonly VectorSource _source;
@@ -28,13 +31,13 @@ internal sealed class KMeans
     {
         _source = source;
         _dimension = source.Space.Dimension;
-        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)clusters * RowsPerCentroid));
+        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)clusters * SampleRowsPerCentroid));
         _centroids = new float[(long)clusters * _dimension];
         _clusterSizes = new int[clusters];
         var random = new Random((int)(seed ^ seed >> 32));
         for (int centroid = 0; centroid < clusters && _sample.Count > 0; centroid++)
         {
-            // Stratified sampling, because the rows may be sorted.
+            // Pick each initial centroid from a different slice of the sample, because the rows may be sorted.
             int low = (int)((long)centroid * _sample.Count / clusters), high = (int)((centroid + 1L) * _sample.Count / clusters);
             source.Row(_sample.Row(random.Next(low, Math.Max(low + 1, high)))).CopyTo(Centroid(centroid));
             NormalizeIfSpherical(Centroid(centroid));
@@ -45,17 +48,17 @@ internal sealed class KMeans
     public static async Task<float[]> TrainAsync(
         VectorSource source, int clusters, ulong seed, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
-        KMeans means = await pool.RunAsync(() => new KMeans(source, clusters, seed), cancellationToken);
+        KMeans trainer = await pool.RunAsync(() => new KMeans(source, clusters, seed), cancellationToken);
         for (int round = 0; round < Iterations && clusters > 1; round++)
         {
-            await means._sample.FindAsync(means._centroids, pool, workers, cancellationToken);
+            await trainer._sample.FindAsync(trainer._centroids, pool, workers, cancellationToken);
             await SharedWork.RunAsync(
-                pool, workers, w => means.UpdateCentroids((int)((long)w * clusters / workers), (int)((w + 1L) * clusters / workers)),
+                pool, workers, w => trainer.UpdateCentroids((int)((long)w * clusters / workers), (int)((w + 1L) * clusters / workers)),
                 cancellationToken);
-            await SharedWork.RunAsync(pool, 1, _ => means.FillEmptyClusters(), cancellationToken);
+            await SharedWork.RunAsync(pool, 1, _ => trainer.FillEmptyClusters(), cancellationToken);
         }
 
-        return means._centroids;
+        return trainer._centroids;
     }
 
     private Span<float> Centroid(int centroid) => _centroids.AsSpan(centroid * _dimension, _dimension);
@@ -89,17 +92,19 @@ internal sealed class KMeans
         }
     }
 
-    /// <summary>Refills each empty cluster by splitting one of the largest along the direction of its farthest row.</summary>
+    /// <summary>
+    /// Replaces each empty cluster by splitting a large cluster in two, along the line from that cluster's centroid to its farthest row.
+    /// </summary>
     private void FillEmptyClusters()
     {
-        int[] largest = [.. Enumerable.Range(0, _clusterSizes.Length).OrderByDescending(centroid => _clusterSizes[centroid])];
-        if (_clusterSizes[largest[^1]] > 0) return;
-        int[] farthest = FindFarthest();
+        int[] bySize = [.. Enumerable.Range(0, _clusterSizes.Length).OrderByDescending(centroid => _clusterSizes[centroid])];
+        if (_clusterSizes[bySize[^1]] > 0) return;
+        int[] farthest = FindFarthestRows();
         float[] direction = new float[_dimension];
-        for (int next = 0, empty = largest.Length - 1; next < empty && _clusterSizes[largest[empty]] == 0; next++)
+        for (int next = 0, empty = bySize.Length - 1; next < empty && _clusterSizes[bySize[empty]] == 0; next++)
         {
-            if (farthest[largest[next]] is not (>= 0 and var row)) continue; // All rows are duplicates.
-            Span<float> left = Centroid(largest[next]), right = Centroid(largest[empty--]);
+            if (farthest[bySize[next]] is not (>= 0 and var row)) continue; // A cluster of identical rows cannot be split.
+            Span<float> left = Centroid(bySize[next]), right = Centroid(bySize[empty--]);
             _ = DistanceTo(row, left, direction);
             TensorPrimitives.MultiplyAdd(direction, -SplitOffset, left, right);
             TensorPrimitives.MultiplyAdd(direction, SplitOffset, left, left);
@@ -108,8 +113,8 @@ internal sealed class KMeans
         }
     }
 
-    /// <summary>The row farthest from each centroid; −1 if all rows nearly coincide with it.</summary>
-    private int[] FindFarthest()
+    /// <summary>For each cluster, returns the row farthest from its centroid, or −1 if all its rows nearly equal the centroid.</summary>
+    private int[] FindFarthestRows()
     {
         int[] farthest = new int[_clusterSizes.Length];
         float[] distances = new float[_clusterSizes.Length], direction = new float[_dimension];

@@ -6,7 +6,10 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>Yields lists by centroid distance. A heap is cheaper than sorting, since few lists are probed.</summary>
+/// <summary>
+/// Yields the lists of an IVF index in order of the distance from their centroid to the query. It uses a min-heap, which is cheaper than
+/// sorting because a search probes only the first few lists.
+/// </summary>
 internal struct ListOrder : IDisposable
 {
     private readonly ulong[] _heap;

@@ -36,15 +36,15 @@ public static class ListsBuilder
         Span<int> rows = ListsLayout.Section<int>(bytes.AsSpan(), layout.RowsAt, layout.Rows);
         foreach (int list in listOf) starts[list + 1]++;
         for (int list = 0; list < layout.Lists; list++) starts[list + 1] += starts[list];
-        int[] next = starts.ToArray();
-        for (int row = 0; row < listOf.Length; row++) rows[next[listOf[row]]++] = row; // Stable counting sort.
+        int[] nextPosition = starts.ToArray();
+        for (int row = 0; row < listOf.Length; row++) rows[nextPosition[listOf[row]]++] = row; // Stable counting sort.
         int dimension = layout.Dimension;
         Span<float> vectors = ListsLayout.Section<float>(bytes.AsSpan(), layout.VectorsAt, layout.Rows * dimension);
         Span<float> norms = ListsLayout.Section<float>(bytes.AsSpan(), layout.NormsAt, layout.HasNorms ? layout.Rows : 0);
-        for (int at = 0; at < rows.Length; at++)
+        for (int position = 0; position < rows.Length; position++)
         {
-            source.Row(rows[at]).CopyTo(vectors[(at * dimension)..]);
-            if (layout.HasNorms) norms[at] = source.InverseNorms[rows[at]];
+            source.Row(rows[position]).CopyTo(vectors[(position * dimension)..]);
+            if (layout.HasNorms) norms[position] = source.InverseNorms[rows[position]];
         }
 
         return bytes;

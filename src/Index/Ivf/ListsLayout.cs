@@ -28,12 +28,12 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         header = header[..HeaderBytes];
         header.Clear();
         Magic.CopyTo(header);
-        int[] numbers = [Version, Layouts.NumberOf(Metric), Dimension, Rows, Lists];
-        for (int i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], numbers[i]);
+        int[] fields = [Version, Layouts.NumberOf(Metric), Dimension, Rows, Lists];
+        for (int i = 0; i < fields.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], fields[i]);
         BinaryPrimitives.WriteInt64LittleEndian(header[32..], TotalBytes);
     }
 
-    /// <summary>Parses the header and validates every offset and row number that a search uses unchecked.</summary>
+    /// <summary>Parses the header and validates all list offsets and row numbers, so that searches can skip bounds checks.</summary>
     public static ListsLayout Parse(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith(Magic))
@@ -48,7 +48,7 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         Span<byte> expectedHeader = stackalloc byte[HeaderBytes];
         layout.Encode(expectedHeader);
         Layouts.CheckHeader(expectedHeader, bytes);
-        layout.Check(bytes);
+        layout.ValidateLists(bytes);
         return layout;
     }
 
@@ -60,7 +60,7 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         where T : struct =>
         MemoryMarshal.Cast<byte, T>(bytes[(int)at..])[..count];
 
-    private void Check(ReadOnlySpan<byte> bytes)
+    private void ValidateLists(ReadOnlySpan<byte> bytes)
     {
         ReadOnlySpan<int> starts = Section<int>(bytes, StartsAt, Lists + 1), rows = Section<int>(bytes, RowsAt, Rows);
         Layouts.CheckRange("start of list 0", 0, 0, starts[0]);

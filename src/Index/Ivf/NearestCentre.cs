@@ -5,21 +5,30 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Ivf;
 
-/// <summary>Assigns rows to their nearest centroids in parallel: a stratified sample for training, or all rows.</summary>
+/// <summary>
+/// Finds the nearest centroid for a sample of <c>count</c> rows of the source, in parallel. If <c>count</c> equals the row count of the
+/// source, every row is assigned.
+/// </summary>
 internal sealed class NearestCentre(VectorSource source, int count)
 {
-    /// <summary>Rows are compared in tiles so that centroids stay in the CPU cache. A multiple of four.</summary>
+    /// <summary>
+    /// A worker processes this many rows (a tile) at a time, so that it reuses centroids while they are in the CPU cache. Must be a
+    /// multiple of four.
+    /// </summary>
     private const int TileRows = 16;
 
     private readonly int[] _centroidOf = new int[count];
-    private int _next;
+    private int _nextTileStart;
 
     /// <summary>The centroid of each sampled row.</summary>
     public ReadOnlySpan<int> CentroidOf => _centroidOf;
 
     public int Count => _centroidOf.Length;
 
-    /// <summary>The i-th sampled row. Its offset within the stratum varies, in case the data is periodic.</summary>
+    /// <summary>
+    /// Returns the row number of the i-th sample. The source is divided into equal slices, and one row is taken from each. Its position
+    /// within the slice is pseudorandom, so that periodic data does not bias the sample.
+    /// </summary>
     public int Row(int i)
     {
         long from = (long)i * source.Count / _centroidOf.Length, to = (i + 1L) * source.Count / _centroidOf.Length;
@@ -29,7 +38,7 @@ internal sealed class NearestCentre(VectorSource source, int count)
     public async Task FindAsync(float[] centroids, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
         PackedCentres packed = await pool.RunAsync(() => new PackedCentres(source.Space, centroids), cancellationToken);
-        _next = 0;
+        _nextTileStart = 0;
         await SharedWork.RunAsync(pool, workers, _ => AssignTiles(packed, cancellationToken), cancellationToken);
     }
 
@@ -39,7 +48,7 @@ internal sealed class NearestCentre(VectorSource source, int count)
         float[] rows = ArrayPool<float>.Shared.Rent(TileRows * dimension);
         Span<int> nearest = stackalloc int[TileRows];
         // Yield the CPU to searches after each tile.
-        for (int first; (first = Interlocked.Add(ref _next, TileRows) - TileRows) < _centroidOf.Length; Thread.Yield())
+        for (int first; (first = Interlocked.Add(ref _nextTileStart, TileRows) - TileRows) < _centroidOf.Length; Thread.Yield())
         {
             cancellationToken.ThrowIfCancellationRequested();
             int rowCount = Math.Min(TileRows, _centroidOf.Length - first);

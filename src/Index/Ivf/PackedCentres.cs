@@ -7,16 +7,17 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Ivf;
 
 /// <summary>
-/// Centroids transposed in groups of 16, so that each element of a row is multiplied with 16 centroids at once, without horizontal sums.
-/// They are ranked by ‖c‖² / 2 − r·c, which has the same order as the distance. That form loses precision far from the origin, so
-/// coordinates are centered first.
+/// Stores centroids in a SIMD-friendly layout for nearest-centroid search. Each group of 16 centroids is stored dimension by dimension, so
+/// one element of a row can be multiplied with all 16 at once. For a row r, the nearest centroid c is the one that minimizes ‖c‖² / 2 −
+/// r·c. This formula loses precision when the coordinates are large, so for L2 a central point, <see cref="Origin"/>, is first subtracted
+/// from all vectors.
 /// </summary>
 internal sealed class PackedCentres
 {
     private const int GroupSize = 16;
 
     /// <summary>The number of centroids sampled to choose the origin.</summary>
-    private const int OriginCentroids = 31;
+    private const int OriginSampleSize = 31;
 
     private readonly float[] _values; // Negated, so the kernel can use multiply-add.
     private readonly float[] _halfSquaredNorms;
@@ -31,21 +32,23 @@ internal sealed class PackedCentres
         _halfSquaredNorms.AsSpan(count).Fill(float.PositiveInfinity);
         Origin = new float[_dimension];
         if (space.Metric == MetricType.L2) FindOrigin(centroids, count);
-        float[] from = new float[_dimension];
+        float[] centered = new float[_dimension];
         for (int centroid = 0; centroid < count; centroid++)
         {
-            TensorPrimitives.Subtract(centroids.Slice(centroid * _dimension, _dimension), Origin, from);
-            Span<float> to = _values.AsSpan((centroid / GroupSize * GroupSize * _dimension) + (centroid % GroupSize));
-            for (int i = 0; i < from.Length; i++) to[i * GroupSize] = -from[i];
+            TensorPrimitives.Subtract(centroids.Slice(centroid * _dimension, _dimension), Origin, centered);
+            Span<float> transposed = _values.AsSpan((centroid / GroupSize * GroupSize * _dimension) + (centroid % GroupSize));
+            for (int i = 0; i < centered.Length; i++) transposed[i * GroupSize] = -centered[i];
             // For IP and COSINE all centroids have the same norm, so this term is omitted.
-            if (space.Metric == MetricType.L2) _halfSquaredNorms[centroid] = TensorPrimitives.SumOfSquares<float>(from) / 2;
+            if (space.Metric == MetricType.L2) _halfSquaredNorms[centroid] = TensorPrimitives.SumOfSquares<float>(centered) / 2;
         }
     }
 
     public float[] Origin { get; }
 
-    /// <summary>Finds each row's nearest centroid. Ties go to the first; a row with NaN gets 0.</summary>
-    /// <param name="rows">A multiple of four vectors, concatenated, each minus <see cref="Origin"/>.</param>
+    /// <summary>Finds each row's nearest centroid. The lowest centroid number wins a tie. A row containing NaN gets centroid 0.</summary>
+    /// <param name="rows">
+    /// The concatenated vectors, with <see cref="Origin"/> already subtracted. Their count must be a multiple of four.
+    /// </param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Find(ReadOnlySpan<float> rows, Span<int> nearest)
     {
@@ -55,7 +58,7 @@ internal sealed class PackedCentres
         centroid.Clear();
         for (int first = 0; first < _halfSquaredNorms.Length; first += GroupSize)
         {
-            for (int row = 0; row < nearest.Length; row += 4) Compare(first, rows[(row * _dimension)..], best[row..], centroid[row..]);
+            for (int row = 0; row < nearest.Length; row += 4) CompareGroup(first, rows[(row * _dimension)..], best[row..], centroid[row..]);
         }
 
         for (int row = 0; row < nearest.Length; row++)
@@ -72,7 +75,7 @@ internal sealed class PackedCentres
     /// <summary>Sets the origin to the per-dimension median of a sample of the centroids, which is robust to outliers.</summary>
     private void FindOrigin(ReadOnlySpan<float> centroids, int count)
     {
-        Span<float> values = stackalloc float[Math.Min(count, OriginCentroids)];
+        Span<float> values = stackalloc float[Math.Min(count, OriginSampleSize)];
         for (int i = 0; i < _dimension; i++)
         {
             for (int at = 0; at < values.Length; at++) values[at] = centroids[((int)((long)at * count / values.Length) * _dimension) + i];
@@ -81,8 +84,9 @@ internal sealed class PackedCentres
         }
     }
 
+    /// <summary>Compares four rows with one group of centroids, and updates each row's nearest centroid in each SIMD lane.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Compare(int first, ReadOnlySpan<float> rows, Span<Vector256<float>> best, Span<Vector256<int>> centroid)
+    private void CompareGroup(int first, ReadOnlySpan<float> rows, Span<Vector256<float>> best, Span<Vector256<int>> centroid)
     {
         ref float values = ref _values[first * _dimension];
         ref readonly float row = ref rows[0];

@@ -13,12 +13,13 @@ namespace MiniMilvus.Index.Postings;
 /// <remarks>
 /// The search keeps an estimate for each row and an upper bound for each range of 64 rows.
 /// <list type="number">
-/// <item>The block maxima of the dense (frequent) terms initialize the bounds. Their postings are not read yet.</item>
-/// <item>The other terms are added to the estimates, strongest first. A chunk is skipped if no row in its ranges can reach the threshold,
-/// even with all remaining terms.</item>
-/// <item>Ranges are visited from the highest bound down, until the bounds fall below the threshold. A visit adds the dense terms and offers
-/// the best rows. Offering the best rows first raises the threshold quickly, so few rows are scored exactly. If the bounds
-/// prune little, as with uniformly distributed weights, one sequential sweep adds the dense terms to the remaining ranges.</item>
+/// <item>Each bound starts as the most that the dense (frequent) terms can score in its range. Their postings are not read yet.</item>
+/// <item>The other terms are stored in chunks of postings. They are added to the estimates, highest possible score first. A chunk is
+/// skipped if none of its rows could reach the threshold, even with all remaining terms.</item>
+/// <item>Ranges are visited from the highest bound down, until the bounds fall below the threshold. A visit adds the dense terms to the
+/// range's estimates and offers its best rows to the caller. Offering the best rows first raises the threshold quickly, so few rows are
+/// scored exactly. If the bounds prune little, as with uniformly distributed weights, one sequential sweep adds the dense terms to the
+/// remaining ranges.</item>
 /// </list>
 /// </remarks>
 public readonly ref struct BlockMaxSearch
@@ -27,7 +28,7 @@ public readonly ref struct BlockMaxSearch
     private const float PassCutoffRatio = 0.95f;
 
     /// <summary>Within a pass, the threshold is read again after this many candidates.</summary>
-    private const int OffersPerThreshold = 32;
+    private const int OffersPerRefresh = 32;
 
     /// <summary>After this many range visits, assume that the bounds prune too little, and run a sequential sweep.</summary>
     private const int VisitsBeforeSweep = 96;
@@ -36,16 +37,16 @@ public readonly ref struct BlockMaxSearch
     private const int SweepRanges = 64;
 
     /// <summary>Processing this many rows with SIMD costs about as much as decoding one posting.</summary>
-    private const int RowsPerPosting = 32;
+    private const int RowsPerCostUnit = 32;
 
-    /// <summary>Above this sum of factors, an estimate could overflow.</summary>
+    /// <summary>If the score multipliers (factors) of the query terms sum to more than this, an estimate could overflow.</summary>
     private const float FactorSumMax = 1e35f;
 
     private readonly PackedPostings _block;
     private readonly ReadOnlySpan<byte> _bytes;
     private readonly ReadOnlySpan<float> _lengths;
     private readonly ICandidates _candidates;
-    private readonly float _roundingError;
+    private readonly float _roundingMargin;
     private readonly Span<float> _estimates;
     private readonly Span<float> _bounds;
     private readonly Span<float> _denseBounds; // The part of each bound that is not in the estimates yet.
@@ -55,31 +56,35 @@ public readonly ref struct BlockMaxSearch
         (_block, _candidates) = (block, candidates);
         _bytes = block.Bytes.Span;
         _lengths = block.Lengths;
-        _roundingError = 1 + ((terms + 16) * 2.4e-7f); // The exact score adds the terms in another order.
+        // The exact score sums the terms in a different order, so allow for a different rounding error.
+        _roundingMargin = 1 + ((terms + 16) * 2.4e-7f);
         scratch.Clear();
         _estimates = scratch[.._lengths.Length];
         _bounds = scratch.Slice(_lengths.Length, block.Ranges);
         _denseBounds = scratch[(_lengths.Length + block.Ranges)..];
     }
 
-    /// <summary>Offers every row whose score may be positive and at least <see cref="ICandidates.Least"/>, once.</summary>
+    /// <summary>
+    /// Passes to the candidate collector every row whose score may be positive and may reach the threshold,
+    /// <see cref="ICandidates.Least"/>. No row is passed twice.
+    /// </summary>
     /// <returns>
-    /// The cost, in postings. Null without searching if it would exceed <paramref name="costMax"/>, or if scores may overflow. The caller
-    /// must then scan the rows.
+    /// The estimated cost of the search, where decoding one posting costs 1. If the cost would exceed <paramref name="costMax"/>, or scores
+    /// could overflow, the method returns null without searching, and the caller must scan the rows.
     /// </returns>
     public static long? Run(
         PackedPostings block, ReadOnlySpan<QueryTerm> query, Saturation? saturation, ICandidates candidates, long costMax)
     {
         // Dense terms fill the array from the front, the others from the back.
         var terms = new Term[query.Length];
-        (int dense, int chunked, long cost, float factorSum) = (0, terms.Length, block.Rows / RowsPerPosting, 0);
+        (int dense, int chunked, long cost, float factorSum) = (0, terms.Length, block.Rows / RowsPerCostUnit, 0);
         foreach (QueryTerm term in query)
         {
             if (term.Factor <= 0 || block.Find(term.Term) is not (>= 0 and var offset)) continue;
             PostingList list = block.ListAt(offset);
             var scorer = new TermScorer(term.Factor, list.Scale, saturation);
             terms[list.IsDense ? dense++ : --chunked] = new Term(offset, scorer, list.IsDense ? 0 : BoundOf(list, scorer));
-            cost += list.IsDense ? block.Rows / RowsPerPosting : list.Count;
+            cost += list.IsDense ? block.Rows / RowsPerCostUnit : list.Count;
             factorSum += scorer.Factor;
         }
 
@@ -103,8 +108,11 @@ public readonly ref struct BlockMaxSearch
         return bound;
     }
 
-    /// <summary>Always positive, because an estimate of zero means that the row has no query term.</summary>
-    private float ReadThreshold() => float.MaxNumber(_candidates.Least / _roundingError, float.Epsilon);
+    /// <summary>
+    /// Returns the current score threshold, lowered by the rounding margin. It is always positive, so that rows with no query term, whose
+    /// estimate is zero, are never offered.
+    /// </summary>
+    private float ReadThreshold() => float.MaxNumber(_candidates.Least / _roundingMargin, float.Epsilon);
 
     private void BoundDenseTerms(ReadOnlySpan<Term> terms)
     {
@@ -173,7 +181,7 @@ public readonly ref struct BlockMaxSearch
                 if (++visits == VisitsBeforeSweep) Sweep(denseTerms, threshold);
                 if (_denseBounds[range] > 0) AddDenseTerms(range, range + 1, denseTerms);
                 if (_bounds[range] >= cutoff) offers += OfferRows(range, cutoff);
-                if (offers >= OffersPerThreshold) (cutoff, offers) = (Math.Max(cutoff, ReadThreshold()), 0);
+                if (offers >= OffersPerRefresh) (cutoff, offers) = (Math.Max(cutoff, ReadThreshold()), 0);
             }
 
             threshold = ReadThreshold();
@@ -222,7 +230,8 @@ public readonly ref struct BlockMaxSearch
         return offers;
     }
 
-    // Floats that are not negative have the same order as their bits, and the integer routines need not handle NaN.
+    // The next two methods compare floats as integers, which avoids the cost of handling NaN. This is valid because non-negative floats
+    // sort in the same order as their bit patterns.
     private static float Max(ReadOnlySpan<float> values) =>
         BitConverter.Int32BitsToSingle(TensorPrimitives.Max(MemoryMarshal.Cast<float, int>(values)));
 

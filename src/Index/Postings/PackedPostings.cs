@@ -15,7 +15,9 @@ public sealed class PackedPostings
 
     internal const int HeaderBytes = 16;
 
-    /// <summary>A posting is decoded with one 32-bit read, which may extend past the last list.</summary>
+    /// <summary>
+    /// Padding at the end of a block. It is needed because the decoder reads 32 bits at a time, even for the last posting.
+    /// </summary>
     internal const int PaddingBytes = 4;
 
     private readonly int _termCount;
@@ -41,12 +43,15 @@ public sealed class PackedPostings
 
     public ReadOnlyMemory<byte> Bytes { get; }
 
-    /// <summary>The sum of each row's weights, which for BM25 is the length of the text. Padded with zeros to whole ranges.</summary>
-    public ReadOnlySpan<float> Lengths => MemoryMarshal.Cast<byte, float>(Bytes.Span[HeaderBytes..TermsAt]);
+    /// <summary>
+    /// The sum of each row's weights, which for BM25 is the document length. The span is zero-padded to a multiple of
+    /// <see cref="RangeRows"/> elements.
+    /// </summary>
+    public ReadOnlySpan<float> Lengths => MemoryMarshal.Cast<byte, float>(Bytes.Span[HeaderBytes..TermsOffset]);
 
     public double TotalLength { get; }
 
-    private int TermsAt => HeaderBytes + (4 * RangeRows * Ranges);
+    private int TermsOffset => HeaderBytes + (4 * RangeRows * Ranges);
 
     /// <summary>Compresses a block.</summary>
     public static PackedPostings Of(PostingBlock block) => new(block.FirstRow, PackedPostingsWriter.Write(block));
@@ -54,7 +59,7 @@ public sealed class PackedPostings
     /// <summary>The number of rows that contain a term: its document frequency.</summary>
     public int CountRows(uint term) => Find(term) is >= 0 and var offset ? ListAt(offset).Count : 0;
 
-    /// <summary>The number of rows that contain a term and are set in a bitmap, which has one 64-bit word per range.</summary>
+    /// <summary>Counts the rows that contain a term, considering only those set in the given bitmap of this block's rows.</summary>
     public int CountRows(uint term, ReadOnlySpan<ulong> among) => Find(term) is >= 0 and var offset ? ListAt(offset).CountAmong(among) : 0;
 
     internal static int RangesOf(int rows) => (rows + RangeRows - 1) / RangeRows;
@@ -71,7 +76,7 @@ public sealed class PackedPostings
 
         var block = new PackedPostings(firstRow, bytes[..size]);
         ReadOnlySpan<byte> lists = bytes.Span[..size];
-        ReadOnlySpan<uint> directory = MemoryMarshal.Cast<byte, uint>(lists.Slice(block.TermsAt, 8 * terms));
+        ReadOnlySpan<uint> directory = MemoryMarshal.Cast<byte, uint>(lists.Slice(block.TermsOffset, 8 * terms));
         for (int i = 0; i < terms; i++)
         {
             bool isInOrder = directory[terms + i] == next && (i == 0 || directory[i - 1] < directory[i]);
@@ -85,33 +90,36 @@ public sealed class PackedPostings
         return block;
     }
 
-    /// <summary>Sets the bit of each row for which the counts of the query terms that it contains add up to at least the minimum.</summary>
+    /// <summary>
+    /// Sets the bit of each row that matches at least <paramref name="minimum"/> query tokens. Each term found in the row counts as Count
+    /// tokens, because a query may repeat a term.
+    /// </summary>
     /// <param name="into">A bitmap of the segment's rows.</param>
     internal void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, Span<ulong> into)
     {
-        int[]? sums = null;
+        int[]? matchCounts = null;
         uint[] buffer = ArrayPool<uint>.Shared.Rent(RangeRows * Ranges);
         foreach ((uint term, int count) in terms)
         {
             int offset = Find(term);
             if (offset < 0) continue;
-            if (count < minimum && sums is null) Array.Clear(sums = ArrayPool<int>.Shared.Rent(Rows));
+            if (count < minimum && matchCounts is null) Array.Clear(matchCounts = ArrayPool<int>.Shared.Rent(Rows));
             foreach (uint posting in ListAt(offset).Decode(buffer))
             {
                 int row = PostingBlock.RowOf(posting), bit = FirstRow + row;
-                int sum = sums is null ? count : sums[row] += count;
-                into[bit >> 6] |= (sum >= minimum ? 1UL : 0) << bit;
+                int matchCount = matchCounts is null ? count : matchCounts[row] += count;
+                into[bit >> 6] |= (matchCount >= minimum ? 1UL : 0) << bit;
             }
         }
 
         ArrayPool<uint>.Shared.Return(buffer);
-        if (sums is not null) ArrayPool<int>.Shared.Return(sums);
+        if (matchCounts is not null) ArrayPool<int>.Shared.Return(matchCounts);
     }
 
     /// <summary>The offset of a term's posting list, or −1.</summary>
     internal int Find(uint term)
     {
-        ReadOnlySpan<byte> directory = Bytes.Span[TermsAt..];
+        ReadOnlySpan<byte> directory = Bytes.Span[TermsOffset..];
         int termIndex = MemoryMarshal.Cast<byte, uint>(directory)[.._termCount].BinarySearch(term);
         return termIndex < 0 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(directory[(4 * (_termCount + termIndex))..]);
     }

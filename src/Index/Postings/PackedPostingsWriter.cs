@@ -14,35 +14,36 @@ internal static class PackedPostingsWriter
         ReadOnlySpan<uint> terms = block.Terms;
         float[] lengths = new float[RangeRows * RangesOf(block.Rows)];
         block.Sums?.CopyTo(lengths, 0);
-        int termsAt = HeaderBytes + (4 * lengths.Length), listsAt = termsAt + (8 * terms.Length);
+        int termsOffset = HeaderBytes + (4 * lengths.Length), listsOffset = termsOffset + (8 * terms.Length);
 
         var lists = new ArrayBufferWriter<byte>((2 * block.Count) + (10 * terms.Length) + 1);
         int[] offsets = new int[terms.Length];
         byte[] codes = new byte[block.Rows];
         for (int i = 0; i < terms.Length; i++)
         {
-            offsets[i] = listsAt + lists.WrittenCount;
+            offsets[i] = listsOffset + lists.WrittenCount;
             ReadOnlySpan<uint> postings = block.PostingsAt(i);
             ushort scale = Quantize(postings, codes);
             Append(lists, [(ushort)(postings.Length - 1), scale]);
-            if (PostingList.IsDenseAt(postings.Length, RangesOf(block.Rows))) WriteDense(lists, postings, codes, lengths);
+            if (PostingList.ShouldBeDense(postings.Length, RangesOf(block.Rows))) WriteDense(lists, postings, codes, lengths);
             else WriteChunks(lists, postings, codes, lengths);
         }
 
-        byte[] bytes = new byte[(listsAt + lists.WrittenCount + PaddingBytes + 3) & ~3];
+        byte[] bytes = new byte[(listsOffset + lists.WrittenCount + PaddingBytes + 3) & ~3];
         MemoryMarshal.AsBytes<int>([block.Rows, terms.Length, block.Count, bytes.Length]).CopyTo(bytes);
         MemoryMarshal.AsBytes<float>(lengths).CopyTo(bytes.AsSpan(HeaderBytes));
-        MemoryMarshal.AsBytes(terms).CopyTo(bytes.AsSpan(termsAt));
-        MemoryMarshal.AsBytes<int>(offsets).CopyTo(bytes.AsSpan(termsAt + (4 * terms.Length)));
-        lists.WrittenSpan.CopyTo(bytes.AsSpan(listsAt));
+        MemoryMarshal.AsBytes(terms).CopyTo(bytes.AsSpan(termsOffset));
+        MemoryMarshal.AsBytes<int>(offsets).CopyTo(bytes.AsSpan(termsOffset + (4 * terms.Length)));
+        lists.WrittenSpan.CopyTo(bytes.AsSpan(listsOffset));
         return bytes;
     }
 
     /// <summary>
-    /// The block maximum of some postings. BM25 divides by 1 + a / code + b × length / code, so the highest code and the lowest ratio of
-    /// length to code bound the score for every a and b.
+    /// Returns a quantized weight (code) and a document length that together score at least as high as any of the postings. A BM25 score is
+    /// proportional to 1 / (1 + a / code + b × length / code), where a and b are known only at query time. Combining the highest code with
+    /// the lowest ratio of length to code therefore gives an upper bound for any a and b.
     /// </summary>
-    public static (byte Code, float Length) MaximumOf(ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes, float[] lengths)
+    public static (byte Code, float Length) BlockMaximumOf(ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes, float[] lengths)
     {
         (byte code, float ratio) = ((byte)0, float.MaxValue);
         for (int i = 0; i < postings.Length; i++)
@@ -55,7 +56,7 @@ internal static class PackedPostingsWriter
     }
 
     /// <summary>Quantizes the weights to 8-bit codes, rounding up. Integers up to 255, such as term frequencies, stay exact.</summary>
-    /// <returns>The scale, as a bfloat16.</returns>
+    /// <returns>The scale that converts a code back to a weight, as a bfloat16.</returns>
     private static ushort Quantize(ReadOnlySpan<uint> postings, Span<byte> codes)
     {
         (float highest, bool areIntegers) = (0, true);
@@ -72,7 +73,7 @@ internal static class PackedPostingsWriter
 
     private static float FiniteWeightOf(uint posting) => float.MinNative(WeightOf(posting), float.MaxValue);
 
-    private static void WriteDense(ArrayBufferWriter<byte> to, ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes, float[] lengths)
+    private static void WriteDense(ArrayBufferWriter<byte> output, ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes, float[] lengths)
     {
         int ranges = PostingList.PaddedRanges(lengths.Length / RangeRows);
         (byte[] rowCodes, byte[] rangeCodes, float[] rangeLengths) = (new byte[lengths.Length], new byte[ranges], new float[ranges]);
@@ -80,15 +81,15 @@ internal static class PackedPostingsWriter
         {
             int range = RowOf(postings[first]) / RangeRows;
             for (; end < postings.Length && RowOf(postings[end]) / RangeRows == range; end++) rowCodes[RowOf(postings[end])] = codes[end];
-            (rangeCodes[range], rangeLengths[range]) = MaximumOf(postings[first..end], codes[first..], lengths);
+            (rangeCodes[range], rangeLengths[range]) = BlockMaximumOf(postings[first..end], codes[first..], lengths);
         }
 
-        Append<byte>(to, rowCodes);
-        Append<byte>(to, rangeCodes);
-        Append<float>(to, rangeLengths);
+        Append<byte>(output, rowCodes);
+        Append<byte>(output, rangeCodes);
+        Append<float>(output, rangeLengths);
     }
 
-    private static void WriteChunks(ArrayBufferWriter<byte> to, ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes, float[] lengths)
+    private static void WriteChunks(ArrayBufferWriter<byte> output, ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes, float[] lengths)
     {
         const int size = PostingList.ChunkPostings;
         Span<PostingChunk> chunks = stackalloc PostingChunk[(postings.Length + size - 1) / size];
@@ -97,21 +98,21 @@ internal static class PackedPostingsWriter
             ReadOnlySpan<uint> chunk = postings[first..Math.Min(first + size, postings.Length)];
             uint gaps = 0;
             for (int i = 0; i < chunk.Length; i++) gaps |= GapAt(chunk, i);
-            (byte code, float length) = MaximumOf(chunk, codes[first..], lengths);
+            (byte code, float length) = BlockMaximumOf(chunk, codes[first..], lengths);
             ushort roundedDown = (ushort)(BitConverter.SingleToUInt32Bits(length) >> 16);
             chunks[first / size] = new((ushort)RowOf(chunk[0]), roundedDown, code, (byte)(32 - BitOperations.LeadingZeroCount(gaps)));
         }
 
-        Append<PostingChunk>(to, chunks);
+        Append<PostingChunk>(output, chunks);
         for (int first = 0; first < postings.Length; first += size)
         {
-            Pack(to, chunks[first / size], postings[first..Math.Min(first + size, postings.Length)], codes[first..]);
+            Pack(output, chunks[first / size], postings[first..Math.Min(first + size, postings.Length)], codes[first..]);
         }
     }
 
-    private static void Pack(ArrayBufferWriter<byte> to, PostingChunk chunk, ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes)
+    private static void Pack(ArrayBufferWriter<byte> output, PostingChunk chunk, ReadOnlySpan<uint> postings, ReadOnlySpan<byte> codes)
     {
-        Span<byte> packed = to.GetSpan(chunk.PackedBytes(postings.Length));
+        Span<byte> packed = output.GetSpan(chunk.PackedBytes(postings.Length));
         (uint pending, int bits, int written) = (0, 0, 0);
         for (int i = 0; i < postings.Length; i++)
         {
@@ -120,11 +121,11 @@ internal static class PackedPostingsWriter
         }
 
         if (bits > 0) packed[written++] = (byte)pending;
-        to.Advance(written);
+        output.Advance(written);
     }
 
     private static uint GapAt(ReadOnlySpan<uint> postings, int i) => i == 0 ? 0 : (uint)(RowOf(postings[i]) - RowOf(postings[i - 1]));
 
-    private static void Append<T>(ArrayBufferWriter<byte> to, ReadOnlySpan<T> values) where T : struct =>
-        to.Write(MemoryMarshal.AsBytes(values));
+    private static void Append<T>(ArrayBufferWriter<byte> output, ReadOnlySpan<T> values) where T : struct =>
+        output.Write(MemoryMarshal.AsBytes(values));
 }

@@ -17,12 +17,12 @@ public sealed class PostingBlock
     private readonly uint[] _terms;
     private readonly int[] _starts;
     private readonly uint[] _postings;
-    private readonly ushort[] _highest;
+    private readonly ushort[] _maxWeights;
 
     internal PostingBlock(int firstRow, int rows, uint[] terms, int[] starts, uint[] postings, ushort[] highest, float[]? sums)
     {
         (FirstRow, Rows, Sums) = (firstRow, rows, sums);
-        (_terms, _starts, _postings, _highest) = (terms, starts, postings, highest);
+        (_terms, _starts, _postings, _maxWeights) = (terms, starts, postings, highest);
         foreach (float sum in sums ?? []) Total += sum;
     }
 
@@ -54,14 +54,14 @@ public sealed class PostingBlock
             return default;
         }
 
-        highest = Widen(_highest[termIndex]);
+        highest = Widen(_maxWeights[termIndex]);
         return _postings.AsMemory(_starts[termIndex].._starts[termIndex + 1]);
     }
 
-    /// <summary>The row, relative to the block.</summary>
+    /// <summary>Extracts a posting's row number, relative to the start of the block.</summary>
     public static int RowOf(uint posting) => (int)(posting >> 16);
 
-    /// <summary>The weight, rounded up by at most 1/128 of its value.</summary>
+    /// <summary>Extracts a posting's weight, which exceeds the original weight by at most 1/128 of its value.</summary>
     public static float WeightOf(uint posting) => BitConverter.UInt32BitsToSingle(posting << 16);
 
     internal ReadOnlySpan<uint> Terms => _terms;
@@ -69,6 +69,7 @@ public sealed class PostingBlock
     /// <summary>The postings of the term at an index of <see cref="Terms"/>.</summary>
     internal ReadOnlySpan<uint> PostingsAt(int index) => _postings.AsSpan(_starts[index].._starts[index + 1]);
 
+    /// <summary>Converts a bfloat16 to a float.</summary>
     internal static float Widen(ushort weight) => BitConverter.UInt32BitsToSingle((uint)weight << 16);
 
     /// <summary>Rounds up to bfloat16, which may overflow to infinity.</summary>
@@ -78,7 +79,10 @@ public sealed class PostingBlock
         return (ushort)((bits >> 16) + ((bits & 0xFFFF) == 0 ? 0u : 1u));
     }
 
-    /// <summary>Sets the bit of each row for which the counts of the query terms that it contains add up to at least the minimum.</summary>
+    /// <summary>
+    /// Sets the bit of each row that matches at least <paramref name="minimum"/> query tokens. Each term found in the row counts as Count
+    /// tokens, because a query may repeat a term.
+    /// </summary>
     public void Match(ReadOnlySpan<(uint Term, int Count)> terms, int minimum, BitSet into)
     {
         int[]? counts = null;
@@ -92,12 +96,12 @@ public sealed class PostingBlock
         }
     }
 
-    internal void AddTo(PostingBlockBuilder builder, int shift)
+    internal void AddTo(PostingBlockBuilder builder, int rowOffset)
     {
         for (int term = 0; term < _terms.Length; term++)
         {
             foreach (uint posting in _postings.AsSpan(_starts[term].._starts[term + 1]))
-                builder.Add(_terms[term], RowOf(posting) + shift, (ushort)posting);
+                builder.Add(_terms[term], RowOf(posting) + rowOffset, (ushort)posting);
         }
     }
 }

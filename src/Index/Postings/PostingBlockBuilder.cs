@@ -10,9 +10,9 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
     public const int PostingsMax = 1 << 21;
 
     private const int DigitBits = 11;
-    private const int Digits = 1 << DigitBits;
+    private const int Radix = 1 << DigitBits;
 
-    // Term (32 bits), row (16), weight (16). In row order until sorted by term.
+    // Each entry packs a term (32 bits), a row (16 bits) and a weight (16 bits). The entries of each term are in row order.
     private ulong[] _entries = ArrayPool<ulong>.Shared.Rent(1024);
     private float[] _sums = hasSums ? new float[256] : [];
     private int _count;
@@ -61,7 +61,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         ReadOnlySpan<ulong> entries = _entries.AsSpan(0, _count);
         int terms = 0;
         for (int i = 0; i < entries.Length; i++) terms += i == 0 || TermOf(entries[i]) != TermOf(entries[i - 1]) ? 1 : 0;
-        var (termIds, starts, highest, postings) = (new uint[terms], new int[terms + 1], new ushort[terms], new uint[_count]);
+        var (termIds, starts, maxWeights, postings) = (new uint[terms], new int[terms + 1], new ushort[terms], new uint[_count]);
         int term = -1;
         for (int i = 0; i < entries.Length; i++)
         {
@@ -72,11 +72,11 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
             }
 
             postings[i] = (uint)entries[i];
-            highest[term] = Math.Max(highest[term], (ushort)entries[i]); // Non-negative floats sort like their bits.
+            maxWeights[term] = Math.Max(maxWeights[term], (ushort)entries[i]); // Non-negative floats sort like their bits.
         }
 
         starts[terms] = _count;
-        return new PostingBlock(firstRow, Rows, termIds, starts, postings, highest, hasSums ? _sums.AsSpan(0, Rows).ToArray() : null);
+        return new PostingBlock(firstRow, Rows, termIds, starts, postings, maxWeights, hasSums ? _sums.AsSpan(0, Rows).ToArray() : null);
     }
 
     public void Dispose()
@@ -96,22 +96,22 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
     /// <summary>LSD radix sort. It is stable, so each term's entries stay in row order.</summary>
     private void SortByTerm()
     {
-        var counts = new int[Digits];
+        var counts = new int[Radix];
         for (int shift = 32; shift < 64; shift += DigitBits)
         {
             Array.Clear(counts);
-            foreach (ulong entry in _entries.AsSpan(0, _count)) counts[(int)(entry >> shift) & (Digits - 1)]++;
+            foreach (ulong entry in _entries.AsSpan(0, _count)) counts[(int)(entry >> shift) & (Radix - 1)]++;
             if (Array.IndexOf(counts, _count) >= 0) continue; // All entries share this digit.
-            for (int digit = 0, before = 0; digit < Digits; digit++) (counts[digit], before) = (before, before + counts[digit]);
+            for (int digit = 0, offset = 0; digit < Radix; digit++) (counts[digit], offset) = (offset, offset + counts[digit]);
             ulong[] sorted = ArrayPool<ulong>.Shared.Rent(_count);
-            foreach (ulong entry in _entries.AsSpan(0, _count)) sorted[counts[(int)(entry >> shift) & (Digits - 1)]++] = entry;
+            foreach (ulong entry in _entries.AsSpan(0, _count)) sorted[counts[(int)(entry >> shift) & (Radix - 1)]++] = entry;
             ReplaceBuffer(sorted, 0);
         }
     }
 
-    private void ReplaceBuffer(ulong[] entries, int kept)
+    private void ReplaceBuffer(ulong[] entries, int countToCopy)
     {
-        _entries.AsSpan(0, kept).CopyTo(entries);
+        _entries.AsSpan(0, countToCopy).CopyTo(entries);
         ArrayPool<ulong>.Shared.Return(_entries);
         _entries = entries;
     }

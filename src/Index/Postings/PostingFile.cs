@@ -24,7 +24,7 @@ public static class PostingFile
         return Encode([], blocks);
     }
 
-    /// <summary>Returns the blocks as views of the content.</summary>
+    /// <summary>Validates the content and returns its blocks, which reference the content without copying it.</summary>
     /// <exception cref="InvalidDataException">The content is not a valid index of this many rows.</exception>
     public static ImmutableArray<PackedPostings> Open(ReadOnlyMemory<byte> content, int rows)
     {
@@ -45,7 +45,10 @@ public static class PostingFile
         return blocks.ToImmutable();
     }
 
-    /// <summary>Returns the prefix followed by the file, so that an enclosing format needs no second copy.</summary>
+    /// <summary>
+    /// Serializes the blocks into a new array that starts with <paramref name="prefix"/>. A format that embeds a posting file passes its
+    /// own data as the prefix, which avoids copying the postings again.
+    /// </summary>
     internal static byte[] Encode(ReadOnlySpan<byte> prefix, List<PackedPostings> blocks)
     {
         int offset = prefix.Length + HeaderBytes;

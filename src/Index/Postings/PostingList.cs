@@ -8,12 +8,14 @@ using static MiniMilvus.Index.Postings.PackedPostings;
 namespace MiniMilvus.Index.Postings;
 
 /// <summary>
-/// The postings of one term in a block. A weight is stored as a code of 1 to 255, where code × <see cref="Scale"/> ≥ weight. A frequent
-/// term is dense: it has one code per row, 0 if absent. Any other term has chunks of bit-packed row gaps and codes.
+/// The postings of one term in a block of rows. Each weight is quantized to a code from 1 to 255, such that code × <see cref="Scale"/> ≥
+/// weight. A frequent term uses the dense layout: one code for every row, with 0 for rows that lack the term. Other terms are stored in
+/// chunks of up to 64 postings, each posting a bit-packed row delta and code.
 /// </summary>
 /// <remarks>
-/// Each range of a dense term, and each chunk, has a block maximum: a code and a length that score at least as high as any of its postings,
-/// whatever the BM25 parameters and the average length are. See <see cref="PackedPostingsWriter.MaximumOf"/>.
+/// For pruning, a "block maximum" is stored for each chunk and, in the dense layout, for each range of 64 rows. It is a code and a document
+/// length that together score at least as high as any posting in that chunk or range, for any BM25 parameters and average document length.
+/// See <see cref="PackedPostingsWriter.BlockMaximumOf"/>.
 /// </remarks>
 internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 {
@@ -33,7 +35,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
     public float Scale { get; } = PostingBlock.Widen(BinaryPrimitives.ReadUInt16LittleEndian(bytes[2..]));
 
-    public bool IsDense => IsDenseAt(Count, _ranges);
+    public bool IsDense => ShouldBeDense(Count, _ranges);
 
     /// <summary>Dense terms only: the code of each row.</summary>
     public ReadOnlySpan<byte> Codes => _body[..(RangeRows * _ranges)];
@@ -52,9 +54,9 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
 
     private int ChunkHeaderBytes => PostingChunk.Bytes * ((Count + ChunkPostings - 1) / ChunkPostings);
 
-    public static bool IsDenseAt(int count, int ranges) => count > ChunkPostings && count * DenseRowsPerPosting >= ranges * RangeRows;
+    public static bool ShouldBeDense(int count, int ranges) => count > ChunkPostings && count * DenseRowsPerPosting >= ranges * RangeRows;
 
-    /// <summary>Range maxima are padded like rows, so that the same SIMD loop scores both.</summary>
+    /// <summary>Rounds a range count up to a multiple of 64, so that the SIMD loop that scores rows can also score block maxima.</summary>
     public static int PaddedRanges(int ranges) => RangeRows * RangesOf(ranges);
 
     /// <returns>The size of the list at the start of the bytes, or −1 if it is invalid.</returns>
@@ -81,8 +83,8 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
         return last < rows ? HeaderBytes + size : -1;
     }
 
-    /// <summary>Decodes all postings, in the form of <see cref="PostingChunk.Decode"/>.</summary>
-    /// <param name="buffer">Has an element for each row of the block's ranges.</param>
+    /// <summary>Decodes all postings. Each has its row in the upper 16 bits and its code in the lower 16.</summary>
+    /// <param name="buffer">Must be at least as long as the block's row count, rounded up to a multiple of 64.</param>
     public ReadOnlySpan<uint> Decode(Span<uint> buffer)
     {
         int found = 0;
@@ -110,7 +112,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
         return buffer[..found];
     }
 
-    /// <param name="among">A bitmap of rows, with one word per range.</param>
+    /// <summary>Counts the postings whose rows are set in the given bitmap of the block's rows.</summary>
     public int CountAmong(ReadOnlySpan<ulong> among)
     {
         int found = 0;

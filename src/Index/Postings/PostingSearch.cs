@@ -3,10 +3,16 @@ using System.Runtime.CompilerServices;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>A query term. It adds factor × weight to a row's score, where the weight is first saturated for BM25.</summary>
+/// <summary>
+/// A query term. It adds Factor × w to a row's score, where w is the term's weight in that row. For BM25, <see cref="Saturation"/> is
+/// applied to w first.
+/// </summary>
 public readonly record struct QueryTerm(uint Term, float Factor);
 
-/// <summary>BM25 term frequency saturation: a weight w in a row whose weights sum to s counts as w / (w + Constant + PerSum · s).</summary>
+/// <summary>
+/// BM25 term frequency saturation: a term frequency tf is replaced by tf / (tf + Constant + PerSum × length). The document length is the
+/// sum of the row's term frequencies.
+/// </summary>
 public readonly record struct Saturation(float Constant, float PerSum);
 
 /// <summary>Receives candidate rows and computes their exact scores.</summary>
@@ -26,7 +32,7 @@ public sealed class PostingSearch : IDisposable
 
     public void Dispose() => _packed.Clear();
 
-    /// <returns>The cost in postings, or null if the caller must scan the rows instead.</returns>
+    /// <returns>The estimated cost, where decoding one posting costs 1, or null if the caller must scan the rows instead.</returns>
     public long? Run(PostingBlock block, ReadOnlySpan<QueryTerm> query, Saturation? saturation, ICandidates candidates, long most) =>
         BlockMaxSearch.Run(_packed.GetValue(block, PackedPostings.Of), query, saturation, candidates, most);
 }

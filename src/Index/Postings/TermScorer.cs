@@ -4,13 +4,18 @@ using System.Runtime.InteropServices;
 
 namespace MiniMilvus.Index.Postings;
 
-/// <summary>Computes an upper bound of a query term's score contribution from a quantized weight.</summary>
+/// <summary>Computes an upper bound of a query term's contribution to a row's score, from the quantized weight (the code).</summary>
 internal readonly struct TermScorer
 {
-    /// <summary>Factors are clamped to this minimum, so that an estimate cannot underflow to zero, which means "no match".</summary>
+    /// <summary>
+    /// The minimum of a term's score multiplier. It keeps a score from underflowing to zero, which would mean "no match".
+    /// </summary>
     private const float FactorMin = 1e-30f;
 
-    /// <summary>Avoids 0 / 0 for an absent term when BM25's k1 is 0. Added to a nonzero code, it is lost in rounding.</summary>
+    /// <summary>
+    /// The minimum of the constant in BM25's denominator. If k1 is 0, it prevents 0 / 0 for a row that lacks the term. It is too small to
+    /// affect the scores of other rows.
+    /// </summary>
     private const float ConstantMin = 1e-9f;
 
     private readonly float _constant;
@@ -26,7 +31,9 @@ internal readonly struct TermScorer
 
     public float Factor { get; }
 
-    /// <summary>True for BM25. An inner product does not depend on the document length.</summary>
+    /// <summary>
+    /// Whether BM25's term frequency saturation applies. If false, the score is an inner product and ignores the document length.
+    /// </summary>
     public bool IsSaturated { get; }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -35,7 +42,7 @@ internal readonly struct TermScorer
 
     public float BoundOf(PostingChunk chunk) => Score(chunk.Code, PostingBlock.Widen(chunk.Length));
 
-    /// <summary>Adds <see cref="Score(float, float)"/> of each code to the scores, whose number must be a multiple of 64.</summary>
+    /// <summary>Computes scores[i] += Score(codes[i], lengths[i]) with SIMD. The number of scores must be a multiple of 64.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(ReadOnlySpan<byte> codes, ReadOnlySpan<float> lengths, Span<float> scores)
     {

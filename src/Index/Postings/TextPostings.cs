@@ -26,7 +26,7 @@ public sealed class TextPostings
 
     internal static ReadOnlySpan<byte> Magic => "MMTEXTS1"u8;
 
-    /// <summary>Returns a view of the content.</summary>
+    /// <summary>Validates the content and returns an index that reads it without copying.</summary>
     /// <exception cref="InvalidDataException">The content is not a valid index of this many rows.</exception>
     public static TextPostings Open(ReadOnlyMemory<byte> content, int rows)
     {
@@ -49,13 +49,15 @@ public sealed class TextPostings
         return new TextPostings(entries, rest[..(int)size], PostingFile.Open(rest[(int)size..], rows), rows);
     }
 
-    /// <summary>The rows that contain enough of the query's tokens. The caller checks the word order of a phrase.</summary>
+    /// <summary>
+    /// Returns the rows that contain the required number of the query's tokens. For a phrase, the caller must still check the token order.
+    /// </summary>
     public BitSet Find(TextQuery query)
     {
         var terms = new List<(uint Term, int Count)>();
         foreach ((string token, int count) in query.Tokens)
         {
-            if (TermOf(token) is { } term) terms.Add((term, count));
+            if (FindTermId(token) is { } term) terms.Add((term, count));
         }
 
         if (terms.Sum(t => (long)t.Count) < query.Minimum) return new BitSet(_rows);
@@ -64,10 +66,10 @@ public sealed class TextPostings
         return BitSet.FromWords(found, _rows);
     }
 
-    /// <summary>The characters are padded so that the postings are aligned to 4 bytes.</summary>
+    /// <summary>The size in bytes of the tokens' UTF-16 text, padded so that the postings after it are aligned to 4 bytes.</summary>
     internal static long PaddedBytes(int characters) => ((2L * characters) + 3) & ~3;
 
-    private uint? TermOf(string token)
+    private uint? FindTermId(string token)
     {
         ReadOnlySpan<Entry> entries = MemoryMarshal.Cast<byte, Entry>(_entries.Span);
         ReadOnlySpan<char> characters = MemoryMarshal.Cast<byte, char>(_characters.Span);
@@ -82,7 +84,7 @@ public sealed class TextPostings
         return null;
     }
 
-    /// <param name="End">Where the token ends among the characters. It starts where the previous one ends.</param>
+    /// <param name="End">The token's end offset in the concatenated text of all tokens. It starts where the previous token ends.</param>
     /// <param name="Term">The token's id in the postings.</param>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct Entry(int End, uint Term)

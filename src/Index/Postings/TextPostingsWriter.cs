@@ -9,7 +9,7 @@ namespace MiniMilvus.Index.Postings;
 /// <summary>Tokenizes a text column and encodes it as <see cref="TextPostings"/>.</summary>
 public static class TextPostingsWriter
 {
-    /// <summary>Limits a pool job to tens of milliseconds.</summary>
+    /// <summary>The number of rows tokenized per compute pool job, chosen so that a job takes only tens of milliseconds.</summary>
     private const int RowsPerJob = 4_096;
 
     public static async Task<ReadOnlyMemory<byte>> BuildAsync(
@@ -44,12 +44,12 @@ public static class TextPostingsWriter
         int[] sorted = [.. Enumerable.Range(0, tokens.Count)];
         Array.Sort(sorted, (a, b) => tokens.TokenAt(a).SequenceCompareTo(tokens.TokenAt(b)));
 
-        int charactersAt = checked(HeaderBytes + (Entry.Bytes * sorted.Length));
-        byte[] bytes = new byte[charactersAt + PaddedBytes(sorted.Sum(term => tokens.TokenAt(term).Length))];
+        int charactersOffset = checked(HeaderBytes + (Entry.Bytes * sorted.Length));
+        byte[] bytes = new byte[charactersOffset + PaddedBytes(sorted.Sum(term => tokens.TokenAt(term).Length))];
         Magic.CopyTo(bytes);
         MemoryMarshal.AsBytes<int>([FormatVersion, sorted.Length]).CopyTo(bytes.AsSpan(Magic.Length));
-        Span<Entry> entries = MemoryMarshal.Cast<byte, Entry>(bytes.AsSpan(HeaderBytes..charactersAt));
-        Span<char> characters = MemoryMarshal.Cast<byte, char>(bytes.AsSpan(charactersAt));
+        Span<Entry> entries = MemoryMarshal.Cast<byte, Entry>(bytes.AsSpan(HeaderBytes..charactersOffset));
+        Span<char> characters = MemoryMarshal.Cast<byte, char>(bytes.AsSpan(charactersOffset));
         for (int i = 0, end = 0; i < sorted.Length; i++)
         {
             ReadOnlySpan<char> token = tokens.TokenAt(sorted[i]);
