@@ -4,7 +4,7 @@ using MiniMilvus.QueryNode.Channels;
 
 namespace MiniMilvus.QueryNode;
 
-/// <summary>Metrics of the query node, under Milvus's names where one fits.</summary>
+/// <summary>Metrics of the query node. Those that have an equivalent in Milvus use its name.</summary>
 internal sealed class QueryNodeMetrics : IDisposable
 {
     public const string MeterName = "MiniMilvus.QueryNode";

@@ -25,14 +25,16 @@ public sealed record QueryNodeOptions
     /// <summary>How long a read waits for a collection that is being loaded, after a restart for example.</summary>
     public TimeSpan LoadWait { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A guarantee further ahead of the oracle's time than this is rejected (Q1).</summary>
+    /// <summary>A read is rejected if its guarantee timestamp is more than this far ahead of the timestamp oracle (Q1).</summary>
     public TimeSpan GuaranteeAheadMax { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The graph of a growing segment is extended when this many rows are unindexed.</summary>
     [Range(1, 1 << 24)]
     public int GraphStepRows { get; init; } = 1024;
 
-    /// <summary>The step shrinks for high-dimensional vectors, which cost more to scan.</summary>
+    /// <summary>
+    /// The number of rows per indexing step. It is smaller for high-dimensional vectors, which cost more to scan while unindexed.
+    /// </summary>
     public int GraphStepOf(int dimension) =>
         (int)Math.Clamp((long)GraphStepRows * BaseDimension / dimension, Math.Min(GraphStepRows, GraphStepRowsMin), GraphStepRows);
 
@@ -47,7 +49,7 @@ public sealed record QueryNodeOptions
     [Range(2, 2048)]
     public int GrowingMMax { get; init; } = 64;
 
-    /// <summary>The corresponding limit for efConstruction, which bounds indexing time.</summary>
+    /// <summary>The maximum efConstruction of a growing graph. It bounds indexing time.</summary>
     [Range(1, HnswOptions.EfConstructionMax)]
     public int GrowingEfConstructionMax { get; init; } = 400;
 
@@ -66,7 +68,9 @@ public sealed record QueryNodeOptions
     /// <summary>Queries searched by one job of the compute pool.</summary>
     public int QueriesPerJob { get; init; } = 16;
 
-    /// <summary>The work per thread, in floats scanned, at which a query is parallelized.</summary>
+    /// <summary>
+    /// The size of one slice of search work, in floats scanned. A query with several slices of work runs on several threads.
+    /// </summary>
     [Range(1, 1 << 30)]
     public int SliceFloats { get; init; } = 1 << 20;
 
@@ -80,10 +84,12 @@ public sealed record QueryNodeOptions
     /// <summary>The memory limit for sealed segments, in bytes. A segment that would exceed it is not loaded (Q8).</summary>
     public long SealedBytesMax { get; init; } = 8L << 30;
 
-    /// <summary>A segment that is not read for this long is evicted. Zero keeps a bucket's segments cold and local ones resident.</summary>
+    /// <summary>
+    /// A segment that is not read for this long is evicted. If zero, segments in a bucket are never loaded and local ones never time out.
+    /// </summary>
     public TimeSpan SegmentIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Sealed segments of a shard that are loaded at once.</summary>
+    /// <summary>The number of a shard's sealed segments that are loaded concurrently.</summary>
     public int LoadConcurrency { get; init; } = 4;
 
     /// <summary>The maximum number of rows that one scalar query may return or sort.</summary>
@@ -96,7 +102,10 @@ public sealed record QueryNodeOptions
     /// <summary>Chooses between index search and scan. Values other than Auto exist to compare the two.</summary>
     public SearchPath SearchPath { get; init; } = SearchPath.Auto;
 
-    /// <summary>For the simulation, whose model is exact: cold indexes of any size are searched, and all their rows are reranked.</summary>
+    /// <summary>
+    /// Makes cold searches exact, so that simulation tests can compare them with their model: the cold index is used however small the
+    /// segment is, and every row is reranked.
+    /// </summary>
     internal bool IsColdSearchExact { get; init; }
 
     /// <summary>Idle shards share one reader if their pchannel has at least this many shards.</summary>

@@ -151,7 +151,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 + $"{request.VectorField}");
         }
 
-        // A vector's cosine with itself may come out as 1.0000001.
+        // Drop an upper bound that every cosine satisfies. Rounding can give an exact match 1.0000001, which the bound would exclude.
         var cosineMax = field!.IsVectorList ? request.ByteQueries.Max(q => q.Length) / (sizeof(float) * field.Dim) : 1;
         if (request.Metric is MetricType.Cosine or MetricType.MaxSimCosine && request.RangeFilter >= cosineMax)
         {
@@ -211,7 +211,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var prewarms = runners.ConvertAll(r => r.Prewarm).DefaultIfEmpty(new PrewarmProgress(default, 0, null));
         return ValueTask.FromResult(new LoadStatus(progress, [.. segments])
         {
-            Failure = runners.Select(r => r.LastingFailure).FirstOrDefault(f => f is not null),
+            Failure = runners.Select(r => r.PersistentFailure).FirstOrDefault(f => f is not null),
             Prewarm = new PrewarmProgress(prewarms.Min(p => p.At), (int)prewarms.Average(p => p.Percent),
                 prewarms.Select(p => p.Failure).FirstOrDefault(f => f is not null)),
         });
@@ -252,7 +252,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             var reached = await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, cut, ct);
             var residencyChanged = _parts.ResidencyChanged.Next;
             var view = Open(isExact ? guarantee : reached, _catalog.Current);
-            if (view.IsCatalogOlder)
+            if (view.IsCatalogStale)
             {
                 view.Dispose();
                 view = Open(view.At, await _catalog.RefreshAsync(ct));
@@ -306,8 +306,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     }
 
     /// <summary>
-    /// A read that directly follows a load can overtake the loop in <see cref="RunAsync"/>. It would find no runner for its shard, or one
-    /// that an earlier release is about to stop.
+    /// Waits until <see cref="RunAsync"/> has applied the latest catalog change. Otherwise a read that directly follows a load could find
+    /// no runner for its shard, or a runner that an earlier release is about to stop.
     /// </summary>
     private async Task WaitUntilReconciledAsync(CancellationToken ct)
     {
@@ -325,12 +325,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     private Dictionary<VChannel, WantedShard> WantedShards(CatalogSnapshot view, long node) =>
         view.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created })
-            .SelectMany(c => c.Channels.Where(v => IsAssigned(view, v, node) || _drain.Keeps(_shards.Find(v)))
+            .SelectMany(c => c.Channels.Where(v => IsAssigned(view, v, node) || _drain.IsDraining(_shards.Find(v)))
                 .Select(v => KeyValuePair.Create(v, new WantedShard(c.Id, VectorIndexes(c))))).ToDictionary();
 
     /// <summary>
-    /// A single-process server owns all shards, even while sessions from before a restart are still alive. A cluster node that briefly
-    /// loses its session keeps its shards until they are reassigned, because reloading them would take longer.
+    /// Whether this node should load the shard. A single-process server owns all shards, even while sessions from before a restart are
+    /// still alive. A cluster node that briefly loses its session keeps its shards until they are reassigned, to avoid reloading them.
     /// </summary>
     private bool IsAssigned(CatalogSnapshot view, VChannel channel, long node) => _options.Address.Length == 0
         || (view.Replicas.TryGetValue(channel, out var assigned)

@@ -28,7 +28,7 @@ public sealed class GraphBuilderTests
     public async Task Large_graph_backlog_is_built_by_several_threads()
     {
         var (_, pool, segment, stop, building) = Start(workers: 3, rows: 900);
-        await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.WaitingRows) < s_options.GraphStepRows);
+        await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.UnindexedRows) < s_options.GraphStepRows);
         Assert.Equal(3, pool.Most);
         await EndAsync(stop, building);
     }
@@ -37,7 +37,7 @@ public sealed class GraphBuilderTests
     public async Task Exported_graph_waits_for_the_running_step_and_then_grows_no_further()
     {
         var (builder, pool, segment, stop, building) = Start(workers: 1, rows: 40);
-        await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.WaitingRows) == 8);
+        await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.UnindexedRows) == 8);
         Append(segment, 40, 60);
         builder.Offer(segment);
         await pool.HasAsync(1);
@@ -54,7 +54,7 @@ public sealed class GraphBuilderTests
         Assert.Equal(
             48, HnswGraph.ReadBegun(graph.Links.Span, new ContiguousVectors(new VectorSpace(MetricType.L2, World.Dim), rows.Values)).Count);
         Assert.False(segment.HasGraphWork);
-        Assert.Equal(52, segment.Vectors.Sum(v => v.WaitingRows));
+        Assert.Equal(52, segment.Vectors.Sum(v => v.UnindexedRows));
         await EndAsync(stop, building);
     }
 
@@ -65,7 +65,7 @@ public sealed class GraphBuilderTests
         await pool.HasAsync(1);
         Append(segment, 64, 64);
         builder.Offer(segment);
-        await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.WaitingRows) == 0);
+        await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.UnindexedRows) == 0);
         await EndAsync(stop, building);
     }
 
@@ -85,9 +85,9 @@ public sealed class GraphBuilderTests
         var stop = new CancellationTokenSource();
         var building = builder.RunAsync(stop.Token);
 
-        await pool.RunAllAsync(() => growing.Vectors[0].WaitingRows == 0);
+        await pool.RunAllAsync(() => growing.Vectors[0].UnindexedRows == 0);
 
-        Assert.Equal(waiting, flushed.Vectors[0].WaitingRows);
+        Assert.Equal(waiting, flushed.Vectors[0].UnindexedRows);
         await EndAsync(stop, building);
     }
 
@@ -96,7 +96,7 @@ public sealed class GraphBuilderTests
     {
         var (first, urgent) = (NewSegment(64), new HeldPool());
         Assert.True(first.Vectors[0].TryLockGraph());
-        while (first.Vectors[0].WaitingRows > 0)
+        while (first.Vectors[0].UnindexedRows > 0)
         {
             await first.Vectors[0].ExtendAsync(new TestPool(), 1, default);
         }
@@ -106,7 +106,7 @@ public sealed class GraphBuilderTests
         GrowingSegment[] segments = [NewSegment(64), NewSegment(64)];
         var builder = new GraphBuilder(new TestPool(), 2, new QueryNodeMetrics(), NullLogger.Instance)
         {
-            Urgent = (urgent, 1),
+            RestorePool = (urgent, 1),
         };
         using var stop = new CancellationTokenSource();
         var building = builder.RunAsync(stop.Token);
@@ -118,7 +118,7 @@ public sealed class GraphBuilderTests
 
         await urgent.HasAsync(1);
         await Task.Delay(100); // Another one would be there by now.
-        await urgent.RunAllAsync(() => segments.All(s => s.Vectors[0].WaitingRows == 0));
+        await urgent.RunAllAsync(() => segments.All(s => s.Vectors[0].UnindexedRows == 0));
         Assert.Equal(1, urgent.Most);
         stop.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => building);

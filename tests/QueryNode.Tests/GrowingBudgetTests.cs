@@ -30,7 +30,7 @@ public sealed class GrowingBudgetTests
         using var stop = new CancellationTokenSource();
         builder.Offer(segment);
         var building = builder.RunAsync(stop.Token);
-        Assert.Equal(8, segment.Vectors.Sum(v => v.WaitingRows));
+        Assert.Equal(8, segment.Vectors.Sum(v => v.UnindexedRows));
         stop.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => building);
 
@@ -57,7 +57,7 @@ public sealed class GrowingBudgetTests
             .Select(keys => log.Append(channel, 20, new DeleteBody(World.Collection, PartitionId.All, keys))).ToList();
 
         var reserved = budget.Charge(shard.BytesOf(deletes[0]));
-        shard.CutDeletes(deletes[2].Position); // the data node is ahead
+        shard.TrimDeletes(deletes[2].Position); // the data node is ahead
         shard.Apply(deletes[0], reserved);
         reserved.Dispose();
         Assert.Equal(0, shard.BytesOf(deletes[1]));

@@ -23,7 +23,7 @@ public sealed class GrowingKeysTests
             while (!Volatile.Read(ref hasEnded))
             {
                 var row = keys.Newest(key);
-                if (keys.Before(row) != row - 1)
+                if (keys.PreviousRow(row) != row - 1)
                 {
                     Interlocked.Increment(ref wrong);
                 }

@@ -91,7 +91,7 @@ public sealed class ValueIndexTests
     [InlineData(100, false)]
     [InlineData(900_000, true)]
     public void Query_reads_a_segment_in_key_order_only_where_many_of_its_rows_pass(int passing, bool isOrdered) =>
-        Assert.Equal(isOrdered, SegmentRetriever.IsOrderShorter(passing, 1_000_000, 10));
+        Assert.Equal(isOrdered, SegmentRetriever.IsKeyOrderCheaper(passing, 1_000_000, 10));
 
     private static CollectionRecord Collection(params (string Field, string? Path)[] indexes) => new()
     {

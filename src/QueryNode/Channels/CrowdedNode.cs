@@ -8,26 +8,28 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Asks the coordinator to reassign shards when this node is out of memory. If growing rows keep blocking log consumption, it gives up
-/// shards one at a time, largest first, until the rest can continue. It also gives up a shard that no longer fits after a reload.
+/// Asks the coordinator to reassign shards when this node is out of memory. While a full quota for growing segments blocks log consumption,
+/// it asks for one shard at a time to be moved, largest first. It also reports a shard that no longer fits after a reload.
 /// </summary>
 internal sealed class CrowdedNode(
     CatalogView catalog, ICoordinator coordinator, ShardRunners shards, MemoryQuota budget, QueryNodeOptions options, TimeProvider time,
     ILogger logger)
 {
-    /// <summary>Consecutive checks that must find a shard waiting for memory. A handoff usually frees memory sooner.</summary>
-    private const int ChecksMin = 2;
+    /// <summary>
+    /// A move is requested only after this many consecutive checks find a shard waiting for memory. A handoff usually frees memory sooner.
+    /// </summary>
+    private const int BlockedChecksMin = 2;
 
     public async Task RunAsync(long node, CancellationToken ct)
     {
         var reported = (ReportReplica?)null;
-        for (var checks = 0; ;)
+        for (var blockedChecks = 0; ;)
         {
             await Task.Delay(options.ReportInterval, time, ct);
-            (checks, reported) = budget.IsWaitedFor ? (checks + 1, reported) : (0, null);
-            if ((FindFailedReload(node) ?? (checks >= ChecksMin ? FindLargest(node) : null)) is { } report)
+            (blockedChecks, reported) = budget.IsWaitedFor ? (blockedChecks + 1, reported) : (0, null);
+            if ((FindFailedReload(node) ?? (blockedChecks >= BlockedChecksMin ? FindLargest(node) : null)) is { } report)
             {
-                checks = 0;
+                blockedChecks = 0;
                 try
                 {
                     await coordinator.CommitAsync(report, ct);
@@ -50,10 +52,12 @@ internal sealed class CrowdedNode(
     private ReportReplica? FindFailedReload(long node) =>
         (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
          where shard.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Ready)
-             && shards.Find(shard.Channel)?.LastingFailure?.Reason == ErrorReason.CapacityExceeded
+             && shards.Find(shard.Channel)?.PersistentFailure?.Reason == ErrorReason.CapacityExceeded
          select new ReportReplica(shard.Channel, Term.None, node, ReplicaState.Full)).FirstOrDefault();
 
-    /// <summary>Prefers a replica that is still loading, because it serves no reads yet.</summary>
+    /// <summary>
+    /// Finds the replica with the largest growing segments. Replicas that are still loading come first, because they serve no reads yet.
+    /// </summary>
     private ReportReplica? FindLargest(long node) =>
         (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
          from replica in shard.Replicas

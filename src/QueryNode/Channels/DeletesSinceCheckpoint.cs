@@ -5,7 +5,9 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Channels;
 
-/// <summary>References one Delete message. From its tick on, it hides rows inserted before <paramref name="Before"/>.</summary>
+/// <summary>
+/// One Delete message. For reads at or after its tick, it hides the rows with its keys that were inserted before <paramref name="Before"/>.
+/// </summary>
 /// <param name="Bytes">The amount charged to the growing budget.</param>
 internal readonly record struct LoggedDelete(
     LogPosition Position, Timestamp Tick, Timestamp Before, PartitionId Partition, Column Keys, long Bytes);
@@ -41,8 +43,8 @@ internal sealed class DeletesSinceCheckpoint(Reservation memory)
     public ReadOnlySpan<LoggedDelete> After(ReadOnlySpan<LoggedDelete> earlier) =>
         All.Span[(earlier.IsEmpty ? 0 : All.Span.LastIndexOf(earlier[^1]) + 1)..];
 
-    /// <summary>Discards the deletes below a checkpoint, which are in committed delete files.</summary>
-    public void CutBelow(LogPosition checkpoint)
+    /// <summary>Discards the deletes before a checkpoint. They are already stored in committed delete files.</summary>
+    public void TrimBefore(LogPosition checkpoint)
     {
         var (deletes, count) = _state;
         var discarded = deletes.Take(count).TakeWhile(d => d.Position < checkpoint).Count();

@@ -6,17 +6,17 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Lets the idle shards of a pchannel share one log reader. One shard reads and advances the tSafe of the others. A shard resumes its own
-/// read when a message arrives for it. Without sharing, every message and tick would wake every shard, so the cost of a search would grow
-/// with the number of collections.
+/// Lets the idle shards of a pchannel share one log reader. One shard reads the log and advances the tSafe of the others, which are
+/// suspended. A suspended shard resumes reading when a message arrives for it. Without sharing, every message and tick would wake every
+/// shard, so the cost of a search would grow with the number of collections.
 /// </summary>
-/// <param name="shardsMin">With fewer shards, each reads separately, which has slightly lower latency.</param>
+/// <param name="shardsMin">Sharing starts at this many shards, because separate readers have slightly lower latency.</param>
 internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<VChannel, (SafeTime SafeTime, TaskCompletionSource<LogPosition> Resume)> _waiting = [];
-    private int _shards;
-    private volatile string? _reader;
+    private int _shardCount;
+    private volatile string? _sharedReader;
 
     /// <summary>The timestamp that the shared reader has reached.</summary>
     private Timestamp _readerTick;
@@ -28,7 +28,7 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     {
         lock (_gate)
         {
-            _shards++;
+            _shardCount++;
         }
     }
 
@@ -36,11 +36,11 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     {
         lock (_gate)
         {
-            _shards--;
+            _shardCount--;
             _waiting.Remove(shard);
-            if (_reader == shard.Name)
+            if (_sharedReader == shard.Name)
             {
-                HandOver();
+                PromoteWaitingShard();
             }
         }
     }
@@ -51,18 +51,18 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     /// A task that completes with the resume position when the shard must read again. Null if it must keep reading: it is the shared
     /// reader, it is behind that reader, or there are too few shards.
     /// </returns>
-    public Task<LogPosition>? TryWait(VChannel shard, SafeTime safeTime, LogPosition from)
+    public Task<LogPosition>? TrySuspend(VChannel shard, SafeTime safeTime, LogPosition from)
     {
         lock (_gate)
         {
-            if (_shards < shardsMin || _reader == shard.Name)
+            if (_shardCount < shardsMin || _sharedReader == shard.Name)
             {
                 return null;
             }
 
-            if (_reader is null)
+            if (_sharedReader is null)
             {
-                (_reader, _readerTick, _resumePosition) = (shard.Name, safeTime.Value, from);
+                (_sharedReader, _readerTick, _resumePosition) = (shard.Name, safeTime.Value, from);
                 return null;
             }
 
@@ -78,16 +78,16 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     }
 
     /// <summary>Forwards an event from the shared reader to the waiting shards. Call it before applying the event.</summary>
-    public void Pass(VChannel reader, LogEvent next)
+    public void Forward(VChannel reader, LogEvent next)
     {
-        if (_reader != reader.Name)
+        if (_sharedReader != reader.Name)
         {
             return;
         }
 
         lock (_gate)
         {
-            if (_reader != reader.Name)
+            if (_sharedReader != reader.Name)
             {
                 return;
             }
@@ -97,7 +97,7 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
                 _resumePosition = message.ResumePosition;
                 if (message.Channel == reader)
                 {
-                    HandOver(); // Applying the message may be slow, and must not delay the waiting shards.
+                    PromoteWaitingShard(); // Applying the message may be slow, and must not delay the waiting shards.
                     return;
                 }
 
@@ -121,12 +121,12 @@ internal sealed class IdleShards(ReaderPositions positions, int shardsMin)
     }
 
     /// <summary>Makes a waiting shard the shared reader, starting at the current position.</summary>
-    private void HandOver()
+    private void PromoteWaitingShard()
     {
-        _reader = null;
+        _sharedReader = null;
         foreach (var (shard, (_, resume)) in _waiting)
         {
-            _reader = shard.Name;
+            _sharedReader = shard.Name;
             _waiting.Remove(shard);
             resume.SetResult(_resumePosition);
             return;

@@ -26,12 +26,12 @@ namespace MiniMilvus.QueryNode.Channels;
 //   15    Delete b             5 sealed, 6 growing        c
 //
 // Life cycle:
-//   1. The sealed segments in the catalog are published. Cover records the checkpoint that they cover.
+//   1. The sealed segments in the catalog are published. SetInitialCheckpoint records the checkpoint that they cover.
 //   2. The log is replayed from there (Apply). Rows go into growing segments; deletes are applied to every segment and buffered.
 //   3. SafeTime advances with each message and tick, and the reads that waited for it take the snapshot.
 //   4. When a segment is flushed, its files are loaded in the background and the deletes since the checkpoint are applied to them.
 //   5. TryPublish applies the last deletes and atomically replaces the growing form with the sealed one.
-//   6. When the checkpoint advances, the deletes below it are in delete files and leave the buffer (CutDeletes).
+//   6. When the checkpoint advances, the deletes below it are in delete files and leave the buffer (TrimDeletes).
 //
 // Invariants:
 //   - A snapshot has exactly one form of a segment, and the sealed form has every delete that the growing one had (Q2, Q3).
@@ -39,10 +39,10 @@ namespace MiniMilvus.QueryNode.Channels;
 //   - Replay is idempotent: rows whose segment is already sealed on this node are skipped (S5).
 //   - The memory reserved for a message is released exactly once, with its segment or its buffered delete (Q8).
 //
-// A cold segment has no delete mask. One is rebuilt from its delete files and the buffer, so the two must never leave a gap (Q10):
-//   - The handoff gives every stored segment its new delete files (Update) before it trims the buffer (CutDeletes).
-//   - A reader takes the buffer before the snapshot and the files.
-//   - A compacted segment gets no newer files, because they may lack its deletes. The buffer retains them until it is replaced.
+// A cold segment's delete mask is rebuilt on demand, so each of its deletes must be in its delete files or in the buffer (Q10):
+//   - The handoff gives every stored segment its new delete files (Update) before it trims the buffer (TrimDeletes).
+//   - A read captures the buffer first, and then the snapshot and the list of delete files.
+//   - A compaction input gets no newer delete files, which may omit its deletes. Those deletes stay buffered until it is replaced.
 
 /// <summary>
 /// The state of one loaded vchannel. The log reader and the handoff modify it under one lock, in short steps without I/O. Reads use only
@@ -56,11 +56,11 @@ internal sealed class LoadedShard(
     private readonly Dictionary<SegmentId, LogPosition> _startPositions = [];
     private IReadOnlySet<SegmentId> _awaitingRebuild = new HashSet<SegmentId>();
     private bool _hasCaughtUp;
-    private LogPosition _coveredUntil;
-    private LogPosition _deletesCutUntil;
+    private LogPosition _flushedUntil;
+    private LogPosition _deletesTrimmedUntil;
     private readonly DeletesSinceCheckpoint _deletes = new(parts.Growing.Charge());
     private volatile ShardSnapshot _snapshot = ShardSnapshot.Empty;
-    private volatile Exception? _closed;
+    private volatile Exception? _closeReason;
 
     public VChannel Channel => channel;
     public SafeTime SafeTime { get; } = new();
@@ -72,13 +72,13 @@ internal sealed class LoadedShard(
     public ShardSnapshot GetSnapshot()
     {
         var snapshot = _snapshot;
-        return _closed is { } reason ? throw reason : snapshot;
+        return _closeReason is { } reason ? throw reason : snapshot;
     }
 
     /// <summary>The checkpoint at which the shard was loaded. Deletes below it are known only from delete files.</summary>
     public LogPosition ReadsFrom { get; private set; } = LogPosition.Max;
 
-    /// <summary>The values that have a scalar index in every segment.</summary>
+    /// <summary>The fields and JSON paths that have a scalar index in every segment.</summary>
     public ImmutableArray<IndexedValue> IndexedValues { get; private set; } = [];
 
     /// <summary>The buffered deletes. The result is immutable.</summary>
@@ -96,13 +96,13 @@ internal sealed class LoadedShard(
             case InsertBody insert:
                 lock (_gate)
                 {
-                    return Skips(insert, message.Position) ? 0 : insert.Rows.Bytes + MessageBytes + (insert.Rows.Count * RowBytes);
+                    return ShouldSkip(insert, message.Position) ? 0 : insert.Rows.Bytes + MessageBytes + (insert.Rows.Count * RowBytes);
                 }
 
             case DeleteBody delete:
                 lock (_gate)
                 {
-                    return message.Position < _deletesCutUntil ? 0 : delete.Keys.Bytes + DeletesSinceCheckpoint.EntryBytes;
+                    return message.Position < _deletesTrimmedUntil ? 0 : delete.Keys.Bytes + DeletesSinceCheckpoint.EntryBytes;
                 }
 
             default:
@@ -110,7 +110,9 @@ internal sealed class LoadedShard(
         }
     }
 
-    /// <summary>Applies a message of this vchannel. Rows of settled segments and dropped partitions are skipped (S5).</summary>
+    /// <summary>
+    /// Applies a message of this vchannel. Rows of dropped partitions and of settled segments (<see cref="IsSettled"/>) are skipped (S5).
+    /// </summary>
     /// <param name="memory">Reserved for the message. If the shard keeps the message, it takes over the reservation.</param>
     public void Apply(LogMessage message, Reservation memory)
     {
@@ -150,13 +152,13 @@ internal sealed class LoadedShard(
 
     /// <summary>
     /// Records that the initial segments are loaded. Every row below the checkpoint is either in a sealed segment or in one of the
-    /// <paramref name="awaited"/> segments, which are damaged and will be rebuilt from the log.
+    /// <paramref name="toRebuild"/> segments, which are damaged and will be rebuilt from the log.
     /// </summary>
-    public void Cover(LogPosition checkpoint, IReadOnlySet<SegmentId> awaited)
+    public void SetInitialCheckpoint(LogPosition checkpoint, IReadOnlySet<SegmentId> toRebuild)
     {
         lock (_gate)
         {
-            (_coveredUntil, _awaitingRebuild, ReadsFrom) = (checkpoint, awaited, checkpoint);
+            (_flushedUntil, _awaitingRebuild, ReadsFrom) = (checkpoint, toRebuild, checkpoint);
         }
     }
 
@@ -168,7 +170,7 @@ internal sealed class LoadedShard(
             _hasCaughtUp = true;
             foreach (var segment in _snapshot.Growing)
             {
-                segment.Replayed();
+                segment.OnReplayCompleted();
                 parts.Builder.Offer(segment);
             }
         }
@@ -178,18 +180,18 @@ internal sealed class LoadedShard(
     /// Discards the buffered deletes below the checkpoint. They must be in delete files, and all rows below it must be in published sealed
     /// segments.
     /// </summary>
-    public void CutDeletes(LogPosition checkpoint)
+    public void TrimDeletes(LogPosition checkpoint)
     {
         lock (_gate)
         {
             var inFiles = _snapshot.Stored.Select(s => s.Files.Checkpoint).Aggregate(checkpoint, LogPosition.Min); // Q10
-            _deletes.CutBelow(inFiles);
-            (_coveredUntil, _deletesCutUntil) = (checkpoint, inFiles);
+            _deletes.TrimBefore(inFiles);
+            (_flushedUntil, _deletesTrimmedUntil) = (checkpoint, inFiles);
         }
     }
 
     /// <summary>The log position at which a segment's growing form starts, or null if it has none.</summary>
-    public LogPosition? BeganAt(SegmentId growing)
+    public LogPosition? StartOf(SegmentId growing)
     {
         lock (_gate)
         {
@@ -234,7 +236,7 @@ internal sealed class LoadedShard(
         {
             if (_snapshot.Growing.Contains(growing))
             {
-                segment.ContinueDeletesOf(growing);
+                segment.AdoptDeletesOf(growing);
                 segment.Postings = growing.Postings.HandOver();
                 Publish(segment.Residency!.Stored, segment);
             }
@@ -278,7 +280,7 @@ internal sealed class LoadedShard(
         }
     }
 
-    /// <summary>Sets the values that have a scalar index, in current and future segments.</summary>
+    /// <summary>Sets the fields and JSON paths that have a scalar index, in current and future segments.</summary>
     public void IndexValues(ImmutableArray<IndexedValue> values)
     {
         ShardSnapshot current;
@@ -326,11 +328,11 @@ internal sealed class LoadedShard(
     public void Close(Exception reason)
     {
         // Set this first. GetSnapshot checks it after reading the snapshot, so no read can use the emptied one (Q6).
-        _closed = reason;
+        _closeReason = reason;
         lock (_gate)
         {
             Swap(_snapshot.Without((_, _) => true));
-            _deletes.CutBelow(LogPosition.Max);
+            _deletes.TrimBefore(LogPosition.Max);
         }
 
         SafeTime.Fail(reason);
@@ -371,9 +373,9 @@ internal sealed class LoadedShard(
             Retire(growing);
         }
 
-        foreach (var gone in previous.Sealed.Except(next.Sealed))
+        foreach (var removed in previous.Sealed.Except(next.Sealed))
         {
-            gone.Release();
+            removed.Release();
         }
 
         foreach (var stored in previous.Cold.Except(next.Cold))
@@ -384,9 +386,10 @@ internal sealed class LoadedShard(
         parts.ResidencyChanged.Pulse();
     }
 
-    // Below the covered position, even an unsettled segment is skipped: it was compacted and left the catalog before this node saw it.
-    private bool Skips(InsertBody insert, LogPosition position) =>
-        (position < _coveredUntil && !_awaitingRebuild.Contains(insert.Segment))
+    // All rows before _flushedUntil are in sealed segments, so they are skipped even if their segment is not settled. Such a segment was
+    // compacted and removed from the catalog before this node saw it.
+    private bool ShouldSkip(InsertBody insert, LogPosition position) =>
+        (position < _flushedUntil && !_awaitingRebuild.Contains(insert.Segment))
         || _settled.Contains(insert.Segment) || _snapshot.Dropped.Contains(insert.Partition);
 
     private void Insert(InsertBody insert, LogMessage message, Reservation memory)
@@ -394,17 +397,17 @@ internal sealed class LoadedShard(
         GrowingSegment segment;
         lock (_gate)
         {
-            if (Skips(insert, message.Position))
+            if (ShouldSkip(insert, message.Position))
             {
                 return;
             }
 
-            segment = _snapshot.Growing.FirstOrDefault(g => g.Id == insert.Segment) ?? Open(insert, message.Position);
+            segment = _snapshot.Growing.FirstOrDefault(g => g.Id == insert.Segment) ?? AddGrowingSegment(insert, message.Position);
             segment.Append(insert.Rows, message.CommitTick, memory.Bytes);
             segment.RowMemory!.Absorb(memory);
         }
 
-        // The backlog is counted first. Otherwise the two gauges would briefly report the new rows as indexed.
+        // Update the gauge of unindexed rows first. Otherwise the metrics would briefly report the new rows as indexed.
         parts.Metrics.AddWaitingRows(segment.HasGraphs ? insert.Rows.Count : 0);
         parts.Metrics.AddGrowingRows(insert.Rows.Count);
         parts.Builder.Offer(segment);
@@ -417,7 +420,7 @@ internal sealed class LoadedShard(
         }
     }
 
-    private GrowingSegment Open(InsertBody insert, LogPosition position)
+    private GrowingSegment AddGrowingSegment(InsertBody insert, LogPosition position)
     {
         _startPositions[insert.Segment] = position;
         var segment = GrowingSegment.Create(insert.Segment, insert.Partition, schema(), searchOf, parts.Options);
@@ -434,7 +437,7 @@ internal sealed class LoadedShard(
         {
             var logged = new LoggedDelete(
                 message.Position, message.CommitTick, delete.BeforeIn(message), delete.Partition, delete.Keys, memory.Bytes);
-            if (message.Position >= _deletesCutUntil) // Otherwise this node is behind the data node, and the delete is in a file.
+            if (message.Position >= _deletesTrimmedUntil) // Otherwise this node is behind the data node, and the delete is in a file.
             {
                 _deletes.Add(logged, memory);
             }
@@ -455,7 +458,7 @@ internal sealed class LoadedShard(
         parts.SavedGraphs.Forget(growing);
         if (growing.Interim is null)
         {
-            parts.Metrics.AddWaitingRows(-growing.SubtractWaiting(int.MaxValue));
+            parts.Metrics.AddWaitingRows(-growing.SubtractUnindexed(int.MaxValue));
         }
     }
 }

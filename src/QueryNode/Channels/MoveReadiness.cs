@@ -9,13 +9,15 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Decides whether a loaded shard can replace a replica that is still serving, without slowing reads (Q9). It must have applied the writes
-/// that arrived during its replay, hold the same segments in memory, and have indexed its rows.
+/// Decides whether a newly loaded replica can take over from the old one without slowing reads (Q9). The new replica must have caught up
+/// with the old one's tSafe, hold the same segments in memory, and have indexed its rows.
 /// </summary>
 /// <param name="connect">Creates a client for another query node's address. If null, only the indexes are checked.</param>
 internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardParts parts, TimeProvider time)
 {
-    /// <summary>Limits the wait, because under heavy writes indexing never catches up on either node (W13).</summary>
+    /// <summary>
+    /// After this long, a replica counts as ready regardless, because under heavy writes indexing never catches up on either node (W13).
+    /// </summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan s_lagMax = TimeSpan.FromMilliseconds(100);
@@ -31,13 +33,13 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
 
         return view.ReplicasOf(runner.Channel).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old
             || time.GetElapsedTime(runner.ReadySince) >= WaitMax
-            || (IsIndexed(shard.Snapshot) && await MatchesAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
+            || (IsIndexed(shard.Snapshot) && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
     }
 
     private bool IsIndexed(ShardSnapshot shard) =>
         !shard.Growing.Any(s => s.Vectors.Any(v => v.HasBacklog)) && !shard.Segments.Any(parts.Postings.HasBacklog);
 
-    private async ValueTask<bool> MatchesAsync(string address, CollectionId collection, LoadedShard shard, CancellationToken ct)
+    private async ValueTask<bool> MatchesPeerAsync(string address, CollectionId collection, LoadedShard shard, CancellationToken ct)
     {
         if (connect is null)
         {
@@ -63,7 +65,10 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
         }
     }
 
-    /// <summary>Requests the cold segments that the old node has in memory, except those that did not fit, and counts them.</summary>
+    /// <summary>
+    /// Requests a load of the segments that are cold here but resident on the old node, and returns their number. Segments that recently
+    /// failed to load are skipped.
+    /// </summary>
     private int RequestSegments(LoadStatus old, IEnumerable<StoredSegment> cold)
     {
         var (resident, now) = (old.Segments.Where(s => s.Bytes > 0).Select(s => s.Id).ToHashSet(), parts.Eviction.Now);

@@ -5,8 +5,8 @@ using MiniMilvus.Core.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Reports the oldest log position that this node needs on each pchannel (S3). A shard needs the lower of its consumed position and its
-/// checkpoint, where a reload would start.
+/// Tells the coordinator the oldest log position that this node needs on each pchannel, so that the log is retained from there (S3). Each
+/// shard needs its current read position or its checkpoint, whichever is older, because a reload starts at the checkpoint.
 /// </summary>
 internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions options, TimeProvider time, ILogger logger)
 {

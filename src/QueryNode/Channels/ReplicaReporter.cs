@@ -19,7 +19,7 @@ internal sealed class ReplicaReporter(
         {
             var view = catalog.Current;
             var loading = view.Replicas.Values.Where(s => s.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Loading))
-                .Select(s => s.Channel).OrderBy(c => c.Name, StringComparer.Ordinal).ToList(); // Hash order differs between processes.
+                .Select(s => s.Channel).OrderBy(c => c.Name, StringComparer.Ordinal).ToList(); // Sorted for determinism.
             foreach (var channel in loading)
             {
                 if (shards.Find(channel) is { } runner && await StateOfAsync(runner, readiness, ct) is { } state)
@@ -41,7 +41,7 @@ internal sealed class ReplicaReporter(
 
     private async ValueTask<ReplicaState?> StateOfAsync(ShardRunner runner, MoveReadiness readiness, CancellationToken ct) =>
         await readiness.IsReadyAsync(runner, catalog.Current, ct) ? ReplicaState.Ready
-        : runner.LastingFailure?.Reason == ErrorReason.CapacityExceeded ? ReplicaState.Full
+        : runner.PersistentFailure?.Reason == ErrorReason.CapacityExceeded ? ReplicaState.Full
         : null;
 
     private async ValueTask ReportAsync(ReportReplica report, CancellationToken ct)

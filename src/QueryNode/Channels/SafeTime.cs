@@ -3,8 +3,8 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// A shard's tSafe: everything at or below it is visible here. <see cref="ShardRunner"/> raises it with each message and each published
-/// tick of the log (T1); searches wait until it has reached their guarantee.
+/// A shard's tSafe: the timestamp up to which this node has applied every write. <see cref="ShardRunner"/> advances it with each message
+/// and each published tick of the log (T1). A search waits until tSafe reaches its guarantee timestamp.
 /// </summary>
 internal sealed class SafeTime
 {

@@ -3,12 +3,12 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Channels;
 
 /// <summary>
-/// Keeps a shard that has moved to another node for as long as reads still arrive (Q9). Proxies have no sessions, so the absence of reads
-/// is the only sign that all of them have switched.
+/// Keeps serving a shard that has moved to another node for as long as reads still arrive (Q9). Proxies do not register with the
+/// coordinator, so the absence of reads is the only sign that all of them have switched to the new node.
 /// </summary>
 internal sealed class ShardDrain(TimeProvider time)
 {
-    /// <summary>A shard is released after one such interval without a read.</summary>
+    /// <summary>A draining shard is released after it has received no read for this long.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);
 
     /// <summary>Limits the drain, because a proxy that cannot reach the coordinator never switches to the new node (W13).</summary>
@@ -18,7 +18,7 @@ internal sealed class ShardDrain(TimeProvider time)
 
     public bool IsActive => _draining.Count > 0;
 
-    public bool Keeps(ShardRunner? runner) => runner is not null && _draining.ContainsKey(runner);
+    public bool IsDraining(ShardRunner? runner) => runner is not null && _draining.ContainsKey(runner);
 
     /// <summary>
     /// Updates the set of draining shards. Call it after each catalog change, and once per interval while any shard is draining.
@@ -41,7 +41,7 @@ internal sealed class ShardDrain(TimeProvider time)
 
         _draining = draining;
 
-        // Without a session, the node no longer holds back the truncation of the log (S3).
+        // Draining requires a live session. Without one, the log that this node still needs may be truncated (S3).
         bool HasMoved(ShardRunner runner) => view.Sessions.ContainsKey(node) && view.Replicas.TryGetValue(runner.Channel, out var assigned)
             && assigned.Replicas.All(r => r.NodeId != node) && assigned.Replicas.Any(r => r.Answers);
     }

@@ -22,7 +22,7 @@ internal sealed class ShardParts
         (Options, Metrics, Stations, Pool, Memory) = (options, metrics, stations, pool, memory);
         (Growing, Loads) = (memory.NewQuota(options.GrowingBytesMax), new MemoryQuota(options.LoadConcurrency));
         Store = new SegmentStore(objects, pool);
-        Store.Cache?.Invalidate(ObjectPaths.DeletesRoot); // The catalog has no checksums to detect stale cached delete files.
+        Store.Cache?.Invalidate(ObjectPaths.DeletesRoot); // Cached delete files may be stale, and the catalog has no checksums for them.
         Eviction = new EvictionPolicy(Store, catalog, options, time);
         Sealed = new SealedBudget(Store, Eviction, memory, options);
         Damage = new DamageReports(Store, coordinator, logger);
@@ -30,7 +30,7 @@ internal sealed class ShardParts
         Cold = new ColdFiles(Store, memory, options);
         Builder = new GraphBuilder(building, options.GraphWorkers, metrics, logger)
         {
-            Urgent = (pool, Math.Max(1, options.SearchThreads / 2)), Memory = memory,
+            RestorePool = (pool, Math.Max(1, options.SearchThreads / 2)), Memory = memory,
         };
         SavedGraphs = new SavedGraphs(Store.Origin, building, Builder, memory, time, options, logger);
         Postings = new PostingBuilder(pool, memory, Growing, Sealed, time, options, logger);

@@ -31,13 +31,14 @@ internal sealed class ShardRunner(
     VChannel channel, CollectionId collection, ILogReader log, CatalogView catalog, ShardParts parts, ReaderPositions positions,
     IdleShards idle, TimeProvider time, ILogger logger)
 {
+    /// <summary>A memory shortage counts as a persistent failure once the shard has been failing for this long.</summary>
     private static readonly TimeSpan s_capacityWait = TimeSpan.FromSeconds(10);
 
     /// <summary>A shard counts as idle once it has received no message for this long.</summary>
     private static readonly TimeSpan s_idleDelay = TimeSpan.FromSeconds(1);
     private volatile LoadedShard? _shard;
     private volatile Exception? _failure;
-    private volatile LazyLoader? _lazy;
+    private volatile LazyLoader? _lazyLoader;
     private long _failingSince;
     private CatchUpProgress? _catchUp;
     private readonly AsyncSignal _phaseChanged = new();
@@ -76,13 +77,13 @@ internal sealed class ShardRunner(
     /// The last failure, if retrying is unlikely to fix it: corruption, or a memory shortage that has persisted. A brief shortage does not
     /// count, because releasing another collection may resolve it.
     /// </summary>
-    public MiniMilvusException? LastingFailure => _failure is MiniMilvusException failure
+    public MiniMilvusException? PersistentFailure => _failure is MiniMilvusException failure
         && (failure.Kind == ErrorKind.Corrupted || (failure.Reason == ErrorReason.CapacityExceeded
             && time.GetElapsedTime(Interlocked.Read(ref _failingSince)) >= s_capacityWait))
         ? failure
         : null;
 
-    public PrewarmProgress Prewarm => Ready is not null && _lazy is { } lazy ? lazy.Prewarm : new(default, 0, null);
+    public PrewarmProgress Prewarm => Ready is not null && _lazyLoader is { } lazy ? lazy.Prewarm : new(default, 0, null);
 
     public int Progress => Phase switch
     {
@@ -96,7 +97,7 @@ internal sealed class ShardRunner(
         var backoff = new Backoff(time, parts.Options.RetryDelay, parts.Options.RetryDelayMax);
         while (true)
         {
-            var shard = new LoadedShard(channel, Schema, SearchOf, parts);
+            var shard = new LoadedShard(channel, Schema, GrowingSearchOf, parts);
             Exception failure;
             try
             {
@@ -149,16 +150,17 @@ internal sealed class ShardRunner(
         var from = view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
         // Register the position before reading, so that the log is not truncated past it (S3).
         await positions.SetAsync(channel, from, ct);
-        // Refresh after registering. Compacted segments may have left the catalog before then, and their rows must not be replayed (S8).
+        // Refresh the catalog after registering. The checkpoint may have advanced, and an older one would replay the rows of segments that
+        // have since been compacted and removed from the catalog (S8).
         view = await catalog.RefreshAsync(ct);
         from = view.CheckpointOf(channel)?.Position ?? from;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var publisher = new SegmentPublisher(shard, catalog, parts, logger);
-        var lazy = _lazy = new LazyLoader(shard, collection, catalog, publisher, parts, time, logger);
+        var lazy = _lazyLoader = new LazyLoader(shard, collection, catalog, publisher, parts, time, logger);
         var handoff = new SegmentHandoff(channel, collection, shard, lazy, publisher, parts, time, logger);
         var damaged = await handoff.LoadTargetAsync(
             view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
-        shard.Cover(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
+        shard.SetInitialCheckpoint(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
         if (!damaged.IsNone)
         {
             if (damaged.IsStale(catalog.Current, channel, collection))
@@ -206,7 +208,7 @@ internal sealed class ShardRunner(
         }
         catch (OperationCanceledException)
         {
-            // The other tasks were cancelled above. Only the outcome of the first one matters.
+            // The other tasks were cancelled above. Only the outcome of the task that finished first matters.
         }
 
         await first;
@@ -241,12 +243,12 @@ internal sealed class ShardRunner(
         }
     }
 
-    private async Task TailAsync(LoadedShard shard, LogPosition from, Action caughtUp, CancellationToken ct)
+    private async Task TailAsync(LoadedShard shard, LogPosition from, Action onCaughtUp, CancellationToken ct)
     {
         idle.Enter();
         try
         {
-            while (await ReadAsync(shard, from, caughtUp, ct) is { } resume)
+            while (await ReadAsync(shard, from, onCaughtUp, ct) is { } resume)
             {
                 from = await resume.WaitAsync(ct);
             }
@@ -258,14 +260,14 @@ internal sealed class ShardRunner(
     }
 
     /// <returns>When the shard becomes idle, a task that gives the position to resume from. Null if the log has ended.</returns>
-    private async Task<Task<LogPosition>?> ReadAsync(LoadedShard shard, LogPosition from, Action caughtUp, CancellationToken ct)
+    private async Task<Task<LogPosition>?> ReadAsync(LoadedShard shard, LogPosition from, Action onCaughtUp, CancellationToken ct)
     {
         var applied = shard.SafeTime.Value;
         var lastMessageTick = applied;
         await foreach (var next in log.ReadAsync(channel.PChannel, from, ct).WithCancellation(ct))
         {
-            ct.ThrowIfCancellationRequested(); // A busy log never blocks, so check for cancellation here.
-            idle.Pass(channel, next);
+            ct.ThrowIfCancellationRequested(); // The reader never has to wait on a busy log, so it may not notice cancellation.
+            idle.Forward(channel, next);
             if (next.Reached <= applied)
             {
                 continue;
@@ -277,7 +279,7 @@ internal sealed class ShardRunner(
                 if (Phase == ShardPhase.CatchingUp)
                 {
                     ReadySince = time.GetTimestamp();
-                    caughtUp();
+                    onCaughtUp();
                     shard.CaughtUp();
                     Volatile.Write(ref _phase, (int)ShardPhase.Ready);
                     _phaseChanged.Pulse();
@@ -285,7 +287,7 @@ internal sealed class ShardRunner(
                     Log.CaughtUp(logger, channel);
                 }
 
-                if (next.Tick.Tick > lastMessageTick.Plus(s_idleDelay) && idle.TryWait(channel, shard.SafeTime, from) is { } resume)
+                if (next.Tick.Tick > lastMessageTick.Plus(s_idleDelay) && idle.TrySuspend(channel, shard.SafeTime, from) is { } resume)
                 {
                     return resume;
                 }
@@ -341,7 +343,7 @@ internal sealed class ShardRunner(
     private CollectionSchema Schema() => Record.Schema;
 
     // A field without an index is not searched, so any metric will do. A later search with another metric falls back to a scan.
-    private GrowingSearch SearchOf(FieldId field)
+    private GrowingSearch GrowingSearchOf(FieldId field)
     {
         var record = Record;
         return record.Indexes.FirstOrDefault(i => i.Field == field) is { } index

@@ -4,28 +4,36 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.QueryNode.Channels;
 
+/// <summary>A shard that this node should have loaded, according to the catalog.</summary>
 /// <param name="Indexes">The ids of the collection's vector indexes.</param>
 internal readonly record struct WantedShard(CollectionId Collection, ImmutableHashSet<long> Indexes)
 {
-    /// <summary>Growing segments cannot switch indexes, so dropping an index reloads the shard.</summary>
-    public bool Serves(WantedShard now) => Collection == now.Collection && Indexes.IsSubsetOf(now.Indexes);
+    /// <summary>
+    /// Whether the running shard can be kept. Growing segments cannot switch indexes, so dropping an index forces a reload.
+    /// </summary>
+    public bool IsCompatibleWith(WantedShard latest) => Collection == latest.Collection && Indexes.IsSubsetOf(latest.Indexes);
 }
 
-/// <summary>Keeps one runner per loaded shard. A released runner stops in the background; only its successor waits for it.</summary>
+/// <summary>
+/// Keeps one runner per loaded shard. When a shard is released, its runner stops in the background. If the shard is loaded again, the new
+/// runner first waits for the old one to exit.
+/// </summary>
 internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> create)
 {
     private readonly ConcurrentDictionary<VChannel, ShardRunner> _runners = [];
-    private readonly Dictionary<VChannel, (WantedShard As, CancellationTokenSource Stop, Task Task)> _running = [];
+    private readonly Dictionary<VChannel, (WantedShard Shard, CancellationTokenSource Stop, Task Task)> _running = [];
     private readonly Dictionary<VChannel, Task> _stopping = [];
 
     public IEnumerable<ShardRunner> All => _runners.Values;
 
     public ShardRunner? Find(VChannel channel) => _runners.GetValueOrDefault(channel);
 
-    /// <summary>Starts and stops runners to match the wanted shards. Not thread-safe. <paramref name="ct"/> also stops them.</summary>
+    /// <summary>
+    /// Starts and stops runners to match the wanted shards. Cancelling <paramref name="ct"/> stops the new runners. Not thread-safe.
+    /// </summary>
     public void Reconcile(IReadOnlyDictionary<VChannel, WantedShard> wanted, CancellationToken ct)
     {
-        var unwanted = _running.Where(r => !wanted.TryGetValue(r.Key, out var now) || !r.Value.As.Serves(now));
+        var unwanted = _running.Where(r => !wanted.TryGetValue(r.Key, out var latest) || !r.Value.Shard.IsCompatibleWith(latest));
         foreach (var (channel, (_, stop, task)) in unwanted.ToList())
         {
             _running.Remove(channel);

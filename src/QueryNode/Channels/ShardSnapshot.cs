@@ -25,7 +25,7 @@ internal sealed record ShardSnapshot(ImmutableArray<GrowingSegment> Growing, Imm
     /// <summary>Rows deleted at or below this timestamp may have been purged, so no earlier read may use this snapshot (Q7).</summary>
     public Timestamp Horizon { get; init; }
 
-    /// <summary>Partitions dropped in this shard's log. Other shards may still have their segments.</summary>
+    /// <summary>The partitions whose drop message this shard has applied. Other shards may not have applied it yet.</summary>
     public ImmutableHashSet<PartitionId> Dropped { get; init; } = [];
 
     /// <summary>A segment's growing form, including one that now serves as an interim index.</summary>

@@ -10,17 +10,21 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.QueryNode.Cold;
 
-/// <summary>Reads parts of cold segments, within a quarter of the memory for sealed segments (Q8).</summary>
+/// <summary>
+/// Reads parts of cold segments. All such reads together use at most a quarter of the memory limit for sealed segments (Q8).
+/// </summary>
 internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNodeOptions options)
 {
     private const int BytesPerDelete = 64;
 
-    /// <summary>Smaller files are read with one request, which does not queue behind downloads.</summary>
+    /// <summary>
+    /// Vector files below this size are fetched with one request instead of being mapped, so they do not queue behind cache downloads.
+    /// </summary>
     private const int MappedBytesMin = 2 << 20;
 
     public SegmentStore Store => store;
 
-    /// <summary>Memory for centroids. The three quotas are taken in the order of their declaration, so they cannot deadlock.</summary>
+    /// <summary>Memory for centroids. To prevent deadlock, reads acquire the quotas in a fixed order: Centroids, Ranges, Columns.</summary>
     public MemoryQuota Centroids { get; } = memory.NewQuota(options.SealedBytesMax / 16);
 
     /// <summary>Memory for range reads.</summary>
@@ -32,17 +36,20 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     public long UsedBytes => Centroids.Used + Ranges.Used + Columns.Used;
 
     /// <summary>
-    /// Creates a per-read quota that limits the read's pending reservations, so that other reads do not queue behind a whole scan.
+    /// Creates a quota for one read, which limits how many bytes that read may be waiting for in <see cref="Columns"/>. Other reads then do
+    /// not queue behind every segment of a large scan.
     /// </summary>
     public MemoryQuota NewQueue() => new(Columns.BytesMax);
 
     public async Task<Reservation> ReserveAsync(long bytes, MemoryQuota queue, CancellationToken ct)
     {
-        using var place = await queue.ReserveAsync(bytes, ct);
+        using var queueSlot = await queue.ReserveAsync(bytes, ct);
         return await Columns.ReserveAsync(bytes, ct);
     }
 
-    /// <summary>Loads a private copy with keys, ticks, the wanted fields and deletes, but no index. The caller releases it.</summary>
+    /// <summary>
+    /// Loads a copy of a segment for one read, with keys, ticks, the wanted fields and deletes, but no index. The caller releases it.
+    /// </summary>
     public async Task<SealedSegment> LoadAsync(StoredFiles files, SegmentReader reader, ReadOnlyMemory<LoggedDelete> buffered,
         Func<FieldId, bool> wanted, MemoryQuota queue, CancellationToken ct)
     {
@@ -55,7 +62,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
                 $"segment {record.Id}: expected capacity for {needed} bytes, found QueryNode:SealedBytesMax = {options.SealedBytesMax}");
         }
 
-        // Vectors count as well, because they are read to the heap if the cache cannot map them.
+        // Reserve memory for the vectors too, because they are read to the heap if the cache cannot map them.
         var space = await ReserveAsync(heap + mappable + (BytesPerDelete * files.Deletes.Sum(f => f.Deletes)), queue, ct);
         var loading = store.LoadColumnsAsync(record, reader, columns, MappedBytesMin, space, ct);
         try

@@ -19,11 +19,12 @@ namespace MiniMilvus.QueryNode.Cold;
 //
 //   trip  reads                                        and, if some rows may be invisible
 //   1     each manifest and the centroids
-//   2     the nearest lists of 1-bit codes overall     the keys, the ticks, the delete files and the filter's columns
-//   3     the vectors of the best candidates overall
+//   2     the nearest lists of 1-bit quantized vectors the keys, the ticks, the delete files and the filter's columns
+//   3     the full-precision vectors of the best candidates
 //   4     the keys and output fields of the top k
 //
-// With many segments, a manifest is read only when it is needed. That adds a round trip, but most segments need none.
+// Lists and candidates are ranked across all segments. With many segments, most contribute no candidate, so manifests are read on demand
+// instead of in trip 1, at the cost of one more round trip.
 
 /// <summary>Searches the cold segments that have a cold index. Scores are exact, but a neighbor may be missed, as with a graph.</summary>
 internal sealed class ColdIndexSearch
@@ -44,7 +45,10 @@ internal sealed class ColdIndexSearch
     private readonly SearchRequest _request;
     private readonly IComputePool _pool;
     private readonly VectorSpace _space;
+
+    /// <summary>Scales the number of lists probed and of candidates reranked. The default is 1; infinity probes every list.</summary>
     private readonly double _effort;
+
     private readonly int _rerankedMin;
     private readonly ColdTarget[] _targets = [];
 
@@ -52,9 +56,9 @@ internal sealed class ColdIndexSearch
     {
         (_read, _request, _pool) = (read, request, pool);
 
-        // Any other option, including a new one, makes the search scan the segments, so that it cannot be ignored.
-        var isPlain = request.Options with { Ef = 0, Probes = 0, RefineK = 0, IgnoreGrowing = false } == default;
-        if (!isPlain || !request.ByteQueries.IsEmpty || options.SearchPath == SearchPath.Scan
+        // The cold index supports only these options. Any other, including one added later, forces a scan instead of being ignored.
+        var isSupported = request.Options with { Ef = 0, Probes = 0, RefineK = 0, IgnoreGrowing = false } == default;
+        if (!isSupported || !request.ByteQueries.IsEmpty || options.SearchPath == SearchPath.Scan
             || collection.Indexes.FirstOrDefault(i => i.Field == request.VectorField && i.Metric == request.Metric) is not { } index)
         {
             return;
@@ -62,15 +66,15 @@ internal sealed class ColdIndexSearch
 
         var field = collection.Schema.Find(request.VectorField)!;
         var hasLists = IndexFormat.Of(field, index)?.Options.HasFlag(TuningOptions.Probes) == true;
-        var probed = hasLists ? (double)request.Probes / IvfOptions.Of(IndexKind.Of(field, index)).Lists : 0;
+        var probedFraction = hasLists ? (double)request.Probes / IvfOptions.Of(IndexKind.Of(field, index)).Lists : 0;
         _space = new VectorSpace(request.Metric, field.Dim);
         // Increase the effort proportionally if the request exceeds the default ef or probes more than 1/8 of the IVF lists.
-        _effort = Math.Max(1, Math.Max(8 * probed, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
+        _effort = Math.Max(1, Math.Max(8 * probedFraction, (double)request.Ef / Math.Max(options.EfDefault, request.TopK)));
         var targets = read.Parts
             .SelectMany(p => p.Stored.Record.Indexes.Where(i => i.IndexId == index.Id && i.ColdHeadBytes > 0), (part, file) => (part, file))
             .Select((t, number) => new ColdTarget(read, t.part, t.file, (long)number << 32, pool)).ToArray();
         var vectorBytes = targets.Sum(t => t.Part.Stored.Record.Rows) * field.Dim * sizeof(float);
-        _targets = probed < 1 && BytesPerHit * request.TopK * request.QueryCount < vectorBytes ? targets : [];
+        _targets = probedFraction < 1 && BytesPerHit * request.TopK * request.QueryCount < vectorBytes ? targets : [];
         _rerankedMin = request.TopK;
         if (options.IsColdSearchExact)
         {
@@ -90,7 +94,7 @@ internal sealed class ColdIndexSearch
         }
 
         ColdCandidates[] best = [.. Enumerable.Range(0, _request.QueryCount).Select(_ => new ColdCandidates(_rerankedMin, _effort))];
-        foreach (var group in Groups())
+        foreach (var group in SplitIntoGroups())
         {
             using var heads = await _read.Files.Centroids.ReserveAsync(group.Sum(t => t.OpenBytes), ct);
             await ProbeAsync(group, best, ct);
@@ -103,17 +107,17 @@ internal sealed class ColdIndexSearch
 
         var queries = best.Select((found, query) =>
             found.Select().Select(key => new Candidate(_targets[key >> 32], (int)key, query)).ToList()).ToList();
-        await Concurrently.ForEachAsync(queries.SelectMany(c => c).GroupBy(c => c.Target), ColdRead.SegmentsAtOnce, RerankAsync, ct);
+        await Concurrently.ForEachAsync(queries.SelectMany(c => c).GroupBy(c => c.Target), ColdRead.Concurrency, RerankAsync, ct);
         var cost = new SearchCost(queries.Sum(c => c.Count), _targets.Sum(t => t.Visible), 0, _targets.Length);
         return !_targets.Any(t => t.IsDamaged)
-            && (await TryOfferAsync([.. queries.Select(Nearest)], cost, hits, ct) || await TryOfferAsync(queries, cost, hits, ct));
+            && (await TryOfferAsync([.. queries.Select(TopKWithTies)], cost, hits, ct) || await TryOfferAsync(queries, cost, hits, ct));
     }
 
     /// <summary>
-    /// Splits the segments into groups whose heads fit in memory and in one round trip. A group is reserved at once, because searches that
-    /// held some heads while waiting for others could deadlock.
+    /// Splits the segments into groups whose index heads (the centroids) fit in memory and can be fetched in one round trip. A group's
+    /// memory is reserved in one step, because searches that held some heads while waiting for others could deadlock.
     /// </summary>
-    private IEnumerable<List<ColdTarget>> Groups()
+    private IEnumerable<List<ColdTarget>> SplitIntoGroups()
     {
         var (group, bytes) = (new List<ColdTarget>(), 0L);
         foreach (var target in _targets)
@@ -138,7 +142,8 @@ internal sealed class ColdIndexSearch
             target.OpenAsync(_space, token),
             hasFilter || _targets.Length <= PrefetchedManifestsMax ? _read.OpenAsync(target.Part.Stored, token) : Task.CompletedTask), ct);
 
-        // The nearest rows that pass a filter, or that remain after many deletes, may be in any list.
+        // With a filter, probe every list, because the nearest matching rows may be in any of them. Without one, a second pass does so if
+        // most of the scanned rows turn out to be invisible.
         var effort = hasFilter ? double.PositiveInfinity : _effort;
         while (group.Count > 0 && !group.Exists(t => t.IsDamaged))
         {
@@ -172,8 +177,10 @@ internal sealed class ColdIndexSearch
         }
     }
 
-    /// <summary>The top k and any rows tied with the last, because keys break ties.</summary>
-    private List<Candidate> Nearest(List<Candidate> candidates)
+    /// <summary>
+    /// Returns the top k and any candidates tied with the k-th. Ties are broken later, once the primary keys have been fetched.
+    /// </summary>
+    private List<Candidate> TopKWithTies(List<Candidate> candidates)
     {
         var last = candidates.Select(c => c.Distance).Order().Take(_request.TopK).LastOrDefault();
         return candidates.FindAll(c => c.Distance <= last);
@@ -181,13 +188,13 @@ internal sealed class ColdIndexSearch
 
     private async Task<bool> TryOfferAsync(List<List<Candidate>> queries, SearchCost cost, HitCollector hits, CancellationToken ct)
     {
-        var runOf = await _read.FetchAsync([.. queries.SelectMany(c => c, (_, c) => c.Place)], ct);
+        var runOf = await _read.FetchAsync([.. queries.SelectMany(c => c, (_, c) => c.Location)], ct);
         var tops = queries.ConvertAll(_ => new TopHits(_request));
         foreach (var candidate in queries.SelectMany(c => c))
         {
-            var (columns, first, _) = runOf(candidate.Place);
+            var (columns, first, _) = runOf(candidate.Location);
             var tick = new Timestamp((ulong)((ScalarColumn<long>)columns[1]).Values.Span[candidate.Row - first]);
-            var row = candidate.Place with { Key = RowBatch.KeyOf(columns[0], candidate.Row - first), Tick = tick };
+            var row = candidate.Location with { Key = RowBatch.KeyOf(columns[0], candidate.Row - first), Tick = tick };
             tops[candidate.Query].Offer(new Hit(row, _space.Score(candidate.Distance)));
         }
 
@@ -209,6 +216,6 @@ internal sealed class ColdIndexSearch
     {
         public float Distance { get; set; }
 
-        public FoundRow Place => new(Target.Part.Stored.Id, Row, default, default);
+        public FoundRow Location => new(Target.Part.Stored.Id, Row, default, default);
     }
 }

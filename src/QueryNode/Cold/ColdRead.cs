@@ -15,7 +15,7 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.QueryNode.Cold;
 
-/// <summary>A segment of a read that is not entirely in memory.</summary>
+/// <summary>A segment that a read covers and that is not entirely in memory.</summary>
 /// <param name="Buffered">The shard's buffered deletes when the read began (Q10).</param>
 /// <param name="Resident">Its resident copy, which lacks some fields, or null if it is cold.</param>
 internal sealed record ColdPart(StoredSegment Stored, ReadOnlyMemory<LoggedDelete> Buffered, SealedSegment? Resident)
@@ -33,8 +33,9 @@ internal sealed record ColdPart(StoredSegment Stored, ReadOnlyMemory<LoggedDelet
 }
 
 /// <summary>
-/// The I/O of one read over cold segments. It loads private copies of the needed columns, a few segments at a time, and reads the output
-/// fields of the final rows by range. Any failure fails the whole read (Q6). Disposing it asks for the segments it used to become resident.
+/// Performs the I/O of one read over cold segments. It loads private copies of the needed columns, a few segments at a time, and fetches
+/// the output fields of the result with range reads. Any failure fails the whole read (Q6). On disposal, it requests a background load of
+/// the segments that it used.
 /// </summary>
 internal sealed class ColdRead : ISegmentSource
 {
@@ -42,12 +43,12 @@ internal sealed class ColdRead : ISegmentSource
     /// The number of segments read concurrently, to hide the bucket's latency. Memory is bounded separately, by the quotas of <see
     /// cref="ColdFiles"/>.
     /// </summary>
-    public const int SegmentsAtOnce = 64;
+    public const int Concurrency = 64;
 
     private readonly CollectionRecord _collection;
     private readonly ImmutableArray<FieldId> _fields;
     private readonly ImmutableArray<FieldId> _output;
-    private readonly ReadServices _node;
+    private readonly ReadServices _services;
     private readonly Dictionary<SegmentId, StoredSegment> _lackingOutput;
     private readonly ConcurrentDictionary<SegmentId, SegmentReader> _readers = [];
     private readonly ConcurrentDictionary<SegmentId, (int[] Rows, ImmutableArray<Column> Columns)> _fetched = [];
@@ -57,7 +58,7 @@ internal sealed class ColdRead : ISegmentSource
     private ColdRead(ReadView view, CollectionRecord collection, ImmutableArray<FieldId> fields, ImmutableArray<FieldId> output,
         ColdFiles files, ReadServices node)
     {
-        (_collection, _fields, _output, Files, _node, _queue) = (collection, fields, output, files, node, files.NewQueue());
+        (_collection, _fields, _output, Files, _services, _queue) = (collection, fields, output, files, node, files.NewQueue());
         var lacking = view.Cold.Where(p => p.Lacks(fields)).ToList();
         Resident = view.Over([.. view.Segments.Except(lacking.Select(p => p.Resident).OfType<Segment>())]);
         Parts = [.. lacking.Where(p => p.Stored.Record.MinTick <= view.At && p.Stored.Record.MaxTick > view.Expired)];
@@ -86,30 +87,34 @@ internal sealed class ColdRead : ISegmentSource
     public async Task<long> CountAsync(
         ImmutableArray<PrimaryKey>? keys, Func<ReadView, CancellationToken, Task<long>> count, CancellationToken ct)
     {
-        var byFullVisibility = Parts.Where(p => p.MayHave(keys)).ToLookup(SeesAllOf);
+        var byFullVisibility = Parts.Where(p => p.MayHave(keys)).ToLookup(IsFullyVisible);
         var rows = byFullVisibility[true].Sum(p => p.Stored.Record.Rows) + await count(Resident, ct);
         await StreamAsync(byFullVisibility[false], async (view, token) => Interlocked.Add(ref rows, await count(view, token)), ct);
         return rows;
     }
 
-    /// <summary>Without a usable cold index, the vectors are streamed and scanned, which costs less than fetching a graph.</summary>
+    /// <summary>
+    /// Searches all segments. A cold segment without a usable cold index is scanned, which costs less than downloading its graph.
+    /// </summary>
     public async Task SearchAsync(HitCollector hits, Func<ReadView, CancellationToken, Task> search, CancellationToken ct)
     {
-        var indexed = new ColdIndexSearch(this, hits.Request, _collection, _node.Options, _node.Pool);
-        indexed.Parts.ToList().ForEach(p => _used.Enqueue(p.Stored)); // Load them all later: even reading an index head costs a round trip.
+        var indexed = new ColdIndexSearch(this, hits.Request, _collection, _services.Options, _services.Pool);
+        indexed.Parts.ToList().ForEach(p => _used.Enqueue(p.Stored)); // Load all later: even one without hits costs a round trip.
         var probing = indexed.TryRunAsync(hits, ct);
         await Task.WhenAll(probing, StreamAsync(Parts.Except(indexed.Parts), search, ct), search(Resident, ct));
         await StreamAsync(await probing ? [] : indexed.Parts, search, ct);
     }
 
-    /// <summary>Reads the keys, ticks and output fields by range. Rows that an earlier call fetched cost no round trip.</summary>
+    /// <summary>
+    /// Fetches keys, ticks and output fields with range reads, skipping segments whose rows an earlier call already fetched.
+    /// </summary>
     public async Task<Func<FoundRow, RowRun>> FetchAsync(IReadOnlyList<FoundRow> rows, CancellationToken ct)
     {
         ImmutableArray<FieldId> fields = [.. _output.Prepend(FieldId.Timestamp).Prepend(Resident.Schema.PrimaryKey.Id).Distinct()];
         var missing = rows.Where(r => _lackingOutput.ContainsKey(r.Segment)).GroupBy(r => r.Segment, r => r.Row)
             .Where(g => !_fetched.TryGetValue(g.Key, out var known) || g.Except(known.Rows).Any());
         var (allRows, allBytes) = (0L, 0L);
-        await Concurrently.ForEachAsync(missing, SegmentsAtOnce, async (group, token) =>
+        await Concurrently.ForEachAsync(missing, Concurrency, async (group, token) =>
         {
             var (stored, wanted) = (_lackingOutput[group.Key], group.Distinct().Order().ToArray());
             var manifest = (await OpenAsync(stored, token)).Manifest;
@@ -117,17 +122,17 @@ internal sealed class ColdRead : ISegmentSource
             // Estimated from the average row, so that an oversized result is rejected before it fills the memory.
             var bytes = manifest.Files.Where(f => _output.Contains(f.Field)).Sum(f => f.Bytes * wanted.Length / manifest.Rows);
             OutputColumns.Check(Interlocked.Add(ref allRows, wanted.Length), Interlocked.Add(ref allBytes, bytes));
-            await _node.Messages.EnterAsync(bytes, token);
+            await _services.Messages.EnterAsync(bytes, token);
             _fetched[stored.Id] = (wanted, [.. await ReadRowsAsync(stored, fields, wanted, token)]);
         }, ct);
         var inMemory = await Resident.FetchAsync(rows, ct);
-        return found => _fetched.TryGetValue(found.Segment, out var some)
-            ? new RowRun(some.Columns, found.Row - Array.BinarySearch(some.Rows, found.Row), some.Rows.Length)
+        return found => _fetched.TryGetValue(found.Segment, out var fetched)
+            ? new RowRun(fetched.Columns, found.Row - Array.BinarySearch(fetched.Rows, found.Row), fetched.Rows.Length)
             : inMemory(found);
     }
 
     /// <summary>Whether the catalog alone shows that every row of the segment is visible and passes the filter.</summary>
-    public bool SeesAllOf(ColdPart part) => part.Stored.Files is { Record: var record } files
+    public bool IsFullyVisible(ColdPart part) => part.Stored.Files is { Record: var record } files
         && Resident.Filter is null && !files.Deletes.Any() && !part.MayHaveBufferedDeletes()
         && record.MaxTick <= Resident.TimestampOf(record.Id) && record.MaxTick < record.RowsUntil && record.MinTick > Resident.Expired;
 
@@ -168,7 +173,7 @@ internal sealed class ColdRead : ISegmentSource
     }
 
     private Task StreamAsync(IEnumerable<ColdPart> parts, Func<ReadView, CancellationToken, Task> visit, CancellationToken ct) =>
-        Concurrently.ForEachAsync(parts, SegmentsAtOnce, async (part, token) =>
+        Concurrently.ForEachAsync(parts, Concurrency, async (part, token) =>
         {
             using var view = await LoadAsync(part, _fields, token);
             await visit(view, token);

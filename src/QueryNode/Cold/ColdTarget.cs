@@ -11,18 +11,20 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.QueryNode.Cold;
 
 /// <summary>One segment of a <see cref="ColdIndexSearch"/>. A damaged index sets <see cref="IsDamaged"/> instead of throwing.</summary>
-/// <param name="keyBase">Added to the segment's row numbers to form the keys of candidates.</param>
+/// <param name="keyBase">Added to a row number to form a candidate id that is unique across segments.</param>
 internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecord file, long keyBase, IComputePool pool)
 {
     private readonly string _path = ObjectPaths.ColdIndexOf(file.Path);
     private ColdSource _source;
-    private Task<BitSet?>? _allowed;
+    private Task<BitSet?>? _visibleRows;
 
     public ColdPart Part => part;
 
     public ColdIndex? Head { get; private set; }
 
-    /// <summary>The memory of the index head and the bitmap of visible rows, which are held until <see cref="Close"/>.</summary>
+    /// <summary>
+    /// The memory held until <see cref="Close"/>: the index head, which has the centroids, and the bitmap of visible rows.
+    /// </summary>
     public long OpenBytes => file.ColdHeadBytes + (part.Stored.Record.Rows / 8);
 
     /// <summary>The number of visible rows, or an upper bound if no list was scanned.</summary>
@@ -36,7 +38,7 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
         _source = Head.Source;
     });
 
-    public void Close() => (Head, _allowed) = (null, null);
+    public void Close() => (Head, _visibleRows) = (null, null);
 
     /// <summary>Checks the index against the manifest. This must precede any use of its row numbers.</summary>
     public Task VerifyAsync(CancellationToken ct) => CatchDamageAsync(async () =>
@@ -47,7 +49,7 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
 
     public Task ScanAsync(ColdProbe probe, ColdCandidates[] best, CancellationToken ct)
     {
-        var filtering = _allowed ??= FindVisibleAsync(ct);
+        var filtering = _visibleRows ??= FindVisibleAsync(ct);
         return Task.WhenAll(filtering, CatchDamageAsync(async () =>
         {
             using var lease = await read.Files.Ranges.ReserveAsync(probe.Ranges.Sum(r => (long)r.Bytes), ct);
@@ -65,7 +67,7 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
     /// <returns>Null if all rows are visible.</returns>
     private async Task<BitSet?> FindVisibleAsync(CancellationToken ct)
     {
-        if (read.SeesAllOf(part))
+        if (read.IsFullyVisible(part))
         {
             return null;
         }
@@ -82,7 +84,7 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
     {
         try
         {
-            await read.Files.Store.RefetchingAsync(part.Stored.Record, RunAsync);
+            await read.Files.Store.ReadOrRefetchAsync(part.Stored.Record, RunAsync);
         }
         catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
         {

@@ -19,10 +19,10 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     private readonly Channel<GrowingSegment> _queue = Channel.CreateBounded<GrowingSegment>(new BoundedChannelOptions(QueueMax));
 
     /// <summary>
-    /// The pool and thread count for restoring a saved graph. Searches scan every row until it is restored, and would starve low-priority
-    /// threads.
+    /// The pool and thread count for restoring a saved graph. A restore runs at search priority: until it completes, searches scan every
+    /// row and would starve a low-priority thread.
     /// </summary>
-    public (IComputePool Pool, int Workers)? Urgent { get; init; }
+    public (IComputePool Pool, int Workers)? RestorePool { get; init; }
 
     /// <summary>
     /// Under memory pressure, the graphs of flushed segments stop growing, and the data node indexes their remaining rows.
@@ -32,7 +32,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
     /// <summary>Pulsed when a graph has grown.</summary>
     public AsyncSignal Extended { get; } = new();
 
-    /// <summary>Restores one graph at a time, leaving the other threads to searches.</summary>
+    /// <summary>Allows only one restore at a time, so that threads remain available for searches.</summary>
     private readonly AsyncGate _restoreGate = new();
 
     /// <summary>Queues a segment without blocking. If the queue is full, the segment is offered again at its next insert.</summary>
@@ -74,7 +74,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
     }
 
-    /// <summary>A separate method, so that an idle worker does not keep its last segment in memory.</summary>
+    /// <summary>Runs one indexing step. It is a separate method so that an idle worker holds no reference to its last segment.</summary>
     private async Task ExtendNextAsync(CancellationToken ct)
     {
         if (!_queue.Reader.TryRead(out var segment))
@@ -107,8 +107,8 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         {
             Offer(segment); // Another worker can index another field.
             // First quantize the unindexed rows of all fields, to speed up scans during this step.
-            await pool.RunAsync(() => segment.EncodeWaiting(ct), ct);
-            var (restorePool, restoreWorkers) = Urgent ?? (pool, workers);
+            await pool.RunAsync(() => segment.QuantizeUnindexed(ct), ct);
+            var (restorePool, restoreWorkers) = RestorePool ?? (pool, workers);
             var restoredRows = await vectors.TryRestoreAsync(_restoreGate, restorePool, restoreWorkers, ct);
             var indexedRows = restoredRows ?? await vectors.ExtendAsync(pool, workers, ct);
             if (restoredRows > 0)
@@ -117,7 +117,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
             }
 
             segment.ChargeGraphs();
-            metrics.AddWaitingRows(-segment.SubtractWaiting(indexedRows));
+            metrics.AddWaitingRows(-segment.SubtractUnindexed(indexedRows));
             metrics.GraphsBuilt.Add(1);
             Extended.Pulse();
             return true;

@@ -7,8 +7,8 @@ namespace MiniMilvus.QueryNode.Growing;
 internal sealed class GrowingKeys
 {
     public const int None = -1;
-    private readonly NumberRows _numbers = new();
-    private readonly ConcurrentDictionary<string, int> _texts = new(concurrencyLevel: 1, capacity: 64, StringComparer.Ordinal);
+    private readonly NumberRows _newestByNumber = new();
+    private readonly ConcurrentDictionary<string, int> _newestByText = new(concurrencyLevel: 1, capacity: 64, StringComparer.Ordinal);
     private int[] _previous = new int[256];
 
     /// <summary>Rows must be added in order, before they are published.</summary>
@@ -24,11 +24,11 @@ internal sealed class GrowingKeys
         _previous[row] = Newest(key); // Set first, because concurrent readers follow this link.
         if (key.Text is { } text)
         {
-            _texts[text] = row;
+            _newestByText[text] = row;
         }
         else
         {
-            _numbers.Replace(key.Number, row);
+            _newestByNumber.Replace(key.Number, row);
         }
     }
 
@@ -37,14 +37,14 @@ internal sealed class GrowingKeys
     {
         if (key.Text is not { } text)
         {
-            return _numbers.Find(key.Number);
+            return _newestByNumber.Find(key.Number);
         }
 
-        var row = _texts.GetValueOrDefault(text, None);
-        Volatile.ReadBarrier(); // Otherwise, on Arm, Before() could read a stale array that is too short.
+        var row = _newestByText.GetValueOrDefault(text, None);
+        Volatile.ReadBarrier(); // Otherwise, on Arm, PreviousRow() could read a stale array that is too short.
         return row;
     }
 
     /// <summary>The previous row with the same key.</summary>
-    public int Before(int row) => Volatile.Read(ref _previous)[row];
+    public int PreviousRow(int row) => Volatile.Read(ref _previous)[row];
 }

@@ -42,7 +42,7 @@ internal sealed class GrowingSegment : Segment
     /// Replaces the rows with their flushed copy after the handoff, so that the interim index does not keep the insert messages in memory.
     /// The caller must eventually call <see cref="Release"/> once.
     /// </summary>
-    /// <param name="release">Called when nothing reads the copy through this segment any more (Q4).</param>
+    /// <param name="release">Called when the last reference to this segment is released, so that the copy can be freed (Q4).</param>
     public void MoveTo(RowBatch flushed, Action release)
     {
         _releaseFlushedRows = release;
@@ -63,32 +63,34 @@ internal sealed class GrowingSegment : Segment
         Volatile.Write(ref _state, state with { Batches = batches });
     }
 
-    /// <summary>Locks and returns the available field with the most unindexed rows, or null if there is none.</summary>
-    public GrowingVectors? LockNextGraph() => _vectors.OrderByDescending(v => v.WaitingRows).FirstOrDefault(v => v.TryLockGraph());
+    /// <summary>
+    /// Locks and returns the field with the most unindexed rows, among those that are unlocked and due for indexing. Null if there is none.
+    /// </summary>
+    public GrowingVectors? LockNextGraph() => _vectors.OrderByDescending(v => v.UnindexedRows).FirstOrDefault(v => v.TryLockGraph());
 
     /// <summary>Quantizes rows that are not yet in a graph, to speed up scans. Returns the number of fields with such rows.</summary>
-    public int EncodeWaiting(CancellationToken ct)
+    public int QuantizeUnindexed(CancellationToken ct)
     {
         foreach (var vectors in _vectors)
         {
-            vectors.EncodeWaiting(ct);
+            vectors.QuantizeUnindexed(ct);
         }
 
-        return _vectors.Count(v => v.WaitingRows > 0);
+        return _vectors.Count(v => v.UnindexedRows > 0);
     }
 
-    /// <summary>Records that replay is complete, so that saved graphs stop waiting for more rows.</summary>
-    public void Replayed()
+    /// <summary>Records that replay is complete, so that restoring a saved graph no longer waits for more rows.</summary>
+    public void OnReplayCompleted()
     {
         foreach (var vectors in _vectors)
         {
-            vectors.Replayed();
+            vectors.OnReplayCompleted();
         }
     }
 
     /// <summary>1 while the segment waits in the builder's queue.</summary>
     internal int IsQueued;
-    private int _waitingRows;
+    private int _unindexedRows;
     private Reservation? _graphMemory;
     private bool _isReleased;
 
@@ -151,18 +153,18 @@ internal sealed class GrowingSegment : Segment
         }
 
         batches[state.Count] = new Batch(rows, state.Rows, state.Rows, tick);
-        Interlocked.Add(ref _waitingRows, HasGraphs ? rows.Count : 0);
+        Interlocked.Add(ref _unindexedRows, HasGraphs ? rows.Count : 0);
         Volatile.Write(ref _state, new State(batches, state.Count + 1, state.Rows + rows.Count, state.Bytes + bytes));
     }
 
     /// <summary>Reduces the count of unindexed rows by at most <paramref name="rows"/>, and returns the actual reduction.</summary>
-    public int SubtractWaiting(int rows)
+    public int SubtractUnindexed(int rows)
     {
         while (true)
         {
-            var waiting = Volatile.Read(ref _waitingRows);
+            var waiting = Volatile.Read(ref _unindexedRows);
             var taken = Math.Min(waiting, rows);
-            if (Interlocked.CompareExchange(ref _waitingRows, waiting - taken, waiting) == waiting)
+            if (Interlocked.CompareExchange(ref _unindexedRows, waiting - taken, waiting) == waiting)
             {
                 return taken;
             }
@@ -217,7 +219,7 @@ internal sealed class GrowingSegment : Segment
     public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
     {
         var published = Rows; // Keys are indexed before their rows are published.
-        for (var row = _keys.Newest(key); row != GrowingKeys.None; row = _keys.Before(row))
+        for (var row = _keys.Newest(key); row != GrowingKeys.None; row = _keys.PreviousRow(row))
         {
             if (row >= published || TickOf(row) >= insertedBefore)
             {

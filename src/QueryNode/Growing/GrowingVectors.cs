@@ -17,21 +17,21 @@ namespace MiniMilvus.QueryNode.Growing;
 /// One vector field of a growing segment, indexed by a graph in the background (decision 12). One writer appends, one builder extends the
 /// graph, and any number of searches read, all without blocking each other.
 /// <code>
-/// [ LinkedRows: graph search | WaitingRows: scan ] ← the writer appends
+/// [ LinkedRows: graph search | UnindexedRows: scan ] ← the writer appends
 ///                            └→ the builder advances this boundary
 /// </code>
 /// </summary>
-/// <param name="stepRows">The graph is extended when this many rows are unindexed.</param>
+/// <param name="stepRows">The size of one indexing step. A step is due when this many rows are unindexed.</param>
 internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, GrowingSearch search, int stepRows)
 {
     /// <summary>A backlog of this many steps, typical after a restart, is indexed in parallel.</summary>
     private const int ParallelSteps = 8;
 
     /// <summary>
-    /// Even a low-priority thread can delay a search for milliseconds, until the next scheduler tick. The builder therefore yields the CPU
-    /// after each row. It inserts one more row between yields for each multiple of this backlog.
+    /// The builder yields the CPU between rows, because even a low-priority thread can delay a search for milliseconds. It yields less
+    /// often as its backlog grows: the number of rows between yields is the backlog divided by this value, and at least 1.
     /// </summary>
-    private const int WaitingRowsPerExtraLink = 2048;
+    private const int BacklogPerYieldDivisor = 2048;
 
     /// <summary>The most rows inserted between two yields.</summary>
     private const int YieldRowsMax = 8;
@@ -39,7 +39,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// <summary>The chunk size for checksums.</summary>
     private const int ChecksumFloatsMax = 64 * 1024;
 
-    /// <summary>A generous estimate for an exported graph with the default M.</summary>
+    /// <summary>A generous estimate of a serialized graph's size per row, with the default M. It sizes the output buffer.</summary>
     private const int LinkBytesPerRow = 160;
 
     private readonly BatchedVectors _rows = new(space);
@@ -59,16 +59,17 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
 
     public GraphKind Kind => new(space.Metric, search.Graph!.M, search.Graph.EfConstruction);
 
+    /// <summary>The number of rows in the graph.</summary>
     public int LinkedRows => Graph?.Count ?? 0;
 
     /// <summary>The number of rows not yet in the graph.</summary>
-    public int WaitingRows => _rows.Count - LinkedRows;
+    public int UnindexedRows => _rows.Count - LinkedRows;
 
     /// <summary>
     /// Whether at least two steps of rows are unindexed. Steady writes stay below that: one step is being indexed while the rows of the
     /// next arrive.
     /// </summary>
-    public bool HasBacklog => HasGraph && WaitingRows >= 2 * stepRows;
+    public bool HasBacklog => HasGraph && UnindexedRows >= 2 * stepRows;
 
     public bool HasWork
     {
@@ -85,7 +86,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     private GrowingIndex? Graph => Volatile.Read(ref _graph);
 
     private bool IsStepDue =>
-        HasGraph && Volatile.Read(ref _suspendCount) == 0 && WaitingRows >= Math.Max(stepRows, Volatile.Read(ref _awaitedRows));
+        HasGraph && Volatile.Read(ref _suspendCount) == 0 && UnindexedRows >= Math.Max(stepRows, Volatile.Read(ref _awaitedRows));
 
     /// <param name="values">The vectors in row-major order.</param>
     /// <param name="valid">Which rows have a vector. Null means all.</param>
@@ -102,7 +103,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     public void LookForSaved(Func<CancellationToken, ValueTask<GrowingGraph?>> find) => _findSaved = find;
 
     /// <summary>Records that replay is complete.</summary>
-    public void Replayed()
+    public void OnReplayCompleted()
     {
         Volatile.Write(ref _isReplayed, true);
         Interlocked.Exchange(ref _awaitedRows, 0);
@@ -120,7 +121,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// Quantizes the unindexed rows to speed up scans, without taking the graph lock. This takes about 1 ms per 10,000 rows, compared with
     /// 250 ms for a graph step.
     /// </summary>
-    public void EncodeWaiting(CancellationToken ct)
+    public void QuantizeUnindexed(CancellationToken ct)
     {
         if (HasGraph && Interlocked.Exchange(ref _isQuantizing, 1) == 0)
         {
@@ -152,7 +153,10 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         return false;
     }
 
-    /// <summary>Uses a full fence, so either the builder sees concurrently appended rows or their writer sees the lock free.</summary>
+    /// <summary>
+    /// Unlocks the graph with a full fence, so that no append is missed: either the builder sees the new rows, or the writer sees the graph
+    /// unlocked and queues the segment.
+    /// </summary>
     public void UnlockGraph()
     {
         Interlocked.Exchange(ref _isGraphLocked, 0);
@@ -166,7 +170,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         if (Interlocked.Exchange(ref _findSaved, null) is { } find && await find(ct) is { } found)
         {
             _saved = found;
-            // Wait for the saved graph's rows, because replaying them is faster than indexing them.
+            // Postpone indexing until replay has delivered all rows of the saved graph, unless replay has already finished. Restoring the
+            // graph is faster than indexing those rows again.
             Interlocked.Exchange(ref _awaitedRows, found.Rows);
             Interlocked.And(ref _awaitedRows, Volatile.Read(ref _isReplayed) ? 0 : -1);
             return 0;
@@ -199,8 +204,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// </summary>
     public async ValueTask<int> ExtendAsync(IComputePool pool, int workers, CancellationToken ct)
     {
-        var (before, isParallel) = (LinkedRows, workers > 1 && WaitingRows >= ParallelSteps * stepRows);
-        var end = before + Math.Min(WaitingRows, isParallel ? ParallelSteps * stepRows : stepRows);
+        var (before, isParallel) = (LinkedRows, workers > 1 && UnindexedRows >= ParallelSteps * stepRows);
+        var end = before + Math.Min(UnindexedRows, isParallel ? ParallelSteps * stepRows : stepRows);
         var graph = Graph ?? (search.IsFullPrecision ? new HnswGraph(_rows, search.Graph!) : GrowingIndex.Create(_rows, search.Graph!));
         if (isParallel)
         {
@@ -208,7 +213,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
         else
         {
-            var rowsPerYield = Math.Clamp(WaitingRows / WaitingRowsPerExtraLink, 1, YieldRowsMax);
+            var rowsPerYield = Math.Clamp(UnindexedRows / BacklogPerYieldDivisor, 1, YieldRowsMax);
             await pool.RunAsync(() => { graph.AddUpTo(end, rowsPerYield, ct); return true; }, ct);
         }
 
@@ -228,7 +233,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         var isExported = false;
         try
         {
-            var exported = await WriteAsync(isLast: true, pool, ct);
+            var exported = await SerializeAsync(isFinal: true, pool, ct);
             isExported = true;
             return exported;
         }
@@ -249,7 +254,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         Interlocked.Increment(ref _suspendCount);
         try
         {
-            return await WriteAsync(isLast: false, pool, ct);
+            return await SerializeAsync(isFinal: false, pool, ct);
         }
         finally
         {
@@ -275,7 +280,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     }
 
     /// <summary>Waits for the running step and serializes the graph. The caller must have suspended further steps.</summary>
-    private async ValueTask<GrowingGraph> WriteAsync(bool isLast, IComputePool pool, CancellationToken ct)
+    private async ValueTask<GrowingGraph> SerializeAsync(bool isFinal, IComputePool pool, CancellationToken ct)
     {
         for (var unlocked = _graphUnlocked.Next; Interlocked.Exchange(ref _isGraphLocked, 1) != 0; unlocked = _graphUnlocked.Next)
         {
@@ -284,7 +289,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
 
         try
         {
-            return await pool.RunAsync(() => Write(isLast, ct), ct);
+            return await pool.RunAsync(() => Serialize(isFinal, ct), ct);
         }
         finally
         {
@@ -292,12 +297,12 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         }
     }
 
-    private GrowingGraph Write(bool isLast, CancellationToken ct)
+    private GrowingGraph Serialize(bool isFinal, CancellationToken ct)
     {
         var graph = Graph!;
-        if (isLast)
+        if (isFinal)
         {
-            EncodeWaiting(ct); // The remaining rows are scanned until the index is loaded.
+            QuantizeUnindexed(ct); // The remaining rows are scanned until the index is loaded.
             graph.Finish();
         }
 

@@ -20,18 +20,18 @@ internal sealed class NumberRows
 
         var (keys, rows) = (_table.Keys, _table.Rows);
         var slot = _table.SlotOf(key);
-        var before = rows[slot] - 1;
+        var previousRow = rows[slot] - 1;
         keys[slot] = key;
         Volatile.Write(ref rows[slot], row + 1);
-        _count += before < 0 ? 1 : 0;
-        return before;
+        _count += previousRow < 0 ? 1 : 0;
+        return previousRow;
     }
 
     /// <summary>The row of a key, or −1.</summary>
     public int Find(long key)
     {
         var table = Volatile.Read(ref _table);
-        for (var slot = table.HomeOf(key); ; slot = table.Next(slot))
+        for (var slot = table.HomeSlotOf(key); ; slot = table.Next(slot))
         {
             var row = Volatile.Read(ref table.Rows[slot]); // Read once: another key may take a free slot concurrently.
             if (row == Free || table.Keys[slot] == key)
@@ -48,14 +48,14 @@ internal sealed class NumberRows
         /// <summary>The row number plus one, or 0 for a free slot.</summary>
         public int[] Rows { get; } = new int[size];
 
-        public int HomeOf(long key) => (int)(((ulong)key * 0x9E3779B97F4A7C15UL) >> 32) & (size - 1);
+        public int HomeSlotOf(long key) => (int)(((ulong)key * 0x9E3779B97F4A7C15UL) >> 32) & (size - 1);
 
         public int Next(int slot) => (slot + 1) & (size - 1);
 
         /// <summary>The key's slot, or the free slot for it. Only the writer may call this.</summary>
         public int SlotOf(long key)
         {
-            var slot = HomeOf(key);
+            var slot = HomeSlotOf(key);
             while (Rows[slot] != Free && Keys[slot] != key)
             {
                 slot = Next(slot);

@@ -11,9 +11,9 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// Saves the graphs of growing segments in the object store. Any node that replays the segment resumes from the saved graph, as does an
-/// index build if the query node has lost its copy. This is only an optimization: if the file is unusable, the rows are reindexed. The data
-/// node deletes the file once the segment has its indexes.
+/// Saves the graphs of growing segments in the object store. A node that replays a segment resumes from its saved graph. The data node's
+/// index build also uses it if the query node no longer has the graph in memory. This is only an optimization: if the file is unusable, the
+/// rows are reindexed. The data node deletes the file once the segment has its indexes.
 /// </summary>
 internal sealed class SavedGraphs(
     IObjectStore objects, IComputePool pool, GraphBuilder builder, MemoryBudget memory, TimeProvider time, QueryNodeOptions options,
@@ -42,7 +42,7 @@ internal sealed class SavedGraphs(
         }
     }
 
-    /// <summary>Drops the references to a released segment at once, so that its graphs can be collected.</summary>
+    /// <summary>Drops the references to a released segment at once, so that its graphs can be garbage-collected.</summary>
     public void Forget(GrowingSegment segment)
     {
         foreach (var tracked in _tracked.Where(f => f.Value.Segment == segment))

@@ -13,7 +13,7 @@ internal sealed class DamageReports(SegmentStore store, ICoordinator coordinator
     // The paths of reported index and delete files. A repaired file has a new path.
     private readonly ConcurrentDictionary<string, bool> _reported = new(StringComparer.Ordinal);
 
-    /// <summary>Segments whose columns or delete files failed a read. They are verified when their shard reloads.</summary>
+    /// <summary>Segments whose columns or delete files were unreadable. They are verified when their shard reloads.</summary>
     public ConcurrentDictionary<SegmentId, bool> Suspects { get; } = [];
 
     public bool IsSuspect(SegmentRecord record) => record.IsDamaged || Suspects.ContainsKey(record.Id);

@@ -10,8 +10,8 @@ namespace MiniMilvus.QueryNode.Loading;
 internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, QueryNodeOptions options, TimeProvider time)
 {
     /// <summary>
-    /// A segment displaces only those that were last used this much earlier. With plain LRU, repeated searches of a collection larger than
-    /// the cache would evict every segment just before its next use.
+    /// Loading a segment may evict another only if that one's last use is more than this much older. With plain LRU, repeated searches of a
+    /// collection larger than the cache would evict every segment just before its next use.
     /// </summary>
     public static readonly TimeSpan Hysteresis = TimeSpan.FromSeconds(10);
 
@@ -40,8 +40,8 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     }
 
     /// <summary>
-    /// Asks for evicted local segments to be loaded, and returns whether the read should wait for them. They have no cold index, so a cold
-    /// read would cost as much as the load. Segments that recently failed to load are read cold.
+    /// Requests a reload of evicted local segments, and returns whether the read should wait for it. Local segments have no cold index, so
+    /// reading one from storage costs as much as loading it. The read does not wait for segments that recently failed to load.
     /// </summary>
     public bool RequestReload(IEnumerable<StoredSegment> cold, TimeSpan readBegan)
     {
@@ -74,7 +74,7 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
     /// <summary>The segments to evict so that another one fits. Empty if all candidates together would not free enough.</summary>
     /// <param name="isPrewarm">A prewarm also displaces other collections that are in use, unless they were prewarmed later.</param>
-    public List<Residency> FindVictims(IEnumerable<Residency> residents, Residency arriving, long heap, long disk, bool isPrewarm)
+    public List<Residency> FindVictims(IEnumerable<Residency> residents, Residency incoming, long heap, long disk, bool isPrewarm)
     {
         var victims = new List<Residency>();
         foreach (var victim in residents.Where(IsEvictable).OrderBy(r => r.Stored.UsedAt))
@@ -88,12 +88,12 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
         return heap > 0 || disk > 0 ? [] : victims;
 
-        // A local collection that does not fit is an error, and must not slow down the others.
-        bool IsEvictable(Residency other) => !store.IsLocal && other.IsPublished && !IsPinned(OwnerOf(other)) && (isPrewarm
-            ? (OwnerOf(other)?.Prewarm?.At ?? default) < OwnerOf(arriving)?.Prewarm?.At
-            : other.Stored.UsedAt + Hysteresis < arriving.Stored.UsedAt);
+        // Local segments are never evicted for space: a collection that does not fit fails to load instead of slowing the others.
+        bool IsEvictable(Residency other) => !store.IsLocal && other.IsPublished && !IsPinned(CollectionOf(other)) && (isPrewarm
+            ? (CollectionOf(other)?.Prewarm?.At ?? default) < CollectionOf(incoming)?.Prewarm?.At
+            : other.Stored.UsedAt + Hysteresis < incoming.Stored.UsedAt);
 
-        CollectionRecord? OwnerOf(Residency of) => catalog.Current.FindCollection(of.Stored.Record.Collection);
+        CollectionRecord? CollectionOf(Residency copy) => catalog.Current.FindCollection(copy.Stored.Record.Collection);
     }
 
     /// <summary>

@@ -19,7 +19,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     ShardParts parts, TimeProvider time, ILogger logger)
 {
     /// <summary>The maximum number of attempts to prewarm a segment during a temporary memory shortage.</summary>
-    private const int ShortagesMax = 3;
+    private const int PrewarmAttemptsMax = 3;
 
     /// <summary>
     /// Prewarm requests stay in the catalog. A node that loads a shard from a bucket ignores a request older than this, unless the
@@ -49,13 +49,13 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             await HandleDamageAsync(ct);
             if (catalog.Current.FindCollection(collection) is { } record)
             {
-                if (Plan(record) is [_, ..] due)
+                if (EvictAndPlanLoads(record) is [_, ..] due)
                 {
                     await Concurrently.ForEachAsync(due, due.Count, (stored, token) => PromoteAsync(stored, record, token), ct);
                     continue;
                 }
 
-                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record)) // A cold shard needs no timer.
+                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record)) // Otherwise no timer is needed.
                 {
                     var hasEmpty = shard.Snapshot.Sealed.Any(s => EvictionPolicy.IsEmpty(s.Residency!));
                     timer.Change(hasEmpty ? EvictionPolicy.EmptyTimeout : EvictionPolicy.Hysteresis, Timeout.InfiniteTimeSpan);
@@ -73,7 +73,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         {
             return IsReleased(stored, record) || (!parts.Store.IsLocal && parts.Options.SegmentIdleTimeout <= TimeSpan.Zero)
                 ? null
-                : await parts.Loader.LoadAsync(stored, SkippedOf(record), IsPrewarming || Eviction.IsPinned(record), ct);
+                : await parts.Loader.LoadAsync(stored, SkippedFieldsOf(record), IsPrewarming || Eviction.IsPinned(record), ct);
         }
         catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && !parts.Store.IsLocal)
         {
@@ -81,14 +81,14 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         }
     }
 
-    // A local load includes every partition and every field.
+    // Released partitions and skipped fields apply only to buckets. With a local store, every partition and field is loaded.
     private bool IsReleased(StoredSegment stored, CollectionRecord record) =>
         !parts.Store.IsLocal && record.Partitions.Any(p => p.IsReleased && p.Id == stored.Partition);
 
-    private ImmutableArray<FieldId> SkippedOf(CollectionRecord record) => parts.Store.IsLocal ? [] : record.SkippedFields ?? [];
+    private ImmutableArray<FieldId> SkippedFieldsOf(CollectionRecord record) => parts.Store.IsLocal ? [] : record.SkippedFields ?? [];
 
     /// <summary>Evicts the segments that are no longer needed, and returns the next segments to load.</summary>
-    private List<StoredSegment> Plan(CollectionRecord record)
+    private List<StoredSegment> EvictAndPlanLoads(CollectionRecord record)
     {
         var now = Eviction.Now;
         if (record.Prewarm is { } prewarm && prewarm.At != _prewarm.At)
@@ -104,14 +104,14 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         {
             residency.Stored.UsedAt = IsPrewarming ? now : residency.Stored.UsedAt;
             var isIdle = !wantsAll && Eviction.IsIdle(residency);
-            if (isIdle || IsReleased(residency.Stored, record) || !residency.Skipped.SequenceEqual(SkippedOf(record)))
+            if (isIdle || IsReleased(residency.Stored, record) || !residency.Skipped.SequenceEqual(SkippedFieldsOf(record)))
             {
                 freed += residency.Heap.Bytes + (residency.Segment!.Interim?.Growing.GraphBytes ?? 0);
                 shard.Evict(residency);
             }
         }
 
-        parts.Memory.Released(freed); // An idle process would not collect this garbage.
+        parts.Memory.Released(freed); // May trigger a garbage collection, which an idle process would never start.
         var snapshot = shard.Snapshot;
         var cold = snapshot.Cold.Where(s => !IsReleased(s, record)).ToList();
         if (IsPrewarming)
@@ -122,7 +122,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
 
         return [.. cold.Where(s => s.RetryAt <= now && (wantsAll || IsRequested(s))).Take(parts.Options.LoadConcurrency)];
 
-        // A read waits for a local segment, so that request never expires.
+        // A load request for a local segment never expires, because a read is waiting for it.
         bool IsRequested(StoredSegment stored) => stored.IsRequested && (parts.Store.IsLocal || !Eviction.HasExpired(stored.UsedAt));
     }
 
@@ -144,7 +144,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             isTooLarge = SealedBudget.IsShortage(e);
         }
 
-        if (isTooLarge && IsPrewarming && (!parts.Sealed.HasTransientUse || ++stored.Shortages >= ShortagesMax))
+        if (isTooLarge && IsPrewarming && (!parts.Sealed.HasTransientUse || ++stored.Shortages >= PrewarmAttemptsMax))
         {
             _prewarm = _prewarm with
             {

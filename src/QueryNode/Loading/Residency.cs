@@ -15,7 +15,7 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
 {
     public StoredSegment Stored => stored;
 
-    /// <summary>The fields that load_fields leaves out.</summary>
+    /// <summary>The fields that are not loaded, because the load request's load_fields list omits them.</summary>
     public ImmutableArray<FieldId> Skipped => skipped;
 
     /// <summary>Whether vectors and indexes are mapped files. Otherwise they are on the heap and bypass the cache.</summary>
@@ -33,7 +33,9 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
     /// <summary>The shard that published the copy, or null before publication. Only a published copy can be evicted.</summary>
     public LoadedShard? Shard { get; set; }
 
-    /// <summary>False after an eviction, although a fork or a read may still hold the copy.</summary>
+    /// <summary>
+    /// Whether the copy is in its shard's snapshot. False after an eviction, even if a fork or a read still holds the copy.
+    /// </summary>
     public bool IsPublished => Shard?.Snapshot.Sealed.Contains(Segment!) == true;
 
     /// <summary>When the copy was published.</summary>
@@ -42,7 +44,7 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
     /// <summary>The index files for which space is reserved.</summary>
     public HashSet<SegmentIndexRecord> Indexes { get; } = [];
 
-    /// <summary>Views that keep its files in the cache.</summary>
+    /// <summary>Open views that pin the segment's files in the disk cache.</summary>
     public ConcurrentQueue<FileView> Pins { get; } = [];
 
     public void Dispose()

@@ -11,9 +11,11 @@ namespace MiniMilvus.QueryNode.Loading;
 /// </summary>
 internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, MemoryBudget memory, QueryNodeOptions options)
 {
-    /// <summary>Taken before a shard's lock, so the release of a segment must not take it.</summary>
-    private readonly Lock _reserving = new();
-    private readonly AsyncSignal _settled = new();
+    /// <summary>
+    /// Lock order: this lock, then a shard's lock. Segments are released under the shard's lock, so a release must not take this one.
+    /// </summary>
+    private readonly Lock _reservationGate = new();
+    private readonly AsyncSignal _loadFinished = new();
     private readonly HashSet<Residency> _loading = [];
     private ImmutableList<Residency> _residents = [];
 
@@ -30,7 +32,9 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
 
     public MemoryQuota Disk { get; } = new(long.MaxValue);
 
-    /// <summary>With a bucket, a quarter of the memory and of the disk cache remains for cold reads.</summary>
+    /// <summary>
+    /// The memory limit for resident segments. With a bucket, a quarter of the memory (and of the disk cache) is set aside for cold reads.
+    /// </summary>
     public long BytesMax => store.IsLocal ? options.SealedBytesMax : options.SealedBytesMax / 4 * 3;
 
     public long Used => Heap.Used + Postings.Used;
@@ -52,8 +56,8 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
     {
         while (true)
         {
-            var settled = _settled.Next;
-            lock (_reserving)
+            var loadFinished = _loadFinished.Next;
+            lock (_reservationGate)
             {
                 if (HeapDeficit() > 0 || DiskDeficit() > 0)
                 {
@@ -76,7 +80,7 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
                 }
             }
 
-            await settled.WaitAsync(ct); // A local load in progress may need less than it reserved.
+            await loadFinished.WaitAsync(ct); // A local load in progress may need less than it reserved.
         }
 
         long HeapDeficit() => heap == 0 ? 0 : Heap.Used + (residency.Stored.WasEvicted ? 0 : Evicted.Used) + heap - BytesMax;
@@ -89,19 +93,21 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
     /// </summary>
     public void Settle(Residency residency)
     {
-        lock (_reserving)
+        lock (_reservationGate)
         {
             residency.Heap.Resize(Math.Max(residency.Segment?.MemoryBytes ?? 0, store.IsLocal ? 0 : residency.Heap.Bytes));
             _loading.Remove(residency);
         }
 
-        _settled.Pulse();
+        _loadFinished.Pulse();
     }
 
-    /// <summary>Interim indexes may fill half of the budget, so that the indexes that replace them fit in the other half.</summary>
+    /// <summary>
+    /// Reserves memory for an interim index, unless heap use would exceed half of the limit. The other half is left for the final indexes.
+    /// </summary>
     public Reservation? TryReserveInterim(long bytes)
     {
-        lock (_reserving)
+        lock (_reservationGate)
         {
             var reservation = memory.Pressure == 0 && Heap.Used + bytes <= BytesMax / 2 ? Heap.Charge(bytes) : null;
             TrimPostings();

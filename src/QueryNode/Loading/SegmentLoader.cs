@@ -44,7 +44,7 @@ internal sealed class SegmentLoader(
             try
             {
                 // A segment from a bucket is loaded only if its indexes fit too; otherwise it stays cold and uses its cold index. A local
-                // segment is loaded regardless, and scanned.
+                // segment is loaded even if its indexes do not fit, and searches then scan it.
                 residency.Indexes.UnionWith(record.Indexes.Where(i => !store.IsLocal && !skipped.Contains(i.Field)));
                 var files = columns.Select(f => new NeededFile(f.Path, f.Bytes, SegmentStore.IsMappable(f)));
                 var heap = store.HeapBytes(columns, reader.Manifest.Rows);
@@ -74,7 +74,7 @@ internal sealed class SegmentLoader(
     {
         if (InterimIndex.IsMostlyDeleted(segment))
         {
-            segment.ReleaseInterim(); // Its index may never be built, so the graph would stay and grow.
+            segment.ReleaseInterim(); // The final index may never be built, so the interim graph would never be freed.
         }
 
         var missing =
@@ -99,8 +99,8 @@ internal sealed class SegmentLoader(
     }
 
     /// <summary>
-    /// Acquires a resident segment with the same files, to share its memory. This applies to a fork's segment, and to an evicted source
-    /// segment whose memory a fork still holds.
+    /// Acquires a resident segment with the same files (the lender), so that its memory can be shared. There are two cases: a fork loads an
+    /// inherited segment, or the source collection reloads an evicted segment that a fork still holds in memory.
     /// </summary>
     private SealedSegment? TryAcquireLender(StoredSegment stored, ImmutableArray<FieldId> skipped) =>
         stored.Record.Inherited is not null || (stored.WasEvicted && skipped.IsEmpty)
@@ -145,7 +145,7 @@ internal sealed class SegmentLoader(
     {
         try
         {
-            // A bucket's segment keeps the reservation after a failure, so a retry must not repeat it.
+            // With a bucket, the reservation survives a failed load, so a retry must not reserve the space again.
             if (store.IsLocal || residency.Indexes.Add(file))
             {
                 await FetchAsync(residency, 0, FilesOf(file), isPrewarm: false, ct);
@@ -192,7 +192,9 @@ internal sealed class SegmentLoader(
 
     private IObjectStore SourceOf(Residency residency) => residency.IsMapped ? store.Objects : store.Origin;
 
-    /// <summary>The cold index is cached too, for the searches after an eviction or a restart.</summary>
+    /// <summary>
+    /// The files to fetch for an index. They include the cold index, which serves searches after an eviction or a restart.
+    /// </summary>
     private static NeededFile[] FilesOf(SegmentIndexRecord index) => index.ColdBytes > 0
         ? [new(index.Path, index.Bytes, IsMappable: true), new(ObjectPaths.ColdIndexOf(index.Path), index.ColdBytes, IsMappable: false)]
         : [new(index.Path, index.Bytes, IsMappable: true)];

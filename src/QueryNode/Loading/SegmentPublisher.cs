@@ -9,12 +9,12 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>
-/// Gives loaded rows their indexes and deletes, and publishes them in place of their earlier form (Q2, Q3). The initial target, a flush, a
-/// compaction output and a cold segment that becomes resident all take this path.
+/// Completes newly loaded segments: loads their indexes, applies their deletes, and publishes them in place of their earlier form (Q2, Q3).
+/// It is used at the initial load of a shard, after a flush or compaction, and when a cold segment becomes resident.
 /// </summary>
 internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, ShardParts parts, ILogger logger)
 {
-    /// <summary>The shard takes its own references, so the caller still releases the segments.</summary>
+    /// <summary>Publishes the segments. The shard takes its own references, so the caller must still release them.</summary>
     /// <returns>False if an index could not be loaded. The caller retries it after <paramref name="delay"/>.</returns>
     public async Task<bool> PublishAsync(List<SealedSegment> segments, CollectionRecord collection, TimeSpan delay, CancellationToken ct)
     {
@@ -32,7 +32,7 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
                     hasIndexes = false;
                 }
 
-                await InheritAsync(segment, collection, token);
+                await PrepareHandoffAsync(segment, collection, token);
             }, ct);
             pending.RemoveAll(p => p.Segment.Residency!.Shard is not null);
             var files = pending.SelectMany(p => p.Files.Deletes).Where(f => applied.Add(f.Path)).OrderBy(f => f.Id);
@@ -59,7 +59,8 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
         }
         catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) ? parts.Store.IsLocal : !IsCold())
         {
-            // Otherwise the whole load fails and is retried, and the earlier form continues to serve reads.
+            // Continue without the index. An error that is not caught here fails the whole load, and the segment's earlier form serves
+            // reads until the retry.
             Log.LoadFailed(logger, e, shard.Channel, segment.Id, delay);
             return null;
         }
@@ -71,7 +72,7 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
     /// Keeps searches fast across the handoff: builds the inverted indexes of a compaction output, or reuses the growing form's graphs as
     /// an interim index. If the growing form has every delete, this also publishes the segment.
     /// </summary>
-    private async Task InheritAsync(SealedSegment segment, CollectionRecord collection, CancellationToken ct)
+    private async Task PrepareHandoffAsync(SealedSegment segment, CollectionRecord collection, CancellationToken ct)
     {
         var (stored, snapshot) = (segment.Residency!.Stored, shard.Snapshot);
         if (snapshot.Segments.Any(s => stored.Replaced.Contains(s.Id)))

@@ -58,7 +58,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         });
 
     /// <summary>Runs a read, and repeats it from the bucket if the cached files fail verification.</summary>
-    public async Task<T> RefetchingAsync<T>(SegmentRecord record, Func<Task<T>> read)
+    public async Task<T> ReadOrRefetchAsync<T>(SegmentRecord record, Func<Task<T>> read)
     {
         try
         {
@@ -66,7 +66,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         }
         catch (MiniMilvusException e) when (IsDamage(e) && Cache is not null)
         {
-            foreach (var path in record.Indexes.Select(i => i.Path).Prepend(record.ManifestPath)) // A fork's own indexes are elsewhere.
+            foreach (var path in record.Indexes.Select(i => i.Path).Prepend(record.ManifestPath)) // Their folders differ in a fork.
             {
                 Cache.Invalidate(path[..(path.LastIndexOf('/') + 1)]);
             }
@@ -76,14 +76,14 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     }
 
     /// <summary>
-    /// Like <see cref="RefetchingAsync"/>, but damage in the store starts the shard's recovery and fails the read with a retriable error
-    /// (Q6).
+    /// Runs a read with <see cref="ReadOrRefetchAsync"/>. If the files are damaged in the store itself, it starts the shard's recovery and
+    /// throws a retriable error (Q6).
     /// </summary>
     public async Task<T> ReadAsync<T>(StoredSegment stored, Func<Task<T>> read)
     {
         try
         {
-            return await RefetchingAsync(stored.Record, read);
+            return await ReadOrRefetchAsync(stored.Record, read);
         }
         catch (MiniMilvusException e) when (IsDamage(e))
         {
@@ -100,7 +100,8 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         var reader = await SegmentReader.OpenAsync(source, record.ManifestPath, ct);
         if (source is CachingObjectStore cache && (reader.Manifest.MaxTick, reader.Manifest.Rows) != (record.MaxTick, record.Rows))
         {
-            // A deployment that was restored to an earlier state reuses paths. The manifest identifies the other files.
+            // The cached manifest is stale: a deployment that was restored to an earlier state reuses paths. Only the manifest needs this
+            // check, because the other files are verified against it.
             cache.Invalidate(record.ManifestPath);
             reader = await SegmentReader.OpenAsync(cache, record.ManifestPath, ct);
         }
@@ -150,7 +151,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     }
 
     /// <summary>Applies delete files and then buffered deletes to unpublished segments (S7).</summary>
-    /// <param name="loading">The segments may still be loading, so that the first files are read in the same round trip.</param>
+    /// <param name="loading">The segments, as tasks, so that the first delete files can be fetched while the segments load.</param>
     public async Task ApplyDeletesAsync(
         Task<SealedSegment>[] loading, IEnumerable<DeleteFileRecord> files, ReadOnlyMemory<LoggedDelete> buffered, CancellationToken ct)
     {

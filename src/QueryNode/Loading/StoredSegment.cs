@@ -22,9 +22,9 @@ internal sealed record DamagedIndex(SegmentIndexRecord File, string Problem);
 
 /// <summary>
 /// The metadata of a flushed segment, which is all that a node holds while the segment is cold. Its manifest never changes, so row
-/// numbers are stable. Reads leave requests here for the shard's <see cref="LazyLoader"/>.
+/// numbers are stable. Reads record load requests and damage here for the shard's <see cref="LazyLoader"/>.
 /// </summary>
-internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> replaced, AsyncSignal requested)
+internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> replaced, AsyncSignal loaderSignal)
 {
     private volatile StoredFiles _files = files;
 
@@ -48,17 +48,18 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
     /// <summary>How many times a load has run out of memory since the last prewarm request.</summary>
     public int Shortages { get; set; }
 
+    /// <summary>Whether a background load has been requested.</summary>
     public bool IsRequested { get; set; }
 
     public bool WasEvicted { get; set; }
 
-    /// <summary>Its part of <see cref="SealedBudget.Evicted"/> while it is cold.</summary>
+    /// <summary>The segment's reservation in <see cref="SealedBudget.Evicted"/> while it is cold.</summary>
     public Reservation? Evicted { get; set; }
 
     /// <summary>Why its column or delete files could not be read.</summary>
     public MiniMilvusException? Damage { get; private set; }
 
-    /// <summary>An index whose cold index is unusable and has not been reported yet.</summary>
+    /// <summary>Set when a search finds a cold index file damaged, and cleared when that is reported to the coordinator.</summary>
     public DamagedIndex? DamagedIndex { get; set; }
 
     /// <summary>The tick at which its last row was deleted, if known. Reads at or above it skip the segment.</summary>
@@ -69,26 +70,26 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
         if (from < EmptyFrom)
         {
             EmptyFrom = from;
-            requested.Pulse();
+            loaderSignal.Pulse();
         }
     }
 
     public void RequestLoad()
     {
         IsRequested = true;
-        requested.Pulse();
+        loaderSignal.Pulse();
     }
 
     public void ReportDamage(MiniMilvusException damage)
     {
         Damage = damage;
-        requested.Pulse();
+        loaderSignal.Pulse();
     }
 
     public void ReportDamage(DamagedIndex index)
     {
         DamagedIndex = index;
-        requested.Pulse();
+        loaderSignal.Pulse();
     }
 
     public LoadedSegment Describe(CollectionRecord collection) => new(

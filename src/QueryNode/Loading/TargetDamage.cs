@@ -11,12 +11,14 @@ internal sealed record DamagedSegment(SegmentRecord Record, MiniMilvusException 
 /// <summary>A delete file that cannot be used, and why.</summary>
 internal sealed record DamagedDeletes(DeleteFileRecord Record, MiniMilvusException Problem);
 
-/// <summary>The parts of a target that must be replayed from the log.</summary>
+/// <summary>The damaged files found during a shard's initial load. Their rows and deletes must be replayed from the log.</summary>
 internal sealed record TargetDamage(IReadOnlyList<DamagedSegment> Segments, IReadOnlyList<DamagedDeletes> Deletes)
 {
     public bool IsNone => Segments.Count == 0 && Deletes.Count == 0;
 
-    /// <summary>Whether the rows or deletes of a damaged file were written by another collection, so that no replay finds them.</summary>
+    /// <summary>
+    /// Whether a fork inherited a damaged file from its source collection. Replaying the fork's log cannot recover such a file.
+    /// </summary>
     public bool IsInherited => Segments.Any(s => s.Record.Inherited is not null) || Deletes.Any(d => d.Record.Inherited is not null);
 
     /// <summary>Where the replay starts, or Max if nothing is damaged.</summary>

@@ -5,25 +5,28 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Postings;
 
 /// <summary>
-/// An in-memory index of a field: consecutive blocks from the segment's first row. Each step appends a block and merges small ones, so
-/// there are few blocks and each row is sorted only a few times. A read uses the existing blocks and scans the remaining rows.
+/// An in-memory index of a field, made of blocks that cover consecutive row ranges from the segment's first row. Each indexing step appends
+/// a block and merges small ones, so there are few blocks and each row is sorted only a few times. A read uses the existing blocks and
+/// scans the remaining rows.
 /// </summary>
-/// <param name="rowsPerStep">Limits a step to tens of milliseconds.</param>
+/// <param name="rowsPerStep">The maximum number of rows per step, chosen so that a step takes tens of milliseconds.</param>
 /// <param name="entriesMax">The most postings or values in a merged block.</param>
 internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int entriesMax)
 {
-    /// <summary>A growing segment is indexed when this many rows are waiting.</summary>
+    /// <summary>A growing segment is indexed when this many rows are unindexed.</summary>
     public const int RowsMin = 1024;
 
-    /// <summary>This many blocks are merged, unless the first is larger than the others together.</summary>
+    /// <summary>
+    /// The number of trailing blocks merged at a time. They are not merged if the first has more rows than the others combined.
+    /// </summary>
     private const int MergeFactor = 4;
 
-    /// <summary>Every kind of block numbers its rows with 16 bits.</summary>
+    /// <summary>The maximum number of rows in a block, because row offsets within a block have 16 bits.</summary>
     private const int BlockRowsMax = 1 << 16;
 
     private Block[] _blocks = [];
     private int _isLocked;
-    private volatile bool _isGivenUp;
+    private volatile bool _isAbandoned;
 
     public FieldId Field => indexedField;
 
@@ -32,17 +35,19 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
 
     public virtual long Bytes => Blocks.Sum(b => b.Bytes);
 
-    /// <summary>Whether the remaining rows will always be scanned.</summary>
-    public bool IsGivenUp => _isGivenUp;
+    /// <summary>Whether indexing has stopped permanently, so that the remaining rows will always be scanned.</summary>
+    public bool IsAbandoned => _isAbandoned;
 
     protected Block[] Blocks => Volatile.Read(ref _blocks);
 
-    public void GiveUp() => _isGivenUp = true;
+    public void Abandon() => _isAbandoned = true;
 
-    /// <summary>Once the segment has a stored index, the only remaining work is to free the blocks.</summary>
+    /// <summary>
+    /// Whether a step is due: to index new rows, or to free the blocks once the segment has loaded an index file for the field.
+    /// </summary>
     public bool HasWork(Segment segment) => IsStored(segment)
         ? Rows > 0
-        : !_isGivenUp && Volatile.Read(ref _isLocked) == 0 && segment.Rows - Rows >= (segment.IsGrowing ? RowsMin : 1);
+        : !_isAbandoned && Volatile.Read(ref _isLocked) == 0 && segment.Rows - Rows >= (segment.IsGrowing ? RowsMin : 1);
 
     /// <summary>Indexes the next rows, unless another thread is doing so.</summary>
     public void Extend(Segment segment, CancellationToken ct)
@@ -54,7 +59,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
 
         try
         {
-            var before = Blocks; // If they are cleared meanwhile, the step is discarded.
+            var before = Blocks; // If Clear() runs concurrently, the result of this step is discarded.
             Interlocked.CompareExchange(ref _blocks, IsStored(segment) ? [] : Append(segment, before, ct), before);
         }
         finally
@@ -111,7 +116,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
         }
     }
 
-    /// <summary>A row of a column. The column is null if the row is older than the field.</summary>
+    /// <summary>One value of a column. The column is null if the row was written before the field was added.</summary>
     protected readonly record struct Cell(Column? Column, int Row);
 
     protected abstract record Block(int FirstRow, int Rows, int Entries, long Bytes)

@@ -54,7 +54,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
             builder.Add(column is StringColumn texts ? terms.Of(texts, row) : []);
             if (tokens.IsFull)
             {
-                GiveUp();
+                Abandon();
                 break;
             }
         }

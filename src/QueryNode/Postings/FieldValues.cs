@@ -3,7 +3,9 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <summary>Indexes a scalar field by value, so that a filter finds the rows of one tenant without reading the others.</summary>
+/// <summary>
+/// Indexes a scalar field by value, so that a selective filter, such as one on a tenant id, reads only the matching rows.
+/// </summary>
 internal sealed class FieldValues(IndexedValue value)
     : FieldIndex(value.Field.Id, value.Field.Type == DataType.Json ? DocumentsPerStep : ValueBlock.RowsMax, ValueBlockBuilder.ValuesMax)
 {

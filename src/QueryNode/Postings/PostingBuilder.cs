@@ -28,7 +28,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
     /// <summary>How long a search waits for an index to catch up.</summary>
     private static readonly TimeSpan s_indexWaitMax = TimeSpan.FromSeconds(2);
 
-    private readonly AsyncSignal _stepped = new();
+    private readonly AsyncSignal _stepDone = new();
     private readonly Channel<Segment> _queue = Channel.CreateBounded<Segment>(new BoundedChannelOptions(QueueMax));
 
     /// <summary>
@@ -58,9 +58,9 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
 
     /// <summary>Whether so many rows still await indexing that searches are slow.</summary>
     public bool HasBacklog(Segment segment) => ShouldIndex(segment)
-        && segment.Postings.Fields.Any(f => !f.IsGivenUp && !f.IsStored(segment) && segment.Rows - f.Rows > UnindexedRowsMax);
+        && segment.Postings.Fields.Any(f => !f.IsAbandoned && !f.IsStored(segment) && segment.Rows - f.Rows > UnindexedRowsMax);
 
-    /// <summary>Charges the segment's memory budget for its inverted indexes, including inherited ones.</summary>
+    /// <summary>Charges the segment's memory budget for its inverted indexes, including those taken over from its growing form.</summary>
     public void Charge(Segment segment) => segment.Postings.Charge(segment.IsGrowing ? growing : flushed.Postings);
 
     public Task RunAsync(CancellationToken ct) =>
@@ -72,25 +72,25 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
     /// </summary>
     public async ValueTask WhenIndexedAsync(ReadView view, CancellationToken ct)
     {
-        if (TextFilter.FieldsOf(view.Filter) is not { Length: > 0 } fields || !view.Segments.Any(IsAwaited))
+        if (TextFilter.FieldsOf(view.Filter) is not { Length: > 0 } fields || !view.Segments.Any(MustWaitFor))
         {
             return;
         }
 
         using var timeout = new CancellationTokenSource(s_indexWaitMax, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        for (var stepped = _stepped.Next; view.Segments.Any(IsAwaited) && !timeout.IsCancellationRequested; stepped = _stepped.Next)
+        for (var stepDone = _stepDone.Next; view.Segments.Any(MustWaitFor) && !timeout.IsCancellationRequested; stepDone = _stepDone.Next)
         {
-            await stepped.WaitAsync(either.Token)
+            await stepDone.WaitAsync(either.Token)
                 .ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             ct.ThrowIfCancellationRequested();
         }
 
-        bool IsAwaited(Segment segment)
+        bool MustWaitFor(Segment segment)
         {
             Offer(segment);
             return ShouldIndex(segment) && segment.Postings.Fields.OfType<FieldPostings>().Any(
-                f => fields.Contains(f.Field) && !f.IsGivenUp && segment.Rows - f.Rows > UnindexedRowsMax
+                f => fields.Contains(f.Field) && !f.IsAbandoned && segment.Rows - f.Rows > UnindexedRowsMax
                     && segment.StoredText(f.Field) is null);
         }
     }
@@ -103,7 +103,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
         }
     }
 
-    /// <summary>A separate method, so that an idle worker does not keep its last segment in memory.</summary>
+    /// <summary>Runs one indexing step. It is a separate method so that an idle worker holds no reference to its last segment.</summary>
     private async Task ExtendNextAsync(CancellationToken ct)
     {
         if (!_queue.Reader.TryRead(out var segment))
@@ -114,7 +114,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
         Volatile.Write(ref segment.Postings.IsQueued, 0);
         if (!ShouldIndex(segment) || !segment.TryAcquire())
         {
-            _stepped.Pulse();
+            _stepDone.Pulse();
             return;
         }
 
@@ -126,7 +126,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
         finally
         {
             segment.Release();
-            _stepped.Pulse();
+            _stepDone.Pulse();
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
             Log.PostingsFailed(logger, e, segment.Id);
             foreach (var field in segment.Postings.Fields)
             {
-                field.GiveUp(); // A retry would fail in the same way.
+                field.Abandon(); // A retry would fail in the same way.
             }
         }
     }

@@ -20,7 +20,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 {
     public static readonly SegmentPostings None = new([]);
 
-    private readonly Lock _charging = new();
+    private readonly Lock _memoryGate = new();
     private FieldIndex[] _fields = [.. fields];
     private Reservation? _memory;
     private bool _isReleased;
@@ -30,7 +30,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 
     public ImmutableArray<FieldIndex> Fields => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _fields));
 
-    /// <param name="values">The values that have a scalar index.</param>
+    /// <param name="values">The fields and JSON paths that have a scalar index.</param>
     public static SegmentPostings Of(CollectionSchema schema, params ImmutableArray<IndexedValue> values) =>
         new([.. schema.Fields.Select(TryCreate).OfType<FieldIndex>(), .. values.Select(v => new FieldValues(v))]);
 
@@ -45,11 +45,11 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
     /// <summary>The index of a field's sparse vectors or tokens.</summary>
     public FieldIndex? Find(FieldId field) => Fields.FirstOrDefault(f => f.Field == field && f is not FieldValues);
 
-    /// <summary>For filters, see <see cref="Index.Filters.FindValues"/>.</summary>
-    public FoundRows? FindValues(IndexedValue of, ValueRange range) =>
-        Fields.OfType<FieldValues>().FirstOrDefault(f => f.Value.Equals(of))?.Find(range);
+    /// <summary>Looks up a range in a scalar index. Implements <see cref="Index.Filters.FindValues"/>.</summary>
+    public FoundRows? FindValues(IndexedValue indexed, ValueRange range) =>
+        Fields.OfType<FieldValues>().FirstOrDefault(f => f.Value.Equals(indexed))?.Find(range);
 
-    /// <summary>For filters, see <see cref="Index.Filters.FindWords"/>.</summary>
+    /// <summary>Looks up a text query in a field's token index. Implements <see cref="Index.Filters.FindWords"/>.</summary>
     public BitSet? FindWords(FieldId field, TextQuery query) => (Find(field) as FieldPostings)?.FindWords(query);
 
     public bool HasWork(Segment segment) => Fields.Any(f => f.HasWork(segment));
@@ -60,7 +60,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
     /// <summary>Charges the quota for the current size of the indexes, unless they have been released.</summary>
     public void Charge(MemoryQuota quota)
     {
-        lock (_charging)
+        lock (_memoryGate)
         {
             _memory ??= _isReleased ? null : quota.Charge();
             _memory?.Resize(Fields.Sum(f => f.Bytes));
@@ -69,7 +69,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
 
     public void Release()
     {
-        lock (_charging)
+        lock (_memoryGate)
         {
             _isReleased = true;
             _memory?.Dispose();
@@ -96,7 +96,7 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
         }
         catch (MiniMilvusException)
         {
-            return null; // Parameters that analyzer version 1 does not support. Filters on the field are rejected too.
+            return null; // The analyzer parameters are unsupported. Text filters on the field are rejected, so no index is needed.
         }
     }
 }

@@ -10,7 +10,7 @@ namespace MiniMilvus.QueryNode.Postings;
 /// The inverted index of a sparse vector field, built in memory. It serves a segment until the postings of its index file are loaded.
 /// </summary>
 internal sealed class SparsePostings(FieldId indexedField)
-    : FieldIndex(indexedField, rowsPerStep: 16_384, PostingBlockBuilder.PostingsMax - 1) // A merge must not fill the builder.
+    : FieldIndex(indexedField, rowsPerStep: 16_384, PostingBlockBuilder.PostingsMax - 1) // A full builder would truncate a merge.
 {
     /// <summary>The blocks that cover the first rows of a segment. They are valid while the caller holds the segment.</summary>
     public static ImmutableArray<PackedPostings> BlocksOf(Segment segment, FieldId field)
@@ -24,7 +24,9 @@ internal sealed class SparsePostings(FieldId indexedField)
 
     protected override Block Build(Block[] before, IEnumerable<Cell> rows) => Pack(EndOf(before), rows);
 
-    /// <summary>Merges from the rows, because quantizing the weights a second time would loosen the bounds.</summary>
+    /// <summary>
+    /// Rebuilds the merged block from the original rows, because quantizing the weights a second time would loosen the score upper bounds.
+    /// </summary>
     protected override Block Merge(Block[] blocks, IEnumerable<Cell> rows) => Pack(blocks[0].FirstRow, rows);
 
     private static SparseBlock Pack(int first, IEnumerable<Cell> rows)

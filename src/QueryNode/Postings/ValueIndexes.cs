@@ -6,7 +6,10 @@ using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <summary>Selects the values to index: those with a scalar index, plus the often filtered partition and clustering keys.</summary>
+/// <summary>
+/// Selects the fields and JSON paths to index by value: those with a scalar index, and the partition and clustering keys, which filters
+/// often use.
+/// </summary>
 internal static class ValueIndexes
 {
     public static ImmutableArray<IndexedValue> Of(CollectionRecord collection)

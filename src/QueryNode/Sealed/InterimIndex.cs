@@ -15,7 +15,9 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// Without them, every search between the flush and the end of the index build would scan the segment.
 /// </summary>
 /// <param name="fields">The fields whose index is not loaded yet.</param>
-/// <param name="memory">Covers rows and graphs. Rows stay charged after they move, as a reserve for graph growth.</param>
+/// <param name="memory">
+/// The reservation for rows and graphs. It is not reduced when <see cref="MoveRowsTo"/> frees the rows, because the graphs may still grow.
+/// </param>
 internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldId> fields, QueryNodeMetrics metrics, Reservation memory)
 {
     private volatile bool _hasMovedRows;
@@ -70,7 +72,7 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
         memory.Dispose();
         if (growing.IsReleased)
         {
-            metrics.AddWaitingRows(-growing.SubtractWaiting(int.MaxValue));
+            metrics.AddWaitingRows(-growing.SubtractUnindexed(int.MaxValue));
         }
 
         if (_hasMovedRows)

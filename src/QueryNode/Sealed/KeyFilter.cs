@@ -5,7 +5,7 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// <summary>A blocked Bloom filter of primary keys. A key's bits share one word, so a lookup takes one memory access.</summary>
 internal sealed class KeyFilter(int keys)
 {
-    /// <summary>About 13 bits per key, with four set, give a false positive rate of about 1%.</summary>
+    /// <summary>Gives about 13 bits per key. Each key sets four bits, for a false positive rate of about 1%.</summary>
     private const int KeysPerWord = 5;
 
     private readonly ulong[] _words = new ulong[(keys / KeysPerWord) + 1];
@@ -25,7 +25,7 @@ internal sealed class KeyFilter(int keys)
         return (_words[WordIndexOf(hash)] & bits) == bits;
     }
 
-    // Remix the hash, because sharding leaves the stable hashes of a shard's keys correlated.
+    // Remix the hash: it also selects the shard, so the hashes within one shard are not uniformly distributed.
     private static ulong HashOf(PrimaryKey key)
     {
         var hash = (key.StableHash() + 1UL) * 0x9E37_79B9_7F4A_7C15;

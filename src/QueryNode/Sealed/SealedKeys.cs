@@ -5,7 +5,7 @@ namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
 /// The primary key index of a sealed segment: rows sorted by key, then oldest first, for binary search. A delete probes every segment of
-/// its shard, so most lookups miss. The key range rejects those early, as does a Bloom filter if the keys are sparse.
+/// its shard, so most lookups miss. A min/max check and a Bloom filter reject misses early. Dense integer keys need no Bloom filter.
 /// </summary>
 internal sealed class SealedKeys
 {
@@ -118,7 +118,7 @@ internal sealed class SealedKeys
             ? _numbers[position].CompareTo(key.Number)
             : Utf8Order.Compare(((StringColumn)_column).Values.Span[_order[position]], key.Text ?? "");
 
-    // Needed because Array.Sort is not stable.
+    // Orders the rows of each key oldest first, because Array.Sort is not stable.
     private void SortTies(IComparer<int> byAge)
     {
         for (var first = 0; first < _numbers.Length;)

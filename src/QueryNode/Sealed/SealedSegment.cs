@@ -31,7 +31,7 @@ internal sealed class SealedSegment : Segment
     private readonly ReferenceCount _viewReferences;
     private readonly ConcurrentBag<LoadedIndex> _replacedIndexes = [];
     private volatile InterimIndex? _interim;
-    private readonly IDisposable? _space;
+    private readonly IDisposable? _reservation;
     private readonly ReferenceCount _references;
     private readonly SealedSegment? _lender;
 
@@ -43,7 +43,7 @@ internal sealed class SealedSegment : Segment
     {
         _views = views ?? [];
         _viewReferences = new ReferenceCount(DisposeViews);
-        _space = space;
+        _reservation = space;
         _references = new ReferenceCount(FreeResources);
         _rows = rows;
         _ticks = ticks;
@@ -65,22 +65,29 @@ internal sealed class SealedSegment : Segment
     public SealedSegment(SegmentId id, PartitionId partition, SealedSegment lender, IDisposable? space = null)
         : base(id, partition)
     {
-        (_lender, _views, _space, _references) = (lender, [], space, new ReferenceCount(FreeResources));
+        (_lender, _views, _reservation, _references) = (lender, [], space, new ReferenceCount(FreeResources));
         _viewReferences = new ReferenceCount(DisposeViews);
         (_rows, _ticks, _keys, _vectors) = (lender._rows, lender._ticks, lender._keys, lender._vectors);
         (_isTickOrdered, _maxTick, DataBytes) = (lender._isTickOrdered, lender._maxTick, lender.DataBytes);
     }
 
-    /// <summary>Rows above this timestamp belong to the source of a fork. No read or delete finds them (F1).</summary>
+    /// <summary>
+    /// For an inherited segment, the time of the fork. Later rows belong only to the source collection, so reads and deletes skip them
+    /// (F1).
+    /// </summary>
     public Timestamp RowsUntil { get; init; } = Timestamp.Max;
 
-    /// <summary>Null for the private copy of a cold read.</summary>
-    public Residency? Residency => _space as Residency;
+    /// <summary>The space reserved for this resident segment. Null for a temporary copy that was loaded for one cold read.</summary>
+    public Residency? Residency => _reservation as Residency;
 
-    /// <summary>If false, its rows and postings must not be shared with a segment whose reads expect every field.</summary>
+    /// <summary>
+    /// Whether every field is loaded. If not, the rows and postings must not be shared with a segment whose reads expect every field.
+    /// </summary>
     public bool HasAllFields => Residency is null or { Skipped.IsEmpty: true };
 
-    /// <summary>A segment with an interim index is not lent, because the borrower would keep its graphs in memory.</summary>
+    /// <summary>
+    /// Whether another segment may share this one's memory. False with an interim index, because the borrower would keep its graphs alive.
+    /// </summary>
     public bool CanLend => _lender is null && _interim is null && HasAllFields;
 
     public override bool IsGrowing => false;
@@ -140,7 +147,7 @@ internal sealed class SealedSegment : Segment
     }
 
     /// <summary>Takes over the delete mask of the growing form, which has the same rows, before publication.</summary>
-    public void ContinueDeletesOf(GrowingSegment growing) => Deletes = growing.Deletes;
+    public void AdoptDeletesOf(GrowingSegment growing) => Deletes = growing.Deletes;
 
     /// <summary>Serves searches until the indexes are loaded. It is set before the segment is published.</summary>
     public InterimIndex? Interim { get => _interim; set => _interim = value; }
@@ -240,9 +247,9 @@ internal sealed class SealedSegment : Segment
             (low, end) = TickOf(_keys.Order[middle]) < insertedBefore ? (middle + 1, end) : (low, middle);
         }
 
-        for (var place = end - 1; place >= first && !Deletes.IsDeleted(_keys.Order[place], notDeletedAt); place--)
+        for (var position = end - 1; position >= first && !Deletes.IsDeleted(_keys.Order[position], notDeletedAt); position--)
         {
-            rows.Add(_keys.Order[place]);
+            rows.Add(_keys.Order[position]);
         }
     }
 
@@ -278,7 +285,7 @@ internal sealed class SealedSegment : Segment
         _viewReferences.Release();
         ReleaseInterim();
         Postings.Release();
-        _space?.Dispose();
+        _reservation?.Dispose();
         _lender?.Release();
     }
 

@@ -16,9 +16,9 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
-/// Station 19: loads the flushed segments of a shard: first the initial target, then each new segment as it appears in the catalog.
-/// <see cref="SegmentPublisher"/> publishes each one atomically (Q2, Q3). New segments are loaded sequentially, so the delete files and the
-/// buffered deletes together never leave a gap.
+/// Station 19: loads a shard's flushed segments, first those already in the catalog (the target), then each new one as it appears.
+/// <see cref="SegmentPublisher"/> publishes each one atomically (Q2, Q3). New segments are loaded sequentially, so that every delete is
+/// always in a delete file or in the shard's buffer.
 /// <code>
 /// growing form: serves reads ────────────────────────────────────────────┐ atomic swap
 /// sealed form:  load files → apply delete files → apply buffered deletes └→ serves reads
@@ -31,13 +31,14 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     private List<DamagedDeletes> _damagedDeletes = [];
 
     /// <summary>
-    /// Compaction outputs, including intermediate ones that have left the catalog but link a loaded segment to its successor.
+    /// The known compaction outputs. An intermediate output is kept after it leaves the catalog, to trace a loaded segment to its
+    /// successor.
     /// </summary>
     private readonly Dictionary<SegmentId, SegmentRecord> _outputs = [];
 
     /// <summary>
-    /// Publishes all flushed segments: local ones resident, those of a bucket cold. Damaged or missing files are skipped and returned, so
-    /// that the caller can recover their contents from the log. Any other error fails the whole load.
+    /// Publishes all flushed segments. Local segments are loaded, while segments in a bucket stay cold. Damaged or missing files are
+    /// skipped and returned, so that the caller can recover their contents from the log. Any other error fails the whole load.
     /// </summary>
     public async Task<TargetDamage> LoadTargetAsync(CatalogSnapshot view, Action<int> total, Action loaded, CancellationToken ct)
     {
@@ -49,9 +50,9 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         shard.IndexValues(ValueIndexes.Of(record));
         var wanted = Flushed(view, record).OrderBy(s => s.Id.Value).ToList();
         total(wanted.Count);
-        var verified = wanted.FindAll(s => parts.Store.IsLocal || parts.Damage.IsSuspect(s));
+        var toVerify = wanted.FindAll(s => parts.Store.IsLocal || parts.Damage.IsSuspect(s));
         _damagedDeletes = await parts.Damage.FindAsync(
-            view.DeleteFilesOf(channel).Values.Where(f => verified.Exists(s => CompactionPlanner.Concerns(f, s))), ct);
+            view.DeleteFilesOf(channel).Values.Where(f => toVerify.Exists(s => CompactionPlanner.Concerns(f, s))), ct);
         var (lineage, filesOf) = (LineageOf(view), FilesIn(view));
         var (segments, damaged) = (new ConcurrentQueue<SealedSegment>(), new ConcurrentQueue<DamagedSegment>());
         try
@@ -88,7 +89,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
         if (damaged.IsEmpty && _damagedDeletes.Count == 0)
         {
-            verified.ForEach(s => parts.Damage.Suspects.TryRemove(s.Id, out _));
+            toVerify.ForEach(s => parts.Damage.Suspects.TryRemove(s.Id, out _));
         }
 
         ReleaseObsolete(view, record, lineage);
@@ -107,7 +108,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             if (hasRows && view.CheckpointOf(channel) is { } checkpoint)
             {
                 // Trim only now that all rows of this view are loaded. Until then, a segment may need deletes below its checkpoint.
-                shard.CutDeletes(checkpoint.Position);
+                shard.TrimDeletes(checkpoint.Position);
                 checkpointed(checkpoint.Position);
             }
 
@@ -136,7 +137,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         shard.IndexValues(ValueIndexes.Of(record));
         var lineage = LineageOf(view);
         ReleaseObsolete(view, record, lineage);
-        // A record may now name a repaired file. Until then, its deletes exist only in the log.
+        // Check the damaged delete files again, because they may have been repaired. Until then, their deletes exist only in the log.
         _damagedDeletes = await parts.Damage.FindAsync(view.DeleteFilesOf(channel).Values.Where(IsDamaged), ct);
         await parts.Damage.ReportAsync(_damagedDeletes, ct);
         var (hasRows, hasIndexes) = (_damagedDeletes.Count == 0, true);
@@ -181,8 +182,8 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// </param>
     private bool CanReplace(SegmentRecord output, CollectionRecord record, Lineage lineage, out bool isBehind)
     {
-        // Wait until tSafe passes the purge, unless replay is itself waiting for the memory that the replacement frees. In that case
-        // replace now, and reads fail with a retriable error until tSafe catches up.
+        // The output lacks the rows deleted up to PurgedUntil, so wait until tSafe reaches that timestamp. The exception is when replay is
+        // blocked on memory that the replacement frees. Reads then fail with a retriable error until tSafe catches up.
         isBehind = shard.SafeTime.Value < output.PurgedUntil && !parts.Growing.IsWaitedFor;
         // The inputs prevent trimming of the delete buffer (Q10), so do not wait for the output's index if replay needs memory.
         if (isBehind || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor)
@@ -199,8 +200,8 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         var coldIndexes = cold.SelectMany(s => s.Record.Indexes).Where(i => i.ColdBytes > 0);
-        return !record.Indexes.Any(i => output.Indexes.All(has => has.IndexId != i.Id)
-            && (resident.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(has => has.IndexId == i.Id)));
+        return !record.Indexes.Any(i => output.Indexes.All(built => built.IndexId != i.Id)
+            && (resident.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(built => built.IndexId == i.Id)));
     }
 
     /// <returns>Whether the segment has all its indexes.</returns>
@@ -239,8 +240,8 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     }
 
     /// <summary>
-    /// Loads a new segment if its rows were in memory before, so that a flush or compaction does not slow searches, or if they are local
-    /// and have not been evicted. Otherwise publishes it cold and returns null.
+    /// Loads a new segment if it replaces one that is in memory, so that a flush or compaction does not slow searches. A local segment is
+    /// also loaded unless one of its compaction inputs was evicted. Any other segment is published cold, and null is returned.
     /// </summary>
     private async Task<SealedSegment?> LoadOrPublishColdAsync(StoredSegment stored, CollectionRecord owner, CancellationToken ct)
     {
@@ -254,20 +255,22 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
             var isWanted = snapshot.Segments.Any(s => s.Id == record.Id || stored.Replaced.Contains(s.Id))
                 || (parts.Store.IsLocal && !snapshot.Cold.Any(s => stored.Replaced.Contains(s.Id)));
-            if (isWanted && await parts.Store.RefetchingAsync(record, () => lazy.TryLoadAsync(stored, owner, ct)) is { } segment)
+            if (isWanted && await parts.Store.ReadOrRefetchAsync(record, () => lazy.TryLoadAsync(stored, owner, ct)) is { } segment)
             {
                 return segment;
             }
         }
 
-        // The output of empty inputs is empty too, even if the compaction had to retain some deleted rows.
+        // If all rows of the compaction inputs are deleted, the output has no live rows either, even if it retains some deleted ones.
         stored.ReportEmpty(record.CompactedFrom.Select(id => snapshot.Stored.FirstOrDefault(s => s.Id == id)?.EmptyFrom ?? Timestamp.Max)
             .DefaultIfEmpty(Timestamp.Max).Max());
         shard.PublishCold(stored);
         return null;
     }
 
-    /// <summary>Gives the stored segments that are still flushed their current index and delete files (Q10).</summary>
+    /// <summary>
+    /// Updates each segment's list of index and delete files from the catalog, unless it has been compacted or dropped (Q10).
+    /// </summary>
     private void UpdateStored(CatalogSnapshot view, Func<SegmentRecord, StoredFiles> filesOf, Lineage lineage)
     {
         foreach (var stored in shard.Snapshot.Stored)
@@ -290,7 +293,9 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
     private StoredSegment NewStored(StoredFiles files, Lineage lineage) => new(files, lineage.AncestorsOf(files.Record), lazy.Changed);
 
-    /// <summary>Damaged delete files are left out, because their deletes were replayed into the buffer.</summary>
+    /// <summary>
+    /// Returns a lookup of each segment's files. It omits damaged delete files, because their deletes were replayed into the buffer.
+    /// </summary>
     private Func<SegmentRecord, StoredFiles> FilesIn(CatalogSnapshot view)
     {
         var deletes = view.DeleteFilesOf(channel).Values.Where(f => !IsDamaged(f)).ToImmutableArray();
@@ -325,7 +330,8 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         var known = view.SegmentsOf(collection);
         var outputs = known.Values.Where(s => s.Channel == channel && !s.CompactedFrom.IsEmpty).ToList();
         outputs.ForEach(s => _outputs[s.Id] = s);
-        // Once an output is settled, so are its ancestors, and its record is not needed after it leaves the catalog.
+        // Forget the outputs that this shard has settled (published, replaced or released) and that have left the catalog. Their ancestors
+        // are settled too.
         foreach (var id in _outputs.Keys.Where(id => !known.ContainsKey(id) && shard.IsSettled(id)).ToList())
         {
             _outputs.Remove(id);
@@ -388,7 +394,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         foreach (var growing in shard.Snapshot.Growing.Where(g => !replaced.Contains(g.Id) && IsPresent(record, g.Partition)))
         {
             // All rows below the checkpoint are flushed, so a segment that starts there and has no record was compacted and removed.
-            if (known.TryGetValue(growing.Id, out var now) ? now.State == SegmentState.Compacted : shard.BeganAt(growing.Id) < checkpoint)
+            if (known.TryGetValue(growing.Id, out var now) ? now.State == SegmentState.Compacted : shard.StartOf(growing.Id) < checkpoint)
             {
                 throw MiniMilvusException.Unavailable(
                     $"{channel}: segment {growing.Id} was flushed and compacted, and its successor is no longer known");

@@ -16,7 +16,7 @@ internal sealed class Bm25
     private readonly Bm25Weights _weights;
     private readonly uint[] _tokens; // The distinct terms of all queries, ascending.
     private readonly int[] _documentFrequency; // Parallel to _tokens.
-    private readonly Lock _counting = new();
+    private readonly Lock _statisticsGate = new();
     private double[]? _idf; // Parallel to _tokens.
     private int _documents;
     private double _totalLength;
@@ -42,7 +42,7 @@ internal sealed class Bm25
     /// <summary>Merges the statistics of a part. All parts must be added before the first <see cref="Score"/>.</summary>
     public void Add(Part part)
     {
-        lock (_counting)
+        lock (_statisticsGate)
         {
             _documents += part.Documents;
             _totalLength += part.Length;
@@ -59,13 +59,13 @@ internal sealed class Bm25
         var elements = SparseVector.Elements(text);
         var (k1, b) = _weights;
         double sum = 0, length = -1;
-        foreach (var wanted in SparseVector.Elements(query))
+        foreach (var term in SparseVector.Elements(query))
         {
-            var count = (double)SparseVector.ValueAt(elements, wanted.Index);
+            var count = (double)SparseVector.ValueAt(elements, term.Index);
             if (count > 0)
             {
                 length = length < 0 ? LengthOf(elements) : length;
-                sum += wanted.Value * IdfOf(wanted.Index) * count * (k1 + 1)
+                sum += term.Value * IdfOf(term.Index) * count * (k1 + 1)
                     / (count + (k1 * (1 - b + (b * length * _documents / _totalLength))));
             }
         }
@@ -130,9 +130,9 @@ internal sealed class Bm25
             {
                 foreach (var element in elements)
                 {
-                    if (element.Value > 0 && Array.BinarySearch(tokens, element.Index) is >= 0 and var place)
+                    if (element.Value > 0 && Array.BinarySearch(tokens, element.Index) is >= 0 and var position)
                     {
-                        DocumentFrequency[place]++;
+                        DocumentFrequency[position]++;
                     }
                 }
 

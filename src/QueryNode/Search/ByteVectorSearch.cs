@@ -32,7 +32,7 @@ internal sealed class ByteVectorSearch
     private readonly List<Part> _parts = [];
     private readonly int _elementBytes;
     private readonly int _vectorsPerQuery;
-    private readonly VectorListQuery[]? _lists;
+    private readonly VectorListQuery[]? _listQueries;
     private readonly CancellationToken _ct;
 
     /// <summary>Divides the rows into parts: one per inverted index block, then fixed-size ranges of unindexed rows.</summary>
@@ -43,8 +43,8 @@ internal sealed class ByteVectorSearch
         if (field.IsVectorList)
         {
             var space = new VectorSpace(request.Metric.OfVectors() ?? request.Metric, field.Dim);
-            _lists = [.. request.ByteQueries.Select(q => new VectorListQuery(space, MemoryMarshal.Cast<byte, float>(q.Span)))];
-            _vectorsPerQuery = _lists.Max(q => q.Count);
+            _listQueries = [.. request.ByteQueries.Select(q => new VectorListQuery(space, MemoryMarshal.Cast<byte, float>(q.Span)))];
+            _vectorsPerQuery = _listQueries.Max(q => q.Count);
         }
 
         foreach (var visible in segments)
@@ -64,22 +64,22 @@ internal sealed class ByteVectorSearch
         }
     }
 
-    /// <summary>The first pass of a BM25 search, which adds the rows to its statistics.</summary>
-    public TimeSlicedWork CountTexts() => new(_parts.Count, number =>
+    /// <summary>The first pass of a BM25 search, which collects the corpus statistics.</summary>
+    public TimeSlicedWork PlanStatistics() => new(_parts.Count, number =>
     {
-        var (part, counted) = (_parts[(int)number], _bm25!.Begin());
-        var cost = 1 + (part.Block is { } block ? (long)FloatsPerPosting * counted.Count(block, part.Visible) : 0);
+        var (part, statistics) = (_parts[(int)number], _bm25!.Begin());
+        var cost = 1 + (part.Block is { } block ? (long)FloatsPerPosting * statistics.Count(block, part.Visible) : 0);
         foreach (var (_, vector) in part.Block is null ? Vectors(part) : [])
         {
-            counted.Count(vector.Span);
+            statistics.Count(vector.Span);
             cost += FloatsPerRow;
         }
 
-        _bm25.Add(counted);
+        _bm25.Add(statistics);
         return cost;
     });
 
-    /// <summary>The scoring pass, over each part for each query.</summary>
+    /// <summary>Plans the scoring pass, with one work item for each combination of query and part.</summary>
     public TimeSlicedWork Plan(HitCollector hits) => new((long)_parts.Count * _request.QueryCount, number =>
     {
         var query = (int)(number / _parts.Count);
@@ -91,11 +91,11 @@ internal sealed class ByteVectorSearch
         return cost;
     });
 
-    private long EstimateRowCost(VisibleRows visible) => _lists is null ? FloatsPerRow : Enumerable.Range(0, SampleRows)
+    private long EstimateRowCost(VisibleRows visible) => _listQueries is null ? FloatsPerRow : Enumerable.Range(0, SampleRows)
         .Max(i => Math.Max(FloatsPerRow, ScoringCostOf(VectorAt(visible.Segment, (int)((long)i * visible.Rows / SampleRows)))));
 
     private long ScoringCostOf(ReadOnlySpan<byte> vector) =>
-        _lists is null ? FloatsPerRow : (long)vector.Length / sizeof(float) * _vectorsPerQuery;
+        _listQueries is null ? FloatsPerRow : (long)vector.Length / sizeof(float) * _vectorsPerQuery;
 
     private IEnumerable<(int Row, ReadOnlyMemory<byte> Vector)> Vectors(Part part)
     {
@@ -125,7 +125,7 @@ internal sealed class ByteVectorSearch
         var queryBytes = _request.ByteQueries[query].Span;
         return _request.Metric switch
         {
-            _ when _lists is not null => _lists[query].MaxSim(MemoryMarshal.Cast<byte, float>(vector)),
+            _ when _listQueries is not null => _listQueries[query].MaxSim(MemoryMarshal.Cast<byte, float>(vector)),
             MetricType.Hamming => BinaryVector.Hamming(queryBytes, vector),
             MetricType.Jaccard => BinaryVector.Jaccard(queryBytes, vector),
             _ => (_bm25?.Score(queryBytes, vector) ?? SparseVector.InnerProduct(queryBytes, vector)) is > 0 and var score

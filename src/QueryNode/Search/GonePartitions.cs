@@ -15,7 +15,7 @@ internal sealed class GonePartitions(ImmutableArray<PartitionRecord> known)
     // The shards' sets are referenced rather than copied, because they include every past drop.
     private readonly List<ImmutableHashSet<PartitionId>> _dropped = [];
     private readonly Dictionary<PartitionId, PartitionRecord> _known = known.IsDefaultOrEmpty ? [] : known.ToDictionary(p => p.Id);
-    private readonly long _newest = known.IsDefaultOrEmpty ? 0 : known.Max(p => p.Id.Whole.Value);
+    private readonly long _newestKnownId = known.IsDefaultOrEmpty ? 0 : known.Max(p => p.Id.Whole.Value);
 
     public void Add(ShardSnapshot shard)
     {
@@ -29,16 +29,19 @@ internal sealed class GonePartitions(ImmutableArray<PartitionRecord> known)
     public bool Has(PartitionId partition) => IsDropped(partition)
         || (_known.TryGetValue(partition, out var record) ? record.State == DdlState.Dropping : PredatesCatalogView(partition));
 
-    /// <summary>Whether the catalog view is stale. A drop is recorded in the catalog before it reaches any log.</summary>
-    public bool IsCatalogOlder => _dropped.Count > 0 && _known.Values.Any(p => p.State == DdlState.Created && IsDropped(p.Id));
+    /// <summary>
+    /// Whether a shard has dropped a partition that is still live in the catalog view. The view is then stale, because a drop is recorded
+    /// in the catalog before it reaches any log.
+    /// </summary>
+    public bool IsCatalogStale => _dropped.Count > 0 && _known.Values.Any(p => p.State == DdlState.Created && IsDropped(p.Id));
 
     /// <summary>
-    /// Whether the partition was created before the catalog view. Partition ids are increasing, as are the numbers of a partition's
-    /// imported parts.
+    /// Whether the partition was created before the catalog view was taken. Ids reveal this, because they are allocated in increasing
+    /// order, both for partitions and for the sub-partitions (parts) that imports create.
     /// </summary>
     private bool PredatesCatalogView(PartitionId partition) => partition.IsPart && _known.TryGetValue(partition.Whole, out var whole)
         ? partition.Value <= whole.Id.Part(whole.Parts).Value
-        : partition.Whole.Value < _newest;
+        : partition.Whole.Value < _newestKnownId;
 
     private bool IsDropped(PartitionId partition) => _dropped.Exists(d => d.Contains(partition));
 }

@@ -10,7 +10,8 @@ namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
 /// The segments of one read, wherever they are stored. <see cref="ReadView"/> serves those in memory, and <see cref="Cold.ColdRead"/> adds
-/// the others. The interface covers a set of segments, because they share a top-k threshold in memory and round trips in a bucket.
+/// the others. Each method handles all segments together, so that resident segments can share a top-k threshold and cold segments can share
+/// round trips to the bucket.
 /// </summary>
 internal interface ISegmentSource : IDisposable
 {
@@ -42,4 +43,5 @@ internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey 
     public static FoundRow Of(Segment segment, int row) => new(segment.Id, row, segment.KeyOf(row), segment.TickOf(row));
 }
 
+/// <summary>The node-wide settings and resources that reads use.</summary>
 internal sealed record ReadServices(QueryNodeOptions Options, IComputePool Pool, MessageRoom Messages, HnswScratchPool Scratch);

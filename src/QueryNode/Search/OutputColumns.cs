@@ -10,19 +10,22 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// Builds the output columns for the final rows of a read. A row that is older than a field gets its default value, or null. A result that
-/// is too large to send is rejected before it is built: the size of vectors follows from the row count, and other values are measured.
+/// Builds the output columns for the final rows of a read. A row written before a field was added gets that field's default value, or null.
+/// A result that is too large to send is rejected before it is built, based on the row count and the sizes of variable-length values.
 /// </summary>
 internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView view, ISegmentSource segments, ReadServices node)
 {
-    /// <summary>A result of up to this many rows is not worth a job on the compute pool.</summary>
+    /// <summary>A result of up to this many rows is processed on the caller's thread instead of the compute pool.</summary>
     public const int FewRows = 1024;
 
     /// <summary>The size of one key and one score.</summary>
     private const int HitBytes = 12;
 
-    /// <summary>A <see cref="Hit"/> takes about twice the memory that <see cref="MessageRoom"/> assumes for its bytes.</summary>
-    private const int CollectingFactor = 2;
+    /// <summary>
+    /// Scales the reservation for hits, because a <see cref="Hit"/> takes about twice the memory that <see cref="MessageRoom"/> would
+    /// estimate from its serialized size.
+    /// </summary>
+    private const int HitMemoryFactor = 2;
 
     private readonly FieldSchema _key = view.Schema.PrimaryKey;
     private readonly long _fixedBytes =
@@ -48,13 +51,13 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     public ValueTask ReserveHitsAsync(long hits, CancellationToken ct) => hits * HitBytes <= MessageRoom.SmallBytes
         ? default
         : node.Messages.EnterAsync(
-            CollectingFactor * Math.Min(_variableFields.Length > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
+            HitMemoryFactor * Math.Min(_variableFields.Length > 0 ? long.MaxValue : hits * _fixedBytes, node.Options.ResultBytesMax), ct);
 
     public Column KeysOf(List<FoundRow> rows) => _key.Type == DataType.Int64
         ? new ScalarColumn<long>(_key.Id, DataType.Int64, rows.Select(r => r.Key.Number).ToArray())
         : new StringColumn(_key.Id, rows.Select(r => r.Key.Text!).ToArray());
 
-    /// <param name="pageBytes">If positive, the list is truncated at the first key boundary at or beyond this size.</param>
+    /// <param name="pageBytes">If positive, the rows are truncated once they reach this size, without splitting the rows of a key.</param>
     public async ValueTask<ImmutableArray<Column>> ReadAsync(List<FoundRow> rows, long pageBytes, CancellationToken ct)
     {
         if (pageBytes > 0)

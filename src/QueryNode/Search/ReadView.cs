@@ -20,10 +20,10 @@ namespace MiniMilvus.QueryNode.Search;
 /// </summary>
 internal sealed class ReadView : ISegmentSource
 {
-    /// <summary>Filtering up to this many rows is a short job.</summary>
+    /// <summary>Filtering up to this many rows counts as a short job, which may run on the caller's thread.</summary>
     private const int ShortJobRowsMax = 16_384;
 
-    private readonly ReferenceCount _jobs;
+    private readonly ReferenceCount _references;
     private readonly ColumnPredicate? _predicate;
     private bool _isDisposed;
 
@@ -32,12 +32,12 @@ internal sealed class ReadView : ISegmentSource
     {
         (Segments, At, Expired, Horizon, Schema, Filter) = (acquired, at, expired, horizon, schema, filter);
         _predicate = predicate;
-        _jobs = new ReferenceCount(() => ReleaseAll(acquired));
+        _references = new ReferenceCount(() => ReleaseAll(acquired));
     }
 
     public ImmutableArray<Segment> Segments { get; }
 
-    /// <summary>The segments that are cold, or are in <see cref="Segments"/> without some of their fields.</summary>
+    /// <summary>The segments that are not fully in memory: cold ones, and those in <see cref="Segments"/> that lack some fields.</summary>
     public ImmutableArray<ColdPart> Cold { get; private init; } = [];
 
     /// <summary>An upper bound for the number of visible rows.</summary>
@@ -48,17 +48,21 @@ internal sealed class ReadView : ISegmentSource
     /// </summary>
     public Timestamp At { get; }
 
-    /// <summary>The lowest timestamp of any shard.</summary>
+    /// <summary>The earliest timestamp at which any shard is read.</summary>
     public Timestamp Earliest { get; private init; }
 
     /// <summary>Rows committed at or below this timestamp have expired. Zero means none.</summary>
     public Timestamp Expired { get; }
 
-    /// <summary>Zero, unless compaction may have purged rows of this view. A read from this timestamp on is complete (Q7).</summary>
+    /// <summary>
+    /// If compaction may have purged rows that this view should see, the earliest timestamp at which to retry. Otherwise zero (Q7).
+    /// </summary>
     public Timestamp Horizon { get; }
 
-    /// <summary>Whether a shard has dropped a partition that the given catalog still has. Others may have been dropped with it.</summary>
-    public bool IsCatalogOlder { get; private init; }
+    /// <summary>
+    /// Whether the catalog view is stale: it still has a partition that a shard has dropped, and so may be missing other drops too.
+    /// </summary>
+    public bool IsCatalogStale { get; private init; }
 
     public CollectionSchema Schema { get; }
 
@@ -105,16 +109,18 @@ internal sealed class ReadView : ISegmentSource
             throw;
         }
 
-        var left = acquired.Where(s => !gone.Has(s.Partition)).ToImmutableArray();
-        ReleaseAll(acquired.Except(left));
-        return new ReadView(left, at, expired, horizon, schema, parsed, predicate)
+        var remaining = acquired.Where(s => !gone.Has(s.Partition)).ToImmutableArray();
+        ReleaseAll(acquired.Except(remaining));
+        return new ReadView(remaining, at, expired, horizon, schema, parsed, predicate)
         {
-            IsCatalogOlder = gone.IsCatalogOlder, Earliest = earliest, CutSegments = cutSegments,
+            IsCatalogStale = gone.IsCatalogStale, Earliest = earliest, CutSegments = cutSegments,
             Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition) && earliest < p.Stored.EmptyFrom)],
         };
     }
 
-    /// <summary>The same read over other segments, which the caller holds. The new view takes its own references.</summary>
+    /// <summary>
+    /// Creates a view of other segments with the same timestamps and filter. The caller must hold them; the view takes its own references.
+    /// </summary>
     public ReadView Over(ImmutableArray<Segment> held) => held.All(s => s.TryAcquire())
         ? new ReadView(held, At, Expired, Horizon, Schema, Filter, _predicate) { Earliest = Earliest, CutSegments = CutSegments }
         : throw new InvalidOperationException("expected segments that the caller holds");
@@ -135,14 +141,16 @@ internal sealed class ReadView : ISegmentSource
         return Task.FromResult((FoundRow found) => segments[found.Segment].RunOf(found.Row));
     }
 
-    /// <summary>Runs a job of the read. The job holds the segments itself, because the read may be cancelled before it starts.</summary>
+    /// <summary>
+    /// Runs a job of the read. The job takes its own reference to the segments, because cancellation may dispose the view at any time.
+    /// </summary>
     /// <param name="isShort">Whether it may run on the caller's thread.</param>
     public Task<T> RunAsync<T>(IComputePool pool, bool isShort, Func<T> work, CancellationToken ct) =>
         isShort ? pool.RunShortAsync(() => Run(work), ct) : pool.RunAsync(() => Run(work), ct);
 
     private T Run<T>(Func<T> work)
     {
-        if (!_jobs.TryAcquire())
+        if (!_references.TryAcquire())
         {
             throw new OperationCanceledException("the read was cancelled before this task started");
         }
@@ -153,7 +161,7 @@ internal sealed class ReadView : ISegmentSource
         }
         finally
         {
-            _jobs.Release();
+            _references.Release();
         }
     }
 
@@ -184,7 +192,7 @@ internal sealed class ReadView : ISegmentSource
     {
         if (!Interlocked.Exchange(ref _isDisposed, true))
         {
-            _jobs.Release();
+            _references.Release();
         }
     }
 
@@ -259,7 +267,8 @@ internal sealed class ReadView : ISegmentSource
         }
     }
 
-    // Only a read that names an imported part sees it. Other reads may not know yet whether the import is complete (S12).
+    // An import writes to a sub-partition (a part), which is visible only to reads that list it explicitly. Other reads may not know yet
+    // whether the import is complete (S12).
     private static bool IsSelected(PartitionId partition, ImmutableArray<PartitionId> named) =>
         (!partition.IsPart && (named.IsDefaultOrEmpty || named.Contains(PartitionId.All)))
         || (!named.IsDefaultOrEmpty && named.Contains(partition));

@@ -35,7 +35,7 @@ internal sealed class SafeTimeWaiter(
             }
         }
 
-        // Every shard outside the cut has reached both timestamps, so it has all inserts and deletes at or below T.
+        // Every shard outside the ReadCut has applied all writes up to this timestamp. Shards in the cut are read at earlier ones.
         return Timestamp.Later(guarantee, shards.Min(s => s.SafeTime.Value));
     }
 
@@ -46,7 +46,7 @@ internal sealed class SafeTimeWaiter(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         foreach (var shard in shards)
         {
-            var (found, needed) = (shard.SafeTime.Value, cut.At(shard.Channel, guarantee));
+            var (observed, needed) = (shard.SafeTime.Value, cut.At(shard.Channel, guarantee));
             try
             {
                 await shard.SafeTime.WaitAsync(needed, either.Token);
@@ -60,14 +60,14 @@ internal sealed class SafeTimeWaiter(
 
             if (stations.IsEnabled)
             {
-                Emit(shard, found, hasWaited: found < needed);
+                Emit(shard, observed, hasWaited: observed < needed);
             }
         }
 
         metrics.WaitTime.Record(time.GetElapsedTime(started).TotalMilliseconds);
     }
 
-    /// <param name="found">The shard's tSafe when the search first checked it.</param>
-    private void Emit(LoadedShard shard, Timestamp found, bool hasWaited) =>
-        stations.Emit(new StationEvent(Station.SafeTimeReached, shard.Channel.Name, found, LogPosition.Beginning, hasWaited ? 1 : 0));
+    /// <param name="observed">The shard's tSafe when the search first checked it.</param>
+    private void Emit(LoadedShard shard, Timestamp observed, bool hasWaited) =>
+        stations.Emit(new StationEvent(Station.SafeTimeReached, shard.Channel.Name, observed, LogPosition.Beginning, hasWaited ? 1 : 0));
 }

@@ -24,7 +24,7 @@ internal sealed class SearchJobs(
             var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
             _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
             await segments.VisitAsync(null, (part, token) => TimeSlicedWork.RunAsync(part, true, () => new ByteVectorSearch(
-                request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).CountTexts(), node, token), ct);
+                request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).PlanStatistics(), node, token), ct);
         }
 
         var hits = await (request.Options.After is null ? CollectAsync(request, ct) : NextPageAsync(ct));
@@ -39,7 +39,10 @@ internal sealed class SearchJobs(
         return hits;
     }
 
-    /// <summary>A key can have several rows. A second pass drops the keys whose best row was on an earlier page (Q5).</summary>
+    /// <summary>
+    /// Finds the next page of a search iterator. A key can have several rows, so a second pass finds each key's best row and drops the key
+    /// if that row was on an earlier page (Q5).
+    /// </summary>
     private async Task<HitCollector> NextPageAsync(CancellationToken ct)
     {
         var (result, page) = (NewCollector(request), new TopHits(request));

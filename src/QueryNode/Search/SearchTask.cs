@@ -13,10 +13,10 @@ internal readonly record struct SearchTask(
 {
     public int End => First + Rows;
 
-    /// <summary>Adds a search of the rows that the part's index has, and a scan of the others.</summary>
+    /// <summary>Adds up to two tasks: an index search of the part's indexed rows, and a scan of its remaining rows.</summary>
     public static void Add(in VectorPart part, BitSet? allowed, long keyBase, in IndexSearch search, List<SearchTask> to)
     {
-        // An index that would read every row is skipped, because several threads can share a scan.
+        // If the index would read every row anyway, scan instead, because a scan can be split across threads.
         var indexed = part.Index?.ReadsEveryRow(search) == false ? Math.Min(part.Index.Count, part.Rows) : 0;
         if (indexed > 0)
         {
@@ -32,32 +32,32 @@ internal readonly record struct SearchTask(
         }
     }
 
-    /// <summary>A scan reads only one bit for a row that is not allowed.</summary>
+    /// <summary>Estimates the cost of a scan. An excluded row costs only its bit in the bitmap.</summary>
     private static long CostOf(VectorSource source, int first, int rows, BitSet? allowed) => allowed is null
         ? (long)rows * source.Space.Dimension
         : (rows / 64) + ((long)allowed.Count(first, rows) * source.Space.Dimension);
 
     /// <summary>Distributes the tasks over slices of similar cost, and splits long scans.</summary>
-    public static ImmutableArray<ImmutableArray<SearchTask>> Slice(List<SearchTask> tasks, int floatsOfSlice, int slicesMax)
+    public static ImmutableArray<ImmutableArray<SearchTask>> Slice(List<SearchTask> tasks, int floatsPerSlice, int slicesMax)
     {
-        var slices = (int)Math.Clamp(tasks.Sum(p => p.Cost) / floatsOfSlice, 1, slicesMax);
-        var split = slices == 1 ? tasks : [.. tasks.SelectMany(p => p.Split(floatsOfSlice))];
+        var slices = (int)Math.Clamp(tasks.Sum(p => p.Cost) / floatsPerSlice, 1, slicesMax);
+        var split = slices == 1 ? tasks : [.. tasks.SelectMany(p => p.Split(floatsPerSlice))];
         slices = Math.Min(slices, Math.Max(1, split.Count));
         if (slices == 1)
         {
             return [[.. tasks]];
         }
 
-        var shares = Enumerable.Range(0, slices).Select(_ => ImmutableArray.CreateBuilder<SearchTask>()).ToArray();
+        var tasksBySlice = Enumerable.Range(0, slices).Select(_ => ImmutableArray.CreateBuilder<SearchTask>()).ToArray();
         var costs = new long[slices];
         foreach (var task in split.OrderByDescending(p => p.Cost))
         {
-            var least = Array.IndexOf(costs, costs.Min());
-            shares[least].Add(task);
-            costs[least] += task.Cost;
+            var cheapest = Array.IndexOf(costs, costs.Min());
+            tasksBySlice[cheapest].Add(task);
+            costs[cheapest] += task.Cost;
         }
 
-        return [.. shares.Select(s => s.ToImmutable())];
+        return [.. tasksBySlice.Select(s => s.ToImmutable())];
     }
 
     private IEnumerable<SearchTask> Split(int floats)

@@ -8,18 +8,19 @@ using MiniMilvus.QueryNode.Sealed;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// A scalar query. It orders the rows by key, keeps the newest row of each key, and applies the offset and limit. If the filter names its
-/// keys, they are looked up. Otherwise a sealed segment is read in key order until it has enough, and other rows are sorted in batches.
+/// Runs a scalar query: orders the rows by primary key, keeps the newest row of each key, and applies the offset and limit. If the filter
+/// lists primary keys, they are looked up directly. Otherwise a sealed segment is read in key order up to the limit, where that is cheaper
+/// than sorting. All other visible rows are sorted in batches.
 /// </summary>
 internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
-    /// <summary>Fewer rows than this are not worth an intermediate sort.</summary>
+    /// <summary>A scan collects at least this many rows before it sorts them and discards those beyond the limit.</summary>
     private const int SortBatchRowsMin = 65_536;
 
     /// <summary>Visiting this many rows in key order takes as long as sorting one.</summary>
     private const int SortCostFactor = 16;
 
-    /// <summary>A lookup of up to this many keys is a short job.</summary>
+    /// <summary>A lookup of up to this many keys may run on the caller's thread.</summary>
     private const int ShortJobKeysMax = 64;
 
     private readonly ImmutableArray<PrimaryKey>? _keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
@@ -76,26 +77,26 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         foreach (var visible in part.FindVisibleRows(ct))
         {
             ct.ThrowIfCancellationRequested();
-            if (visible.Segment is SealedSegment segment && IsOrderShorter(visible.Count, segment.Rows, _keyLimit))
+            if (visible.Segment is SealedSegment segment && IsKeyOrderCheaper(visible.Count, segment.Rows, _keyLimit))
             {
-                AddOrdered(visible, segment, last, found);
-                Reduce();
+                AddInKeyOrder(visible, segment, last, found);
+                TrimIfFull();
                 continue;
             }
 
             for (var row = visible.Next(0); row < visible.Rows; row = visible.Next(row + 1))
             {
-                if (last is not { } worst || visible.Segment.KeyOf(row).CompareTo(worst) <= 0)
+                if (last is not { } upperBound || visible.Segment.KeyOf(row).CompareTo(upperBound) <= 0)
                 {
                     found.Add(FoundRow.Of(visible.Segment, row));
-                    Reduce();
+                    TrimIfFull();
                 }
             }
         }
 
         return found;
 
-        void Reduce()
+        void TrimIfFull()
         {
             if (found.Count >= rowsMax)
             {
@@ -106,8 +107,8 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
     }
 
     /// <summary>Whether walking the key index finds the first keys faster than sorting the visible rows.</summary>
-    internal static bool IsOrderShorter(long visible, int rows, long end) =>
-        rows * Math.Min(end, visible) < SortCostFactor * visible * visible;
+    internal static bool IsKeyOrderCheaper(long visible, int rows, long keyLimit) =>
+        rows * Math.Min(keyLimit, visible) < SortCostFactor * visible * visible;
 
     /// <summary>Sorts the rows and keeps the smallest keys, each with its newest row or, in a paged scan, with all its rows.</summary>
     /// <returns>The number of keys kept.</returns>
@@ -129,7 +130,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         return keys;
     }
 
-    private void AddOrdered(VisibleRows visible, SealedSegment segment, PrimaryKey? until, List<FoundRow> found)
+    private void AddInKeyOrder(VisibleRows visible, SealedSegment segment, PrimaryKey? until, List<FoundRow> found)
     {
         long keys = 0;
         PrimaryKey? last = null;

@@ -4,21 +4,23 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.QueryNode.Search;
 
+/// <summary>A row that a search found, with its score.</summary>
 /// <param name="Score">The score as users see it.</param>
 /// <param name="Element">In a search by element, the position of the vector in the row's list.</param>
 internal readonly record struct Hit(FoundRow Row, float Score, int Element = 0);
 
 /// <summary>
-/// The best k hits of one query. Every kind of search ends here, so this is the only place that applies the range and the start of a page,
-/// breaks ties and removes duplicate keys (Q5). The result does not depend on the order of the offers. It is not thread-safe.
+/// The best k hits of one query. Every kind of search passes its hits through this class, which alone applies range bounds and the page
+/// cursor, breaks ties and removes duplicate keys (Q5). The result does not depend on the order in which hits are offered. Not thread-safe.
 /// </summary>
 /// <param name="threshold">The k-th best score, if k hits are already known elsewhere.</param>
 internal sealed class TopHits(SearchRequest request, float? threshold = null) : IComparer<Hit>
 {
+    /// <summary>Extra hits buffered before a sort, so that a small k does not cause frequent sorts.</summary>
     private const int SpareHits = 64;
 
     /// <summary>
-    /// The hits are sorted again when they have grown by this fraction. Sorting more often would cost more than it saves.
+    /// The threshold is refreshed once there are more than k / RefreshDivisor surplus hits. Sorting more often costs more than it saves.
     /// </summary>
     private const int RefreshDivisor = 16;
 
@@ -38,7 +40,9 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     public bool IsTooFar(float score) =>
         (Threshold is { } worst && Compare(score, worst) > 0) || (_options.Radius is { } radius && Compare(score, radius) >= 0);
 
-    /// <summary>A cheap test that spares the caller the lookup of a row's key.</summary>
+    /// <summary>
+    /// Whether a hit with this score could enter the result. Callers check this first, to avoid looking up the row's key.
+    /// </summary>
     public bool Wants(float score) => !IsTooFar(score)
         && (_options.RangeFilter is not { } inner || Compare(inner, score) <= 0)
         && (_options.After is not { } after || Compare(after.Score, score) <= 0);
@@ -78,7 +82,9 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
         return Threshold;
     }
 
-    /// <summary>The hits so far, best first, with the best row of each key or element.</summary>
+    /// <summary>
+    /// The hits so far, best first. Only the best hit of each key is kept or, in a search by element, of each key and element.
+    /// </summary>
     public List<Hit> Sorted()
     {
         if (!_isSorted)

@@ -9,8 +9,9 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// Finds the candidates among dense vectors: with an index where there is one, and with a scan for the other rows. The segments of a slice
-/// share one heap per query. If duplicate keys, a range or ties leave the top k undecided, the slice is searched again with a larger heap.
+/// Finds the candidates among dense vectors: with an index where there is one, and with a scan for the other rows. The rows are divided
+/// into slices that run in parallel, each with one heap per query. If duplicate keys, range bounds or ties mean that the heap may not
+/// contain the full top k, the slice is searched again with a larger heap.
 /// </summary>
 internal sealed class VectorSearch(
     HitCollector hits, int dimension, ImmutableArray<VisibleRows> visible, ReadServices node, CancellationToken ct)
@@ -22,16 +23,17 @@ internal sealed class VectorSearch(
     private const int TiedRowsMax = 1024;
 
     /// <summary>
-    /// If more rows than this are closer than the range's inner bound, computing every distance costs less than searching again.
+    /// A range search discards the rows that are closer than its inner bound. Once it has discarded this many, it scans the slice instead
+    /// of retrying with a larger heap.
     /// </summary>
-    private const int NearerRowsMax = 1024;
+    private const int DiscardedRowsMax = 1024;
 
     private const int BlockRows = 64;
 
     private readonly SearchRequest _request = hits.Request;
     private readonly VectorSpace _space = new(hits.Request.Metric, dimension);
 
-    /// <summary>Returns one part for each slice of the rows and each group of queries.</summary>
+    /// <summary>Plans one work item for each combination of a row slice and a group of queries.</summary>
     public TimeSlicedWork Plan()
     {
         var (tasks, parts, options) = (new List<SearchTask>(), new List<VectorPart>(), node.Options);
@@ -71,10 +73,10 @@ internal sealed class VectorSearch(
     private void Search(ImmutableArray<SearchTask> slice, int first, int count)
     {
         var stats = default(SearchStats);
-        var heaps = _request.Options.IsPage ? null : Nearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
+        var heaps = _request.Options.IsPage ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
         for (var i = 0; i < count; i++)
         {
-            hits.Add(first + i, heaps is null ? OfferAll(slice, first + i, ref stats) : Offer(heaps[i], slice, first + i, ref stats));
+            hits.Add(first + i, heaps is null ? ScanAll(slice, first + i, ref stats) : Offer(heaps[i], slice, first + i, ref stats));
         }
 
         hits.Add(new SearchCost { DistancesComputed = stats.DistanceComputations });
@@ -95,20 +97,20 @@ internal sealed class VectorSearch(
             return top;
         }
 
-        return _request.Options.RangeFilter is not null && nearest.Length - found >= NearerRowsMax
-            ? OfferAll(slice, query, ref stats)
-            : Offer(Nearest(slice, query, 1, 4L * heap.K, ref stats)[0], slice, query, ref stats);
+        return _request.Options.RangeFilter is not null && nearest.Length - found >= DiscardedRowsMax
+            ? ScanAll(slice, query, ref stats)
+            : Offer(FindNearest(slice, query, 1, 4L * heap.K, ref stats)[0], slice, query, ref stats);
     }
 
-    private void Offer(TopHits top, long place, float distance)
+    private void Offer(TopHits top, long segmentAndRow, float distance)
     {
         if (top.Wants(_space.Score(distance)))
         {
-            top.Offer(new Hit(FoundRow.Of(visible[(int)(place >> 32)].Segment, (int)place), _space.Score(distance)));
+            top.Offer(new Hit(FoundRow.Of(visible[(int)(segmentAndRow >> 32)].Segment, (int)segmentAndRow), _space.Score(distance)));
         }
     }
 
-    private TopHits OfferAll(ImmutableArray<SearchTask> slice, int query, ref SearchStats stats)
+    private TopHits ScanAll(ImmutableArray<SearchTask> slice, int query, ref SearchStats stats)
     {
         var (top, prepared, distances) = (new TopHits(_request), new float[dimension], new float[BlockRows]);
         _space.Prepare(_request.Queries.Span.Slice(query * dimension, dimension), prepared);
@@ -139,7 +141,7 @@ internal sealed class VectorSearch(
     }
 
     /// <returns>One heap per query. If a heap is not full, there are no more candidates.</returns>
-    private TopKHeap[] Nearest(ImmutableArray<SearchTask> slice, int first, int count, long k, ref SearchStats stats)
+    private TopKHeap[] FindNearest(ImmutableArray<SearchTask> slice, int first, int count, long k, ref SearchStats stats)
     {
         var search = SearchFor((int)Math.Min(k, slice.Sum(task => (long)task.Rows) + 1));
         var (heaps, results) = (new TopKHeap[count], new Neighbor[search.K]);

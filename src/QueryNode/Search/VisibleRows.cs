@@ -8,8 +8,8 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// The rows of one segment that a read at timestamp T may return: those below <see cref="Rows"/> that are also set in
-/// <see cref="Allowed"/>, unless it is null.
+/// The rows of one segment that a read at timestamp T may return: those among the first <see cref="Rows"/> whose bit is set in
+/// <see cref="Allowed"/>. A null bitmap allows all of them.
 /// </summary>
 internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
 {

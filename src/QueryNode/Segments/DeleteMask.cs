@@ -59,7 +59,10 @@ internal sealed class DeleteMask
         }
     }
 
-    /// <summary>Clears the rows below <paramref name="limit"/> that are deleted at <paramref name="at"/>. Null means all rows.</summary>
+    /// <summary>
+    /// Removes the rows that are deleted at <paramref name="at"/> from a bitmap of the first <paramref name="limit"/> rows. A null bitmap,
+    /// as argument or result, stands for all rows.
+    /// </summary>
     public BitSet? Exclude(BitSet? allowed, int limit, Timestamp at)
     {
         var state = Volatile.Read(ref _state);
@@ -69,24 +72,26 @@ internal sealed class DeleteMask
             return allowed;
         }
 
-        var kept = KeptAt(state, count, limit);
+        var kept = LiveRowsAfter(state, count, limit);
         return allowed is null ? kept : allowed.And(kept);
     }
 
-    /// <summary>The rows that survive a prefix of the deletes. Starts from the cached bitmap, so only new deletes are applied.</summary>
-    private BitSet KeptAt(State state, int count, int limit)
+    /// <summary>
+    /// The rows that remain after the first <paramref name="count"/> deletes. Reuses the cached bitmap if it covers a prefix of them.
+    /// </summary>
+    private BitSet LiveRowsAfter(State state, int count, int limit)
     {
         var last = Volatile.Read(ref _cached);
-        var isPrefix = last is not null && last.Order == state.Order && last.Count <= count && last.Kept.Length <= limit
+        var canReuse = last is not null && last.Generation == state.Generation && last.Count <= count && last.Kept.Length <= limit
             && (last.CoversAllDeletes || last.Kept.Length == limit);
-        if (isPrefix && last!.Count == count && last.Kept.Length == limit)
+        if (canReuse && last!.Count == count && last.Kept.Length == limit)
         {
             return last.Kept;
         }
 
-        var kept = isPrefix ? last!.Kept.Extend(limit, true) : new BitSet(limit, true);
-        var coversAllDeletes = !isPrefix || last!.CoversAllDeletes;
-        for (var i = isPrefix ? last!.Count : 0; i < count; i++)
+        var kept = canReuse ? last!.Kept.Extend(limit, true) : new BitSet(limit, true);
+        var coversAllDeletes = !canReuse || last!.CoversAllDeletes;
+        for (var i = canReuse ? last!.Count : 0; i < count; i++)
         {
             if (state.Rows[i] < limit)
             {
@@ -98,7 +103,7 @@ internal sealed class DeleteMask
             }
         }
 
-        Volatile.Write(ref _cached, new Cached(state.Order, count, kept, coversAllDeletes));
+        Volatile.Write(ref _cached, new Cached(state.Generation, count, kept, coversAllDeletes));
         return kept;
     }
 
@@ -121,7 +126,7 @@ internal sealed class DeleteMask
             ticks[count++] = delete.Tick;
         }
 
-        return new State(rows, ticks, count, state.Order);
+        return new State(rows, ticks, count, state.Generation);
     }
 
     // Merges into new arrays, because readers may be using the old ones.
@@ -148,10 +153,10 @@ internal sealed class DeleteMask
         return new State(rows, ticks, count, new object());
     }
 
-    /// <param name="order">An identity token that stays the same while deletes are only appended.</param>
-    private sealed class State(int[] rows, ulong[] ticks, int count, object order)
+    /// <param name="generation">A token that appends preserve and merges replace. A cached bitmap is valid only for its generation.</param>
+    private sealed class State(int[] rows, ulong[] ticks, int count, object generation)
     {
-        public object Order => order;
+        public object Generation => generation;
         public int[] Rows => rows;
         public ulong[] Ticks => ticks;
         public int Count => count;
@@ -177,5 +182,5 @@ internal sealed class DeleteMask
     }
 
     /// <param name="CoversAllDeletes">Whether all the deleted rows were within the bitmap's length.</param>
-    private sealed record Cached(object Order, int Count, BitSet Kept, bool CoversAllDeletes);
+    private sealed record Cached(object Generation, int Count, BitSet Kept, bool CoversAllDeletes);
 }

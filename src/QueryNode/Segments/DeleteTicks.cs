@@ -29,27 +29,27 @@ internal sealed class DeleteTicks
             return false;
         }
 
-        Volatile.Write(ref Page(row)[row & (PageRows - 1)], tick.Value);
+        Volatile.Write(ref GetOrAddPage(row)[row & (PageRows - 1)], tick.Value);
         return true;
     }
 
-    private ulong[] Page(int row)
+    private ulong[] GetOrAddPage(int row)
     {
-        var at = row >> PageBits;
-        if (at >= _pages.Length)
+        var pageIndex = row >> PageBits;
+        if (pageIndex >= _pages.Length)
         {
             var pages = _pages;
-            Array.Resize(ref pages, Math.Max(at + 1, pages.Length * 2));
+            Array.Resize(ref pages, Math.Max(pageIndex + 1, pages.Length * 2));
             Volatile.Write(ref _pages, pages);
         }
 
-        if (_pages[at] is { } present)
+        if (_pages[pageIndex] is { } present)
         {
             return present;
         }
 
         var page = new ulong[PageRows];
-        Volatile.Write(ref _pages[at], page);
+        Volatile.Write(ref _pages[pageIndex], page);
         Volatile.Write(ref _pageCount, _pageCount + 1);
         return page;
     }

@@ -1,8 +1,8 @@
 namespace MiniMilvus.QueryNode.Segments;
 
 /// <summary>
-/// Counts the users of a resource: its owner, from the start, and each read. When the last reference is released, the resource is freed
-/// (Q4) and cannot be acquired again.
+/// Counts the references to a resource. The count starts at 1 for the owner, and each read adds one. When the last reference is released,
+/// the resource is freed (Q4) and cannot be acquired again.
 /// </summary>
 internal sealed class ReferenceCount(Action onZero)
 {

@@ -25,7 +25,7 @@ internal readonly record struct VectorPart(VectorSource Source, VectorIndex? Ind
 /// <summary>Columns of consecutive rows of a segment.</summary>
 internal readonly record struct RowRun(ImmutableArray<Column> Columns, int FirstRow, int Rows)
 {
-    /// <summary>Null if the rows are older than the field.</summary>
+    /// <summary>The field's column, or null if the rows were written before the field was added.</summary>
     public Column? Find(FieldId field)
     {
         foreach (var column in Columns)
@@ -46,7 +46,7 @@ internal readonly record struct RowRun(ImmutableArray<Column> Columns, int First
 /// </summary>
 internal abstract class Segment(SegmentId id, PartitionId partition)
 {
-    private const int DeletesPerCheck = 4096;
+    private const int DeletesPerCancellationCheck = 4096;
     private readonly ConcurrentDictionary<FieldId, PresentRows> _present = [];
 
     public SegmentId Id { get; } = id;
@@ -82,12 +82,13 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     public virtual BitSet? InsertedAt(Timestamp at) => null;
 
     /// <summary>
-    /// Adds a key's rows that were inserted before one timestamp and are not deleted at another, newest first. A delete also removes all
-    /// older rows of its key, so the lookup stops at the first deleted row and its cost does not grow with the key's history.
+    /// Appends a key's rows that were inserted before <paramref name="insertedBefore"/> and are not deleted at
+    /// <paramref name="notDeletedAt"/>, newest first. A delete also removes all older rows of its key, so the lookup stops at the first
+    /// deleted row and its cost does not grow with the key's history.
     /// </summary>
     public abstract void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows);
 
-    /// <summary>The first rows as runs of columns, in row order.</summary>
+    /// <summary>Enumerates the first <paramref name="rows"/> rows in order, as runs of consecutive rows that are stored together.</summary>
     public abstract IEnumerable<RowRun> Runs(int rows);
 
     /// <summary>The rows that have a vector in a nullable field, or null if all do. The bitmap is shared: do not modify it.</summary>
@@ -99,7 +100,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     /// <summary>The postings of a text field from the segment's index file, or null if none are loaded.</summary>
     public virtual TextPostings? StoredText(FieldId field) => null;
 
-    /// <summary>For filters, see <see cref="Index.Filters.FindWords"/>. The caller holds the segment.</summary>
+    /// <summary>Looks up a text query (<see cref="Index.Filters.FindWords"/>). The caller holds a reference to the segment.</summary>
     public BitSet? FindWords(FieldId field, TextQuery query) => StoredText(field)?.Find(query) ?? Postings.FindWords(field, query);
 
     public abstract void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to);
@@ -145,7 +146,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
         var found = new List<int>();
         for (var i = 0; i < batch.Count; i++)
         {
-            if (i % DeletesPerCheck == 0)
+            if (i % DeletesPerCancellationCheck == 0)
             {
                 ct.ThrowIfCancellationRequested();
             }
