@@ -8,9 +8,9 @@ internal static class SharedWork
     /// <summary>Runs workers 0..workers−1, waits for all of them, and then throws the first failure, if any.</summary>
     public static async Task RunAsync(IComputePool pool, int workers, Action<int> work, CancellationToken cancellationToken)
     {
-        await Task.WhenAll(Enumerable.Range(0, workers).Select(OneAsync).ToArray());
+        await Task.WhenAll(Enumerable.Range(0, workers).Select(RunWorkerAsync).ToArray());
 
         // Async, so that jobs already running are still awaited if the pool throws synchronously.
-        async Task OneAsync(int worker) => await pool.RunAsync(() => { work(worker); return true; }, cancellationToken);
+        async Task RunWorkerAsync(int worker) => await pool.RunAsync(() => { work(worker); return true; }, cancellationToken);
     }
 }

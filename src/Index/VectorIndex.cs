@@ -11,7 +11,7 @@ namespace MiniMilvus.Index;
 public abstract class VectorIndex
 {
     /// <summary>
-    /// The cost of one distance computation in an HNSW traversal relative to a scan. Random access and beam updates make it higher.
+    /// How many times more a distance computation costs in an HNSW traversal than in a scan, due to random access and beam updates.
     /// </summary>
     private protected const double WalkCostPerScanCost = 1.5;
 
@@ -34,7 +34,7 @@ public abstract class VectorIndex
     /// <summary>The number of floats that a scan reads in about the time of this search, ignoring its filter and row limit.</summary>
     public virtual long CostOf(in IndexSearch search) => (long)search.Ef * FloatsPerEf;
 
-    /// <summary>Whether the search would read as many rows as a scan, which the caller can split among threads.</summary>
+    /// <summary>Whether the search would read as many rows as a scan. If so, the caller can run a parallel scan instead.</summary>
     public virtual bool ReadsEveryRow(in IndexSearch search) => false;
 
     /// <summary>
@@ -45,8 +45,9 @@ public abstract class VectorIndex
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats);
 
     /// <summary>
-    /// An unfiltered walk costs as much as scanning <paramref name="walkRows"/> rows, and a filter multiplies that by count/allowed. For
-    /// HNSW at ef 64 and M 16, a scan therefore wins below a pass rate of 4% of a million rows, or 12% of 100,000.
+    /// Whether to scan the allowed rows instead of traversing the graph. An unfiltered traversal costs as much as scanning
+    /// <paramref name="walkRows"/> rows, and a filter multiplies that cost by count / allowed. For example, with HNSW at ef 64 and M 16, a
+    /// scan is cheaper if the filter allows less than 4% of a million rows, or less than 12% of 100,000 rows.
     /// </summary>
     internal static bool ChoosesScan(SearchPath path, int allowed, int count, double walkRows) =>
         path == SearchPath.Auto ? allowed <= walkRows * count / allowed : path == SearchPath.Scan;

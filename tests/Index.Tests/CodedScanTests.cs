@@ -67,7 +67,7 @@ public sealed class CodedScanTests
         int near = 0;
         using (var coded = new CodedQuery(codes, prepared))
         {
-            for (int row = 0; row < rows; row += 64) near += BitOperations.PopCount(coded.Near(row, tenth));
+            for (int row = 0; row < rows; row += 64) near += BitOperations.PopCount(coded.FindCandidates(row, tenth));
         }
 
         Assert.InRange(near, 10, 100);

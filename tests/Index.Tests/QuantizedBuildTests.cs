@@ -132,12 +132,12 @@ public sealed class QuantizedBuildTests
         for (int round = 0; round < 1500; round++)
         {
             byte[] damaged = [.. bytes];
-            int list = (int)layout.ListsAt + (random.Next(300) * layout.ListBytes);
+            int list = (int)layout.ListsOffset + (random.Next(300) * layout.ListBytes);
             for (int i = random.Next(1, 4); i > 0; i--)
                 damaged[random.Next(4) switch
                 {
                     0 => random.Next(128), 1 =>
-                        list + random.Next(layout.BlocksAt), 2 => (int)layout.DuplicatesOffset + random.Next(1200),
+                        list + random.Next(layout.BlocksOffset), 2 => (int)layout.DuplicatesOffset + random.Next(1200),
                         _ => random.Next(bytes.Length)
                 }] =
                     (byte)random.Next(256);

@@ -64,8 +64,8 @@ public sealed unsafe class QuantizedKernelTests
             {
                 fixed (byte* neighbor = slot == 5 ? node : Node(random, padded))
                 {
-                    ScalarKernels.Link(n, neighbor, padded, coded, e, slot);
-                    TKernels.Link(n, neighbor, padded, coded, f, slot);
+                    ScalarKernels.EncodeLink(n, neighbor, padded, coded, e, slot);
+                    TKernels.EncodeLink(n, neighbor, padded, coded, f, slot);
                     fixed (sbyte* query = Extremes(random, padded))
                     {
                         Assert.Equal(ScalarKernels.Dot(neighbor, query, padded), TKernels.Dot(neighbor, query, padded));
@@ -85,7 +85,8 @@ public sealed unsafe class QuantizedKernelTests
                 fixed (byte* entries = new byte[4 * coded])
                 {
                     ScanTable table = ScanTable.Fill(v, coded, entries);
-                    uint near = ScalarKernels.Near(e, table, 3, 5, to), same = TKernels.Near(e, table, 3, 5, to + 32);
+                    uint near = ScalarKernels.EstimateNeighbors(e, table, 3, 5, to),
+                        same = TKernels.EstimateNeighbors(e, table, 3, 5, to + 32);
                     for (int i = 0; i < 32; i++)
                     {
                         Assert.Equal(to[i], to[32 + i], 1e-2f * (1 + Math.Abs(to[i])));

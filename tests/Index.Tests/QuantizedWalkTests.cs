@@ -36,7 +36,7 @@ public sealed unsafe class QuantizedWalkTests
         linker.Write(Entry, 1, Far);
 
         Walk(new WalkReach(1, 8, 1), 2, Near);
-        Walk(WalkReach.Whole(8), 3, Near, Entry, Far);
+        Walk(WalkReach.FixedWidth(8), 3, Near, Entry, Far);
 
         void Walk(WalkReach reach, int measured, params int[] found)
         {

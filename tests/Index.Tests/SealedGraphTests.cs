@@ -163,7 +163,8 @@ public sealed class SealedGraphTests
         Assert.All(
             new[]
             {
-                GraphLayout.RecordsAt, layout.RowsAt, layout.NormsAt, layout.DuplicatesOffset, layout.MidpointsOffset, layout.UpperAt,
+                GraphLayout.RecordsOffset, layout.RowsOffset, layout.NormsOffset, layout.DuplicatesOffset, layout.MidpointsOffset,
+                layout.UpperOffset,
                 layout.TotalBytes
             }, at => Assert.Equal(0, at % 64));
         Assert.Equal(0, layout.RecordBytes % 64);
@@ -242,7 +243,7 @@ public sealed class SealedGraphTests
         int copy = rows - 1;
         if (layout.Levels == 0) BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(40), copy);
         // The first place of level 1: its node, and its place below, which is the node.
-        int first = (int)layout.UpperAt + (4 * layout.Levels);
+        int first = (int)layout.UpperOffset + (4 * layout.Levels);
         for (int i = 0; i < 2 && layout.Levels > 0; i++) BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(first + (4 * i)), copy);
         if (layout.Levels > 1) RenameOnUpperLevels(bytes, layout, copy);
         Assert.Contains(
@@ -331,7 +332,7 @@ public sealed class SealedGraphTests
     // What stands at place 0 of level 1 is called by its new name above, too.
     private static void RenameOnUpperLevels(byte[] bytes, GraphLayout layout, int node)
     {
-        int at = (int)layout.UpperAt, first = at + (4 * layout.Levels), below = 0;
+        int at = (int)layout.UpperOffset, first = at + (4 * layout.Levels), below = 0;
         for (int level = 1; level < layout.Levels; level++)
         {
             int count = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(at + (4 * (level - 1))));

@@ -53,7 +53,7 @@ public sealed unsafe class WholeSlotTests
         scratch.Prepare(records, 8, 0);
         var stats = default(SearchStats);
         var walk = new QuantizedWalk<StoppedKernels>(records, QuantizedQuery.Of(0, records, scratch), scratch);
-        walk.Nearest(0, WalkReach.Whole(8), ref stats);
+        walk.Nearest(0, WalkReach.FixedWidth(8), ref stats);
         ulong[] beam = new ReadOnlySpan<ulong>(scratch.Beam, 8).ToArray();
         int[] found = [.. beam.Where(key => key != ulong.MaxValue).Select(BeamKey.Node).Order()];
         Assert.Equal(expected == 0 ? [0] : [0, expected], found);
@@ -73,7 +73,7 @@ public sealed unsafe class WholeSlotTests
         var graph = new GraphAssembly<ScalarKernels>(
             source, layout, RowStatistics.Of(source, source.Count), equal, null, isGrowing: true);
         LinkingSteps.Run(graph, seen, _ => { }, default);
-        QuantizedSnapshot shown = graph.Show(seen);
+        QuantizedSnapshot shown = graph.CreateSnapshot(seen);
         FieldInfo field = typeof(GraphAssembly<ScalarKernels>).GetField("_twins", BindingFlags.NonPublic | BindingFlags.Instance)!;
         int* twins = (int*)Pointer.Unbox(field.GetValue(graph)!);
         (twins[0], twins[copy]) = (copy, 1);
@@ -100,14 +100,14 @@ public sealed unsafe class WholeSlotTests
 
         public static int Dot(byte* code, sbyte* query, int length) => ScalarKernels.Dot(code, query, length);
 
-        public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
+        public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
         {
             WhileReading!();
-            return ScalarKernels.Near(block, table, start, limit, estimates);
+            return ScalarKernels.EstimateNeighbors(block, table, nodeDistance, limit, estimates);
         }
 
-        public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot) =>
-            ScalarKernels.Link(node, neighbor, padded, coded, block, slot);
+        public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot) =>
+            ScalarKernels.EncodeLink(node, neighbor, padded, coded, block, slot);
 
         public static int Insert(ulong* keys, int count, ulong key) => ScalarKernels.Insert(keys, count, key);
     }

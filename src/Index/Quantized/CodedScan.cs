@@ -11,7 +11,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
 {
     private const int BatchRows = 4;
 
-    /// <summary>The prefetch distance.</summary>
+    /// <summary>How many rows ahead the scan prefetches.</summary>
     private const int PrefetchRows = 12;
 
     private const int BlockRows = 512;
@@ -19,10 +19,10 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
     private readonly QuantizedRecords _records = records;
     private readonly QuantizedQuery _query = query;
 
-    /// <summary>Leaves the nearest rows in the scratch's beam, nearest first.</summary>
-    /// <param name="allowed">Null means all.</param>
+    /// <summary>Finds the nearest rows and writes them to <see cref="QuantizedScratch.Beam"/>, nearest first.</summary>
+    /// <param name="allowed">The rows that pass the filter; null if there is no filter.</param>
     /// <param name="limit">The exclusive row limit.</param>
-    /// <param name="width">Keys in the beam, a multiple of 8.</param>
+    /// <param name="width">The number of rows to keep, a multiple of 8.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Run(BitSet? allowed, int limit, int width)
     {
@@ -50,7 +50,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
         {
             for (int ahead = row + PrefetchRows; ahead < Math.Min(count, row + PrefetchRows + BatchRows); ahead++)
                 _records.PrefetchCode(rows[ahead]);
-            _query.To4<TKernels>(rows + row, _records, keys);
+            _query.DistancesTo4<TKernels>(rows + row, _records, keys);
             for (int i = 0; i < BatchRows; i++)
             {
                 if (keys[i] < beam[width - 1]) TKernels.Insert(beam, width, keys[i]);
@@ -59,7 +59,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
 
         for (; row < count; row++)
         {
-            ulong key = BeamKey.Of(_query.To<TKernels>(rows[row], _records), rows[row]);
+            ulong key = BeamKey.Of(_query.DistanceTo<TKernels>(rows[row], _records), rows[row]);
             if (key < beam[width - 1]) TKernels.Insert(beam, width, key);
         }
     }

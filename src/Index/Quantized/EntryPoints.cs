@@ -3,8 +3,8 @@ using MiniMilvus.Index.Quantized.Kernels;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// Starting points spread over the data, encoded as neighbors of a virtual node at the centroid. One pass over them replaces HNSW's upper
-/// levels.
+/// The nodes at which a search may start, spread over the data set. They are encoded as the neighbors of a virtual node at the centroid, so
+/// their distances are estimated like those of any neighbor list. Scanning them replaces the descent through HNSW's upper levels.
 /// </summary>
 internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockBytes, int count)
 {
@@ -13,36 +13,36 @@ internal readonly unsafe struct EntryPoints(int* nodes, byte* blocks, int blockB
         where TKernels : struct, IGraphKernels
     {
         float best = float.MaxValue;
-        int found = 0;
+        int bestIndex = 0;
         for (int from = 0; from < count; from += QuantizedRecords.BlockSlots)
         {
             byte* block = blocks + ((nint)from / QuantizedRecords.BlockSlots * blockBytes);
-            uint near = TKernels.Near(block, query.Table, query.Norm, best, estimates);
-            for (; near != 0; near &= near - 1)
+            uint closerSlots = TKernels.EstimateNeighbors(block, query.Table, query.Norm, best, estimates);
+            for (; closerSlots != 0; closerSlots &= closerSlots - 1)
             {
-                int slot = System.Numerics.BitOperations.TrailingZeroCount(near);
-                if (estimates[slot] < best) (best, found) = (estimates[slot], from + slot);
+                int slot = System.Numerics.BitOperations.TrailingZeroCount(closerSlots);
+                if (estimates[slot] < best) (best, bestIndex) = (estimates[slot], from + slot);
             }
         }
 
-        return nodes[found];
+        return nodes[bestIndex];
     }
 
     /// <summary>
-    /// Selects entry points from the covering rows, which represent isolated clusters, and from a uniform sample, which favors dense
-    /// regions.
+    /// Selects and encodes the entry points. At least half are a uniform sample of the rows, which favors dense regions. The rest come from
+    /// <paramref name="covering"/>, a set of widely separated rows that also represents isolated clusters.
     /// </summary>
-    /// <param name="centroid">The centroid as a node: a zero vector and its NodeNumbers.</param>
-    /// <param name="linkedAt">Maps an insertion position to its graph node.</param>
-    public void Choose<TKernels>(in QuantizedRecords records, int rows, ReadOnlySpan<int> covering, byte* centroid, Func<int, int> linkedAt)
+    /// <param name="centroid">The virtual node's int8 vector and metadata. The vector is zero, because all vectors are centered.</param>
+    /// <param name="nodeAt">Maps an insertion position to its graph node.</param>
+    public void Choose<TKernels>(in QuantizedRecords records, int rows, ReadOnlySpan<int> covering, byte* centroid, Func<int, int> nodeAt)
         where TKernels : struct, IGraphKernels
     {
-        int sampled = Math.Max(count / 2, count - covering.Length);
+        int sampleCount = Math.Max(count / 2, count - covering.Length);
         for (int i = 0; i < count; i++)
         {
-            nodes[i] = i < sampled ? linkedAt((int)((i + 0.5) * rows / sampled)) : covering[i - sampled];
+            nodes[i] = i < sampleCount ? nodeAt((int)((i + 0.5) * rows / sampleCount)) : covering[i - sampleCount];
             byte* block = blocks + ((nint)i / QuantizedRecords.BlockSlots * blockBytes);
-            TKernels.Link(centroid, records.Code(nodes[i]), records.Padded, records.Coded, block, i % QuantizedRecords.BlockSlots);
+            TKernels.EncodeLink(centroid, records.Code(nodes[i]), records.Padded, records.Coded, block, i % QuantizedRecords.BlockSlots);
         }
     }
 }

@@ -13,8 +13,9 @@ namespace MiniMilvus.Index.Quantized;
 /// A quantized graph over a growing source. Each inserted batch publishes a new snapshot; running searches keep the old one. When full, the
 /// graph expands, and requantizes all rows if the data has drifted.
 /// </summary>
-/// <param name="begun">Saved links to resume from. The first insert must cover their rows.</param>
-internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswOptions options, LinkedRows? begun) : GrowingIndex(source)
+/// <param name="savedLinks">Saved links to resume from. The first insert must cover their rows.</param>
+internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswOptions options, LinkedRows? savedLinks)
+    : GrowingIndex(source)
     where TKernels : struct, IGraphKernels
 {
     private const int CapacityMin = 1024;
@@ -24,11 +25,14 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
     private const int SampledPerCheck = 32;
 
-    /// <summary>For IP: headroom above the largest squared norm seen in training.</summary>
-    private const float LengthReserve = 1.5f;
+    /// <summary>
+    /// The encoding for inner product needs an upper bound on the rows' squared norms. The bound is set to this multiple of the largest one
+    /// seen, so that a slightly longer vector does not force all rows to be requantized.
+    /// </summary>
+    private const float NormHeadroom = 1.5f;
 
     private readonly EqualRows _equal = new();
-    private LinkedRows? _savedLinks = begun;
+    private LinkedRows? _savedLinks = savedLinks;
     private QuantizedSnapshot? _published;
     private GraphAssembly<TKernels>? _assembly;
     private int _checkedRows;
@@ -54,34 +58,34 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
     public override void AddUpTo(int end, int rowsPerYield, CancellationToken cancellationToken)
     {
-        Begin(end);
+        BeginWrite(end);
         try
         {
-            if (Prepare(end, CooperativeYield.Of(Source.Space.Dimension)) is not { } assembly) return;
+            if (EnsureCapacity(end, CooperativeYield.Of(Source.Space.Dimension)) is not { } assembly) return;
             (assembly.RowsPerYield, assembly.YieldsWhileEncoding) = (rowsPerYield, true);
             LinkingSteps.Run(assembly, end, Publish, cancellationToken);
-            Check();
+            CheckAccuracy();
         }
         finally
         {
-            End();
+            EndWrite();
         }
     }
 
     public override async Task AddUpToAsync(int end, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(workers, 1);
-        Begin(end);
+        BeginWrite(end);
         try
         {
-            if (await pool.RunAsync(() => Prepare(end, default), cancellationToken) is not { } assembly) return;
+            if (await pool.RunAsync(() => EnsureCapacity(end, default), cancellationToken) is not { } assembly) return;
             assembly.YieldsWhileEncoding = false;
             await LinkingSteps.RunAsync(assembly, end, pool, workers, Publish, cancellationToken);
-            await SharedWork.RunAsync(pool, 1, _ => Check(), cancellationToken);
+            await SharedWork.RunAsync(pool, 1, _ => CheckAccuracy(), cancellationToken);
         }
         finally
         {
-            End();
+            EndWrite();
         }
     }
 
@@ -91,13 +95,13 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     {
         if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("expected no writer while the graph is saved, found one");
         if (_assembly is { } assembly) assembly.WriteLinks(writer);
-        else (_savedLinks ?? NoRows).WriteTo(writer);
+        else (_savedLinks ?? EmptyLinks).WriteTo(writer);
     }
 
-    private LinkedRows NoRows =>
+    private LinkedRows EmptyLinks =>
         new(0, QuantizedLayout.Of(Source.Space, options, 1).Slots, 0, new RowStatistics(new float[Source.Space.Dimension], 0, 0, 0));
 
-    private void Begin(int end)
+    private void BeginWrite(int end)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(end, Source.Count);
         ArgumentOutOfRangeException.ThrowIfLessThan(end, _savedLinks?.Rows ?? 0);
@@ -106,18 +110,18 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     }
 
     // After a partly applied batch, the graph stays searchable but rejects writes.
-    private void End() => Volatile.Write(ref _writing, _assembly is { IsConsistent: false } ? 1 : 0);
+    private void EndWrite() => Volatile.Write(ref _writing, _assembly is { IsConsistent: false } ? 1 : 0);
 
-    private void Publish(int rows) => Volatile.Write(ref _published, _assembly!.Show(rows));
+    private void Publish(int rows) => Volatile.Write(ref _published, _assembly!.CreateSnapshot(rows));
 
     /// <summary>Ensures capacity. Returns null if there are no new rows or they cannot be quantized.</summary>
-    private GraphAssembly<TKernels>? Prepare(int end, CooperativeYield yielder)
+    private GraphAssembly<TKernels>? EnsureCapacity(int end, CooperativeYield yielder)
     {
         if (end <= Count || !ServesRows) return null;
-        float longest = RowStatistics.SquaredLengthMaxOf(Source, Count, end, yielder);
+        float squaredNormMax = RowStatistics.SquaredLengthMaxOf(Source, Count, end, yielder);
         int capacity = Math.Max(CapacityMin, end + (end / 2));
         while (capacity > end && !QuantizedLayout.Serves(Source.Space, options, capacity)) capacity = end + ((capacity - end) / 2);
-        if (!float.IsFinite(longest) || !QuantizedLayout.Serves(Source.Space, options, capacity))
+        if (!float.IsFinite(squaredNormMax) || !QuantizedLayout.Serves(Source.Space, options, capacity))
         {
             Volatile.Write(ref _servesRows, false);
             return null;
@@ -125,23 +129,27 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
         _equal.Add(Source, end, yielder);
         GraphAssembly<TKernels>? old = _assembly;
-        bool hasLengths = Source.Space.Metric == MetricType.IP;
-        bool isLonger = hasLengths && old != null && longest > old.Statistics.SquaredLengthMax;
-        if (old != null && end <= old.Capacity && !isLonger) return old;
+        bool hasNormBound = Source.Space.Metric == MetricType.IP;
+        bool exceedsBound = hasNormBound && old != null && squaredNormMax > old.Statistics.SquaredLengthMax;
+        if (old != null && end <= old.Capacity && !exceedsBound) return old;
         QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, capacity);
-        if (Interlocked.Exchange(ref _savedLinks, null) is { } begun && (!hasLengths || longest <= begun.Statistics.SquaredLengthMax))
-            return _assembly = new GraphAssembly<TKernels>(Source, layout, begun.Statistics, _equal, begun, isGrowing: true);
+        if (Interlocked.Exchange(ref _savedLinks, null) is { } saved
+            && (!hasNormBound || squaredNormMax <= saved.Statistics.SquaredLengthMax))
+            return _assembly = new GraphAssembly<TKernels>(Source, layout, saved.Statistics, _equal, saved, isGrowing: true);
         RowStatistics statistics = RowStatistics.Of(Source, end, yielder);
-        if (old is { RowsToImport: 0 } && !isLonger && old.Statistics.IsValidFor(statistics))
+        if (old is { RowsToImport: 0 } && !exceedsBound && old.Statistics.IsValidFor(statistics))
             return _assembly = new GraphAssembly<TKernels>(Source, layout, old.Statistics, _equal, null, isGrowing: true, previous: old);
 
-        float reserve = hasLengths ? LengthReserve : 1;
-        statistics = statistics with { SquaredLengthMax = statistics.SquaredLengthMax * reserve };
-        return _assembly = new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.Links(), isGrowing: true);
+        float headroom = hasNormBound ? NormHeadroom : 1;
+        statistics = statistics with { SquaredLengthMax = statistics.SquaredLengthMax * headroom };
+        return _assembly = new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.ExportLinks(), isGrowing: true);
     }
 
-    /// <summary>Detects rows that drift from the centroid or cluster more tightly than the quantization step.</summary>
-    private void Check()
+    /// <summary>
+    /// Periodically checks quantization accuracy on the new rows, and clears <see cref="ServesRows"/> if it is too low. That happens when
+    /// rows drift away from the centroid or differ by less than the quantization step.
+    /// </summary>
+    private void CheckAccuracy()
     {
         if (Count - _checkedRows < RowsPerCheck) return;
         if (!_assembly!.IsQuantizationAccurate(_checkedRows, Count, SampledPerCheck)) Volatile.Write(ref _servesRows, false);

@@ -8,30 +8,34 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// Quantizes vectors: subtracts the centroid, rotates, and rounds to int8 with a per-vector scale. COSINE reduces to L2 between normalized
-/// vectors, and IP to L2 plus a per-row weight (<see cref="WeightOf"/>).
+/// Quantizes vectors: subtracts the centroid, rotates, and rounds to int8 with a per-vector scale. The graph computes only L2 distances. To
+/// rank by COSINE, vectors are normalized first. To rank by inner product (IP), a per-row weight is added to the squared distance
+/// (<see cref="WeightOf"/>).
 /// </summary>
 internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> centroid, int padded, ulong seed, float queryLength)
 {
     private const int CodeMax = 127;
-    private readonly float[] _toCentroid = [.. centroid.ToArray().Select(value => -value)];
+    private readonly float[] _negatedCentroid = [.. centroid.ToArray().Select(value => -value)];
     private readonly RandomRotation _rotation = new(padded, seed);
 
-    // A graph of mostly zero vectors may store a query length of 0, which would scale every query to zero. Use 1 instead.
+    // The norm to which queries are scaled. A graph of mostly zero vectors may store 0, which would erase every query, so use 1 instead.
     private readonly float _queryLength = queryLength > 0 ? queryLength : 1;
 
     public int Padded => padded;
 
     public float RowFactor(ReadOnlySpan<float> row) => metric == MetricType.Cosine ? InnerProduct.InverseNorm(row) : 1;
 
-    /// <summary>For IP and COSINE, scales the query to the typical row norm, because estimates are best at short range.</summary>
+    /// <summary>
+    /// The factor that scales an IP or COSINE query to the typical row norm. Scaling does not change the ranking, but moves the query
+    /// closer to the rows, where distance estimates are more accurate.
+    /// </summary>
     public float QueryFactor(ReadOnlySpan<float> query) => metric == MetricType.L2 ? 1 : InnerProduct.InverseNorm(query) * _queryLength;
 
     /// <summary>
-    /// |q−x|² + (max − |x|²) = |q|² + max − 2 q·x, so adding this weight makes L2 rank by inner product. For COSINE, it also ranks the zero
-    /// vector correctly, at similarity 0.
+    /// Returns the weight of a row x: max − |x|², or 0 for L2. For a query q, |q−x|² + weight = |q|² + max − 2 q·x, so the smallest sum
+    /// belongs to the largest inner product. For COSINE, the weight makes a zero vector rank as if its similarity were 0.
     /// </summary>
-    /// <param name="squaredMax">The largest squared length of a row.</param>
+    /// <param name="squaredMax">The largest squared norm of any row (max in the formula).</param>
     public float WeightOf(ReadOnlySpan<float> row, float factor, float squaredMax) =>
         metric == MetricType.L2 ? 0 : Math.Max(0, squaredMax - (InnerProduct.Compute(row, row) * factor * factor));
 
@@ -41,8 +45,8 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     {
         int i = 0;
         for (; i <= vector.Length - Vector<float>.Count; i += Vector<float>.Count)
-            ((Vector.Create(vector[i..]) * factor) + new Vector<float>(_toCentroid, i)).Store(projected + i);
-        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) + _toCentroid[i];
+            ((Vector.Create(vector[i..]) * factor) + new Vector<float>(_negatedCentroid, i)).Store(projected + i);
+        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) + _negatedCentroid[i];
         new Span<float>(projected + vector.Length, padded - vector.Length).Clear();
         _rotation.Apply(projected);
     }
@@ -58,14 +62,14 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
         if (useAvx512) return Round512(values, length, codes);
         Vector128<float> largest = default;
         for (int i = 0; i < length; i += 4) largest = Vector128.Max(largest, Vector128.Abs(Vector128.Load(values + i)));
-        float widest = Math.Max(Math.Max(largest[0], largest[1]), Math.Max(largest[2], largest[3]));
-        float scale = Math.Max(1e-30f, widest / CodeMax);
-        Vector128<float> inverse = Vector128.Create(1 / scale);
+        float magnitudeMax = Math.Max(Math.Max(largest[0], largest[1]), Math.Max(largest[2], largest[3]));
+        float scale = Math.Max(1e-30f, magnitudeMax / CodeMax);
+        Vector128<float> inverseScale = Vector128.Create(1 / scale);
         Vector128<int> sum = default, squares = default;
         for (int i = 0; i < length; i += 16)
         {
-            Vector128<int> a = Quantize(values + i, inverse), b = Quantize(values + i + 4, inverse);
-            Vector128<int> c = Quantize(values + i + 8, inverse), d = Quantize(values + i + 12, inverse);
+            Vector128<int> a = Quantize(values + i, inverseScale), b = Quantize(values + i + 4, inverseScale);
+            Vector128<int> c = Quantize(values + i + 8, inverseScale), d = Quantize(values + i + 12, inverseScale);
             sum += a + b + (c + d);
             squares += (a * a) + (b * b) + ((c * c) + (d * d));
             Vector128.Narrow(Vector128.Narrow(a, b), Vector128.Narrow(c, d)).Store(codes + i);
@@ -79,23 +83,23 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     {
         Vector512<float> largest = default;
         for (int i = 0; i < length; i += 16) largest = Vector512.Max(largest, Vector512.Abs(Vector512.Load(values + i)));
-        Vector256<float> wide = Vector256.Max(largest.GetLower(), largest.GetUpper());
-        Vector128<float> four = Vector128.Max(wide.GetLower(), wide.GetUpper());
-        float scale = Math.Max(1e-30f, Math.Max(Math.Max(four[0], four[1]), Math.Max(four[2], four[3])) / CodeMax);
-        Vector512<float> inverse = Vector512.Create(1 / scale);
+        Vector256<float> max8 = Vector256.Max(largest.GetLower(), largest.GetUpper());
+        Vector128<float> max4 = Vector128.Max(max8.GetLower(), max8.GetUpper());
+        float scale = Math.Max(1e-30f, Math.Max(Math.Max(max4[0], max4[1]), Math.Max(max4[2], max4[3])) / CodeMax);
+        Vector512<float> inverseScale = Vector512.Create(1 / scale);
         Vector512<int> sum = default, squares = default;
         for (int i = 0; i < length; i += 16)
         {
-            Vector512<int> steps = Avx512F.ConvertToVector512Int32(Vector512.Load(values + i) * inverse);
-            sum += steps;
-            squares += steps * steps;
-            Avx512F.ConvertToVector128SByte(steps).Store(codes + i);
+            Vector512<int> quantized = Avx512F.ConvertToVector512Int32(Vector512.Load(values + i) * inverseScale);
+            sum += quantized;
+            squares += quantized * quantized;
+            Avx512F.ConvertToVector128SByte(quantized).Store(codes + i);
         }
 
         return (scale, Vector512.Sum(sum), Vector512.Sum(squares) * scale * scale);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<int> Quantize(float* values, Vector128<float> inverse) =>
-        Vector128.ConvertToInt32Native(Vector128.Round(Vector128.Load(values) * inverse));
+    private static Vector128<int> Quantize(float* values, Vector128<float> inverseScale) =>
+        Vector128.ConvertToInt32Native(Vector128.Round(Vector128.Load(values) * inverseScale));
 }

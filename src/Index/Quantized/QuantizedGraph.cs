@@ -7,11 +7,12 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// An immutable quantized graph (docs/formats/graph-2.md). To avoid most random memory reads, each node stores a 1-bit code per neighbor,
-/// from which a search estimates 32 distances at once (RaBitQ, FastScan, SymphonyQG).
+/// An immutable quantized graph (docs/formats/graph-2.md). To avoid most random memory reads, each node stores its neighbors' vectors at
+/// one bit per dimension, from which a search estimates 32 distances at once (RaBitQ, FastScan, SymphonyQG). A search uses three
+/// levels of precision:
 /// <code>
 /// 1-bit codes         ->  int8 vectors    ->  full-precision vectors
-/// screen neighbors        order the beam      rerank the results
+/// preselect neighbors     rank candidates     rerank the results
 /// </code>
 /// The graph is searched in place, in an array or mapped file, which must not change.
 /// </summary>
@@ -28,7 +29,8 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         _layout = layout;
         _bytes = bytes;
         byte* start = bytes.Pointer;
-        var entries = new EntryPoints((int*)(start + layout.EntriesAt), start + layout.EntryBlocksAt, layout.BlockBytes, layout.Entries);
+        var entries = new EntryPoints(
+            (int*)(start + layout.EntriesOffset), start + layout.EntryBlocksOffset, layout.BlockBytes, layout.Entries);
         var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
         var encoder = new Int8Encoder(layout.Metric, centroid, layout.Padded, layout.Seed, layout.QueryLength);
         int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
@@ -37,10 +39,10 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         {
             Growth = kernels switch
             {
-                InstructionSet.Avx512 => WalkReach.GrowthOf<Avx512Kernels>(source, encoder, records, entries),
-                InstructionSet.Avx2 => WalkReach.GrowthOf<Avx2Kernels>(source, encoder, records, entries),
-                InstructionSet.Vector128 => WalkReach.GrowthOf<Vector128Kernels>(source, encoder, records, entries),
-                _ => WalkReach.GrowthOf<ScalarKernels>(source, encoder, records, entries),
+                InstructionSet.Avx512 => WalkReach.EstimateGrowth<Avx512Kernels>(source, encoder, records, entries),
+                InstructionSet.Avx2 => WalkReach.EstimateGrowth<Avx2Kernels>(source, encoder, records, entries),
+                InstructionSet.Vector128 => WalkReach.EstimateGrowth<Vector128Kernels>(source, encoder, records, entries),
+                _ => WalkReach.EstimateGrowth<ScalarKernels>(source, encoder, records, entries),
             },
         };
     }

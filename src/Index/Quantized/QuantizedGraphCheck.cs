@@ -4,14 +4,17 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>Validates every index that searches use without bounds checks, so corrupt input cannot cause out-of-bounds reads.</summary>
+/// <summary>
+/// Validates a graph file when it is opened. Searches follow the stored node numbers without bounds checks, so a corrupt file could
+/// otherwise cause out-of-bounds reads.
+/// </summary>
 internal static unsafe class QuantizedGraphCheck
 {
     private const int NodesPerYield = 64;
 
     public static void Check(QuantizedLayout layout, byte* start, VectorSource source)
     {
-        BitSet? copies = layout.HasDuplicates ? CheckDuplicates(layout, (int*)(start + layout.DuplicatesOffset), source) : null;
+        BitSet? isDuplicate = layout.HasDuplicates ? CheckDuplicates(layout, (int*)(start + layout.DuplicatesOffset), source) : null;
         var records = new QuantizedRecords(layout, start, layout.Rows, isGrowing: false);
         for (int node = 0; node < layout.Rows; node++)
         {
@@ -19,38 +22,39 @@ internal static unsafe class QuantizedGraphCheck
             int* links = records.Links(node);
             for (int slot = 0; slot < layout.Slots; slot++)
             {
-                float* first = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + (slot % QuantizedRecords.BlockSlots);
+                float* firstFactor = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + (slot % QuantizedRecords.BlockSlots);
                 // A free slot must have an infinite distance estimate.
                 bool isValid = links[slot] < 0
-                    ? float.IsPositiveInfinity(*first)
-                    : links[slot] < layout.Rows && links[slot] != node && copies?[links[slot]] != true;
+                    ? float.IsPositiveInfinity(*firstFactor)
+                    : links[slot] < layout.Rows && links[slot] != node && isDuplicate?[links[slot]] != true;
                 if (!isValid)
                     throw Layouts.Malformed(
                         $"link {slot} of node {node}", $"a linked row below {layout.Rows}, or a free slot", links[slot]);
             }
         }
 
-        int* entries = (int*)(start + layout.EntriesAt);
+        int* entries = (int*)(start + layout.EntriesOffset);
         for (int i = 0; i < layout.Entries; i++)
         {
             Layouts.CheckRange("entry", i, 0, layout.Rows - 1, entries[i]);
-            if (copies?[entries[i]] == true) throw Layouts.Malformed($"entry {i}", "a linked row", entries[i]);
+            if (isDuplicate?[entries[i]] == true) throw Layouts.Malformed($"entry {i}", "a linked row", entries[i]);
         }
     }
 
-    // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
+    // Rows with equal vectors form a linked list (a chain). Each chain must be in ascending order, which rules out cycles. Chains must not
+    // overlap, or a search could return a row twice. Their vectors must be equal, because a search computes one distance per chain.
     private static BitSet CheckDuplicates(QuantizedLayout layout, int* duplicates, VectorSource source)
     {
-        var copies = new BitSet(layout.Rows);
+        var isDuplicate = new BitSet(layout.Rows);
         for (int row = 0; row < layout.Rows; row++)
         {
             if (duplicates[row] < 0) continue;
             int next = Layouts.CheckRange("twin of row", row, row + 1, layout.Rows - 1, duplicates[row]);
-            if (copies[next] || !source.Row(row).SequenceEqual(source.Row(next)))
+            if (isDuplicate[next] || !source.Row(row).SequenceEqual(source.Row(next)))
                 throw Layouts.Malformed($"twin of row {row}", "a row with the same vector not chained to another", next);
-            copies[next] = true;
+            isDuplicate[next] = true;
         }
 
-        return copies;
+        return isDuplicate;
     }
 }

@@ -15,10 +15,13 @@ internal sealed record QuantizedLayout
     /// <summary>Below this dimension, quantization saves no space.</summary>
     public const int DimensionMin = 16;
 
-    /// <summary>Limited by the builder's 64-bit slot masks.</summary>
+    /// <summary>The largest supported M. A node has up to 2M neighbor slots, which the builder tracks in 64-bit masks.</summary>
     public const int MMax = 32;
 
-    /// <summary>A search takes about 0.5 µs per beam entry at any dimension.</summary>
+    /// <summary>
+    /// The search cost per unit of ef, expressed as the number of floats that a scan reads in the same time (about 0.5 µs). It does not
+    /// depend on the dimension.
+    /// </summary>
     public const int FloatsPerEf = 2048;
 
     private const int EntriesMax = 512;
@@ -35,34 +38,40 @@ internal sealed record QuantizedLayout
 
     public required bool HasDuplicates { get; init; }
 
+    /// <summary>The dimension, rounded up to a multiple of 64.</summary>
     public int Padded => (Dimension + 63) / 64 * 64;
 
     /// <summary>
-    /// The number of dimensions with a sign bit: all of them up to 512, and about half above that. The kernels' 16-bit sums limit it to
-    /// 1024.
+    /// The number of dimensions for which a link stores a sign bit. Vectors of up to 512 dimensions use all of them, and longer vectors
+    /// about half. The limit of 1024 keeps the kernels' 16-bit sums from overflowing.
     /// </summary>
     public int Coded => Padded <= 512 ? Padded : Math.Min(1024, ((Padded / 2) + 63) / 64 * 64);
 
+    /// <summary>The number of neighbor slots per node.</summary>
     public int Slots => M <= 16 ? 32 : 64;
-    public int CodeBytes => Padded + NodeNumbers.Bytes;
-    public int BlocksAt => Slots * sizeof(int);
-    public int BlockBytes => (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (QuantizedRecords.BlockSlots * Coded / 8);
-    public int ListBytes => BlocksAt + (Slots / QuantizedRecords.BlockSlots * BlockBytes);
 
-    /// <summary>The number of entry points: one block of 32 per 64 rows, up to 16 blocks.</summary>
+    public int CodeBytes => Padded + NodeNumbers.Bytes;
+
+    /// <summary>The offset within a neighbor list of its blocks of sign bits, which follow the neighbor IDs.</summary>
+    public int BlocksOffset => Slots * sizeof(int);
+
+    public int BlockBytes => (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (QuantizedRecords.BlockSlots * Coded / 8);
+    public int ListBytes => BlocksOffset + (Slots / QuantizedRecords.BlockSlots * BlockBytes);
+
+    /// <summary>The number of entry points: half the row count, rounded down to a multiple of 32 and clamped to 32..512.</summary>
     public int Entries => EntriesOf(Rows);
 
-    public const long CodesAt = HeaderBytes;
-    public long ListsAt => Layouts.AlignUp(CodesAt + ((long)Rows * CodeBytes));
-    public long CentroidOffset => ListsAt + ((long)Rows * ListBytes);
-    public long EntriesAt => Layouts.AlignUp(CentroidOffset + (4L * Dimension));
-    public long EntryBlocksAt => EntriesAt + (4L * Entries);
-    public long DuplicatesOffset => Layouts.AlignUp(EntryBlocksAt + ((long)Entries / QuantizedRecords.BlockSlots * BlockBytes));
+    public const long CodesOffset = HeaderBytes;
+    public long ListsOffset => Layouts.AlignUp(CodesOffset + ((long)Rows * CodeBytes));
+    public long CentroidOffset => ListsOffset + ((long)Rows * ListBytes);
+    public long EntriesOffset => Layouts.AlignUp(CentroidOffset + (4L * Dimension));
+    public long EntryBlocksOffset => EntriesOffset + (4L * Entries);
+    public long DuplicatesOffset => Layouts.AlignUp(EntryBlocksOffset + ((long)Entries / QuantizedRecords.BlockSlots * BlockBytes));
     public long TotalBytes => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH2"u8;
 
-    /// <summary>Whether a quantized graph would beat full precision and fit in one file.</summary>
+    /// <summary>Whether a quantized graph supports this dimension and M, and would fit in one byte array.</summary>
     public static bool Serves(VectorSpace space, HnswOptions options, int rows) =>
         space.Dimension >= DimensionMin && options.M <= MMax && rows > 0
         && Of(space, options, rows).TotalBytes <= Array.MaxLength - Layouts.Alignment;
@@ -86,14 +95,14 @@ internal sealed record QuantizedLayout
         header = header[..HeaderBytes];
         header.Clear();
         Magic.CopyTo(header);
-        int[] numbers =
+        int[] fields =
         [
             Version, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, HasDuplicates ? 1 : 0, CodeBytes, ListBytes,
             Coded, Slots, Entries,
         ];
-        for (int i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], numbers[i]);
+        for (int i = 0; i < fields.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], fields[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
-        long[] offsets = [ListsAt, CentroidOffset, EntriesAt, EntryBlocksAt, DuplicatesOffset, TotalBytes];
+        long[] offsets = [ListsOffset, CentroidOffset, EntriesOffset, EntryBlocksOffset, DuplicatesOffset, TotalBytes];
         for (int i = 0; i < offsets.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(header[(64 + (8 * i))..], offsets[i]);
         BinaryPrimitives.WriteSingleLittleEndian(header[112..], QueryLength);
     }
@@ -117,9 +126,9 @@ internal sealed record QuantizedLayout
         };
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
         if (!float.IsFinite(layout.QueryLength)) throw Layouts.Malformed("length of queries", "a number", layout.QueryLength);
-        Span<byte> again = stackalloc byte[HeaderBytes];
-        layout.Encode(again);
-        Layouts.CheckHeader(again, bytes);
+        Span<byte> reencoded = stackalloc byte[HeaderBytes];
+        layout.Encode(reencoded);
+        Layouts.CheckHeader(reencoded, bytes);
         return layout;
     }
 }

@@ -4,29 +4,32 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>A query, or a row being inserted, prepared for int8 distances and 1-bit estimates.</summary>
+/// <summary>
+/// A query vector in the two forms that a graph search needs: as int8 for distances to nodes, and as a lookup table for estimates from the
+/// neighbors' sign bits.
+/// </summary>
 internal readonly unsafe struct QuantizedQuery
 {
     private readonly sbyte* _codes;
     private readonly float _norm;
     private readonly float _factor;
-    private readonly int _sum;
+    private readonly int _dotBias; // Stored codes are offset by 128, which adds this amount to each dot product.
 
     private QuantizedQuery(QuantizedScratch scratch, in QuantizedRecords records, float scale, int sum, float norm)
     {
         _codes = scratch.Codes;
         _norm = norm;
         _factor = -2 * scale;
-        _sum = 128 * sum;
+        _dotBias = 128 * sum;
         Scale = scale;
-        Rounding = records.Padded * scale * scale;
+        Tolerance = records.Padded * scale * scale;
         Table = ScanTable.Fill(scratch.Query, records.Coded, scratch.Table);
     }
 
     public float Scale { get; }
 
     /// <summary>The tolerance for squared distances: about six times the rounding error between equal vectors.</summary>
-    public float Rounding { get; }
+    public float Tolerance { get; }
 
     public ScanTable Table { get; }
 
@@ -40,7 +43,7 @@ internal readonly unsafe struct QuantizedQuery
         return new QuantizedQuery(scratch, records, scale, sum, norm);
     }
 
-    /// <summary>Uses a node as the query. Distances between nodes are symmetric.</summary>
+    /// <summary>Uses a node's stored vector as the query, to find neighbors for that node.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static QuantizedQuery Of(int node, in QuantizedRecords records, QuantizedScratch scratch)
     {
@@ -59,7 +62,7 @@ internal readonly unsafe struct QuantizedQuery
 
     /// <summary>The squared int8 distance to a node, including <see cref="NodeNumbers.Weight"/>. Never negative.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public float To<TKernels>(int node, in QuantizedRecords records)
+    public float DistanceTo<TKernels>(int node, in QuantizedRecords records)
         where TKernels : struct, IGraphKernels
     {
         byte* code = records.Code(node);
@@ -67,9 +70,9 @@ internal readonly unsafe struct QuantizedQuery
         return Distance(numbers, TKernels.Dot(code, _codes, records.Padded));
     }
 
-    /// <summary>Computes the beam keys of four nodes.</summary>
+    /// <summary>Computes the distances to four nodes and writes each as a <see cref="BeamKey"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public void To4<TKernels>(int* nodes, in QuantizedRecords records, ulong* keys)
+    public void DistancesTo4<TKernels>(int* nodes, in QuantizedRecords records, ulong* keys)
         where TKernels : struct, IGraphKernels
     {
         byte* a = records.Code(nodes[0]), b = records.Code(nodes[1]), c = records.Code(nodes[2]), d = records.Code(nodes[3]);
@@ -84,7 +87,7 @@ internal readonly unsafe struct QuantizedQuery
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private float Distance(NodeNumbers* numbers, int product)
     {
-        float distance = _norm + numbers->Norm + (_factor * numbers->Scale * (product - _sum));
+        float distance = _norm + numbers->Norm + (_factor * numbers->Scale * (product - _dotBias));
         return distance > 0 ? distance : 0;
     }
 }
@@ -92,7 +95,7 @@ internal readonly unsafe struct QuantizedQuery
 /// <summary>Packs (squared distance, node) into one sortable integer. The lowest bit marks expanded nodes.</summary>
 internal static class BeamKey
 {
-    public const ulong Visited = 1;
+    public const ulong Expanded = 1;
 
     /// <summary>An empty slot; sorts last.</summary>
     public const ulong None = ulong.MaxValue;

@@ -19,13 +19,14 @@ internal struct NodeNumbers
     /// <summary>Σ (code − 128).</summary>
     public int Sum;
 
-    /// <summary>Added to squared distances to this node so that they rank by the metric; 0 for L2.</summary>
+    /// <summary>A term added to squared L2 distances to this node, so that they rank nodes by IP or COSINE. 0 for L2.</summary>
     public float Weight;
 }
 
 /// <summary>
-/// Locates a node's data (docs/formats/graph-2.md). Its int8 vector and metadata, read for every distance, are stored apart from its list,
-/// read only on expansion. The list holds neighbor IDs and one FastScan block per 32 neighbors, with two factors and a sign code for each.
+/// Computes the addresses of a node's data (docs/formats/graph-2.md). The int8 vectors and the neighbor lists are in separate sections,
+/// because a search reads a vector for every distance, but a list only when it expands the node. A list holds the neighbor IDs, followed by
+/// one block per 32 neighbors. A block holds the sign bits and two factors per neighbor, from which distances are estimated.
 /// </summary>
 internal readonly unsafe struct QuantizedRecords
 {
@@ -34,18 +35,18 @@ internal readonly unsafe struct QuantizedRecords
     private readonly byte* _lists;
     private readonly nint _codeBytes;
     private readonly nint _listBytes;
-    private readonly int _blocksAt;
+    private readonly int _blocksOffset;
     private readonly int _blockBytes;
 
     /// <param name="rows">The number of visible nodes.</param>
     /// <param name="isGrowing">Whether a writer may change lists concurrently.</param>
     public QuantizedRecords(QuantizedLayout layout, byte* start, int rows, bool isGrowing)
     {
-        _codes = start + QuantizedLayout.CodesAt;
-        _lists = start + layout.ListsAt;
+        _codes = start + QuantizedLayout.CodesOffset;
+        _lists = start + layout.ListsOffset;
         _codeBytes = layout.CodeBytes;
         _listBytes = layout.ListBytes;
-        _blocksAt = layout.BlocksAt;
+        _blocksOffset = layout.BlocksOffset;
         _blockBytes = layout.BlockBytes;
         Rows = rows;
         IsGrowing = isGrowing;
@@ -61,7 +62,7 @@ internal readonly unsafe struct QuantizedRecords
     /// <summary>The dimension, rounded up to a multiple of 64.</summary>
     public int Padded { get; }
 
-    /// <summary>Dimensions with a sign bit.</summary>
+    /// <summary>The number of dimensions for which a link stores a sign bit.</summary>
     public int Coded { get; }
 
     /// <summary>Neighbor slots per node: 32 or 64.</summary>
@@ -73,7 +74,7 @@ internal readonly unsafe struct QuantizedRecords
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public NodeNumbers* Numbers(int node) => (NodeNumbers*)(Code(node) + Padded);
 
-    /// <summary>Copies a node's int8 vector as signed bytes, the form that one operand of a dot product needs.</summary>
+    /// <summary>Copies a node's vector as signed bytes. The dot product kernel takes one unsigned and one signed operand.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void CopySigned(int node, sbyte* to)
     {
@@ -91,12 +92,12 @@ internal readonly unsafe struct QuantizedRecords
         return numbers->Norm + other.Norm - (2 * numbers->Scale * other.Scale * product);
     }
 
-    /// <summary>Neighbors; −1 = free.</summary>
+    /// <summary>The node's neighbor IDs; −1 marks a free slot.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int* Links(int node) => (int*)(_lists + (node * _listBytes));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public byte* Block(int node, int block) => _lists + (node * _listBytes) + _blocksAt + ((nint)block * _blockBytes);
+    public byte* Block(int node, int block) => _lists + (node * _listBytes) + _blocksOffset + ((nint)block * _blockBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void PrefetchCode(int node) => Prefetch.Bytes(Code(node), _codeBytes);

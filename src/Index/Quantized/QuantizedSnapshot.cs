@@ -12,18 +12,21 @@ namespace MiniMilvus.Index.Quantized;
 /// <summary>Searches a fixed set of rows of a growing or sealed graph. See <see cref="QuantizedGraph"/> for the idea.</summary>
 internal sealed unsafe class QuantizedSnapshot
 {
-    /// <summary>The cost of one hop and the overhead per scanned row, both in int8 bytes scanned.</summary>
-    private const double BytesPerHop = 12_000, BytesPerCode = 250;
+    /// <summary>
+    /// The cost model for choosing between a graph traversal and a scan: the cost of one hop, and a scan's fixed overhead per row. The unit
+    /// is the time to scan one byte of an int8 vector.
+    /// </summary>
+    private const double HopCost = 12_000, RowOverhead = 250;
 
-    /// <summary>With fewer rows, an exact scan is as fast as quantizing the query.</summary>
-    private const int CodedRowsMin = 256;
+    /// <summary>The minimum row count for an int8 scan. Below it, an exact scan takes no longer than quantizing the query.</summary>
+    private const int Int8ScanRowsMin = 256;
     private const int FrontierMax = 4096;
 
-    /// <summary>The prefetch distance for reranking.</summary>
+    /// <summary>How many rows ahead reranking prefetches.</summary>
     private const int PrefetchRows = 4;
 
     /// <summary>The traversal runs unfiltered if the row limit hides at most 1/64 of the rows.</summary>
-    private const int RowsPerHidden = 64;
+    private const int RowsPerHiddenRow = 64;
 
     private readonly VectorSource _source;
     private readonly QuantizedRecords _records;
@@ -45,11 +48,15 @@ internal sealed unsafe class QuantizedSnapshot
 
     public int Count { get; }
 
-    private double RowsPerHop => BytesPerHop / (BytesPerCode + _records.Padded);
+    /// <summary>The number of rows that an int8 scan processes in the time of one hop.</summary>
+    private double RowsPerHop => HopCost / (RowOverhead + _records.Padded);
 
     public long MemoryBytes { get; init; }
 
-    /// <summary>The exponent g in squared distance ∝ rank^g, which sets the stopping rule (<see cref="WalkReach"/>).</summary>
+    /// <summary>
+    /// The exponent g such that the squared distance to the n-th nearest row grows like n^g. <see cref="WalkReach"/> uses it to decide when
+    /// a search stops.
+    /// </summary>
     public float Growth { get; init; }
 
     /// <summary>
@@ -73,8 +80,8 @@ internal sealed unsafe class QuantizedSnapshot
     {
         int ef = Math.Min(Math.Max(search.Ef, k), Count), width = (ef + 7) / 8 * 8;
         bool isScan = VectorIndex.ChoosesScan(search.Path, allowed, Count, RowsPerHop * width);
-        // An int8 scan reads a quarter of the bytes, but its sorted beam costs about k² steps.
-        bool isInt8ScanCheaper = allowed >= Math.Max(CodedRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
+        // An int8 scan reads a quarter of the bytes of an exact scan, but keeping its candidates sorted costs about k² steps.
+        bool isInt8ScanCheaper = allowed >= Math.Max(Int8ScanRowsMin, 4L * k) && (long)k * k <= (long)allowed * _records.Padded / 4;
         if (isScan && (search.Path == SearchPath.Scan || !isInt8ScanCheaper)) return 0;
         HnswScratch scratch = pool.Rent();
         try
@@ -82,11 +89,11 @@ internal sealed unsafe class QuantizedSnapshot
             scratch.Prepare(0, 0, 0, query.Length);
             _source.Space.Prepare(query, scratch.Query);
             var heap = new TopKHeap(k);
-            bool isWalked = !isScan && (search.Allowed is null || allowed == limit
+            bool walkSucceeded = !isScan && (search.Allowed is null || allowed == limit
                 ? Walk<TKernels, RowsBelow>(query, search, new RowsBelow(limit), allowed, ef, scratch, ref heap, ref stats)
                 : Walk<TKernels, RowsInBelow>(
                     query, search, new RowsInBelow(search.Allowed, limit), allowed, ef, scratch, ref heap, ref stats));
-            if (!isWalked && !(isInt8ScanCheaper && ScanCodes<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats)))
+            if (!walkSucceeded && !(isInt8ScanCheaper && ScanInt8<TKernels>(query, search, limit, allowed, scratch, ref heap, ref stats)))
                 return 0;
             int found = heap.DrainSorted(results);
             return found == k || (found > 0 && results[found - 1].Distance > search.Cutoff) ? found : 0;
@@ -106,34 +113,34 @@ internal sealed unsafe class QuantizedSnapshot
     {
         QuantizedScratch memory = scratch.Quantized;
         int width = (ef + 7) / 8 * 8;
-        bool isUnfiltered = typeof(TFilter) == typeof(RowsBelow) && Count - allowed <= Count / RowsPerHidden;
+        bool isUnfiltered = typeof(TFilter) == typeof(RowsBelow) && Count - allowed <= Count / RowsPerHiddenRow;
         // Fetch extra rows, because the row limit may hide some.
         int wanted = isUnfiltered && allowed < Count ? Math.Min(ef, heap.K + (heap.K / 16) + 1) : heap.K;
         WalkReach reach = WalkReach.Of(wanted, ef, Growth);
-        // On average, the frontier holds as many allowed nodes as the beam of an unfiltered walk.
+        // Size the frontier so that, on average, it holds as many allowed nodes as the beam of an unfiltered search.
         int frontier = isUnfiltered ? 0 : (int)Math.Clamp(2L * width * Count / allowed, width, Math.Max(width, FrontierMax)) / 8 * 8;
         memory.Prepare(_records, reach.Width, frontier);
-        QuantizedQuery coded = QuantizedQuery.Of(query, _encoder, _records, memory);
-        var walk = new QuantizedWalk<TKernels>(_records, coded, memory);
-        int entry = _entries.Nearest<TKernels>(coded, memory.Estimates);
+        QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
+        var walk = new QuantizedWalk<TKernels>(_records, quantized, memory);
+        int entry = _entries.Nearest<TKernels>(quantized, memory.Estimates);
         bool isDone = true;
         if (isUnfiltered) walk.Nearest(entry, reach, ref stats);
         else
         {
             // Give up once the traversal has cost somewhat more than a scan.
             long budget = search.Path == SearchPath.Walk ? long.MaxValue : (long)(1.5 * allowed / RowsPerHop) + 1;
-            isDone = walk.Allowed(entry, reach, frontier, filter, _duplicates, budget, ref stats);
+            isDone = walk.NearestAllowed(entry, reach, frontier, filter, _duplicates, budget, ref stats);
         }
 
         ReadOnlySpan<ulong> beam = new(memory.Beam, reach.Width);
         if (isDone)
-            Rerank(scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, filter, _duplicates, ref heap, ref stats);
+            Rerank(scratch.Query.AsSpan(0, query.Length), beam, quantized.Scale, search.Cutoff, filter, _duplicates, ref heap, ref stats);
         return isDone;
     }
 
     /// <summary>Scans the int8 vectors of all allowed rows, then reranks.</summary>
     /// <returns>False if the beam could not hold all candidates for the top k.</returns>
-    private bool ScanCodes<TKernels>(
+    private bool ScanInt8<TKernels>(
         ReadOnlySpan<float> query, in IndexSearch search, int limit, int allowed, HnswScratch scratch, ref TopKHeap heap,
         ref SearchStats stats)
         where TKernels : struct, IGraphKernels
@@ -141,41 +148,44 @@ internal sealed unsafe class QuantizedSnapshot
         QuantizedScratch memory = scratch.Quantized;
         int width = ((2 * heap.K) + 23) / 8 * 8;
         memory.Prepare(_records, width, 0);
-        QuantizedQuery coded = QuantizedQuery.Of(query, _encoder, _records, memory);
-        new CodedScan<TKernels>(_records, coded, memory).Run(search.Allowed, limit, width);
+        QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
+        new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width);
         stats.DistanceComputations += allowed;
         ReadOnlySpan<ulong> beam = new(memory.Beam, width);
         // The scan already includes duplicates, so their chains are not followed.
-        float last = Rerank(
-            scratch.Query.AsSpan(0, query.Length), beam, coded.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
-        return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > last;
+        float rerankLimit = Rerank(
+            scratch.Query.AsSpan(0, query.Length), beam, quantized.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
+        return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > rerankLimit;
     }
 
-    private float Rerank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest, TFilter filter,
+    private float Rerank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float cutoff, TFilter filter,
         int* duplicates, ref TopKHeap heap, ref SearchStats stats)
         where TFilter : struct, IRowFilter => _source.Space.Metric switch
         {
-            MetricType.L2 => Rerank<L2Metric, TFilter>(prepared, beam, scale, farthest, filter, duplicates, ref heap, ref stats),
-            MetricType.IP => Rerank<InnerProductMetric, TFilter>(prepared, beam, scale, farthest, filter, duplicates, ref heap, ref stats),
-            _ => Rerank<CosineMetric, TFilter>(prepared, beam, scale, farthest, filter, duplicates, ref heap, ref stats),
+            MetricType.L2 => Rerank<L2Metric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
+            MetricType.IP => Rerank<InnerProductMetric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
+            _ => Rerank<CosineMetric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
         };
 
-    /// <summary>Reranks the candidates that, given the int8 error, could be in the top k and in range.</summary>
-    /// <returns>The int8 distance up to which candidates qualify.</returns>
-    private float Rerank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float farthest,
+    /// <summary>
+    /// Computes exact distances for the beam's candidates and adds them to the heap. Skips candidates that cannot be in the top k or within
+    /// the cutoff, even allowing for quantization error.
+    /// </summary>
+    /// <returns>The int8 distance beyond which candidates are skipped.</returns>
+    private float Rerank<TMetric, TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float cutoff,
         TFilter filter, int* duplicates, ref TopKHeap heap, ref SearchStats stats)
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
     {
         int found = 0, prefetched = 0;
         float[] widened = ArrayPool<float>.Shared.Rent(prepared.Length);
-        float last = float.PositiveInfinity, kth = BeamKey.Distance(beam[Math.Min(beam.Length, heap.K) - 1]);
-        ulong likely = float.IsNaN(kth) ? BeamKey.None : BeamKey.LastOf(kth + RoundingError(kth, scale, scale));
+        float rerankLimit = float.PositiveInfinity, kth = BeamKey.Distance(beam[Math.Min(beam.Length, heap.K) - 1]);
+        ulong prefetchLimit = float.IsNaN(kth) ? BeamKey.None : BeamKey.LastOf(kth + RoundingError(kth, scale, scale));
         for (int i = 0; i < beam.Length; i++)
         {
             ulong key = beam[i];
-            if (key == ulong.MaxValue || BeamKey.Distance(key) > last) break;
-            for (; prefetched < Math.Min(i + PrefetchRows, beam.Length) && beam[prefetched] < likely; prefetched++)
+            if (key == ulong.MaxValue || BeamKey.Distance(key) > rerankLimit) break;
+            for (; prefetched < Math.Min(i + PrefetchRows, beam.Length) && beam[prefetched] < prefetchLimit; prefetched++)
                 Prefetch.Bytes(_source.Stored(BeamKey.Node(beam[prefetched])));
             int node = BeamKey.Node(key), copies = 0;
             float distance = FloatSums<TMetric>.Distance(in prepared[0], in _source.Row(node, widened)[0], prepared.Length);
@@ -190,12 +200,12 @@ internal sealed unsafe class QuantizedSnapshot
             }
 
             found += copies;
-            if ((found >= heap.K || (copies > 0 && distance > farthest)) && float.IsPositiveInfinity(last))
-                last = BeamKey.Distance(key) + RoundingError(BeamKey.Distance(key), scale, _records.Numbers(node)->Scale);
+            if ((found >= heap.K || (copies > 0 && distance > cutoff)) && float.IsPositiveInfinity(rerankLimit))
+                rerankLimit = BeamKey.Distance(key) + RoundingError(BeamKey.Distance(key), scale, _records.Numbers(node)->Scale);
         }
 
         ArrayPool<float>.Shared.Return(widened);
-        return last;
+        return rerankLimit;
     }
 
     /// <summary>

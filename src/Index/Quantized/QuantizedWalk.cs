@@ -7,11 +7,12 @@ using MiniMilvus.Index.Scan;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// Best-first search. A node's sign codes select promising neighbors, whose int8 distances then order the beam. The loop is a three-stage
+/// Best-first search of a quantized graph. Expanding a node estimates its neighbors' distances from their sign bits. Only promising
+/// neighbors get an int8 distance and may enter the beam, the sorted list of the best candidates. The loop is a three-stage
 /// pipeline that hides memory latency:
 /// <code>
 /// iteration i:     choose a node, prefetch its list
-/// iteration i + 1: screen its neighbors, prefetch their int8 vectors
+/// iteration i + 1: select its promising neighbors, prefetch their int8 vectors
 /// iteration i + 2: compute their distances, update the beam
 /// </code>
 /// </summary>
@@ -25,52 +26,52 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     private readonly QuantizedRecords _records = records;
     private readonly QuantizedQuery _query = query;
 
-    /// <summary>Leaves the nearest nodes in the scratch's beam, nearest first.</summary>
+    /// <summary>Finds the nearest nodes and writes them to <see cref="QuantizedScratch.Beam"/>, nearest first.</summary>
     /// <param name="entry">A node near the query.</param>
-    /// <param name="root">The node that reaches all others.</param>
-    /// <param name="waiting">The number of extra start nodes, already marked and in scratch.Pending.</param>
+    /// <param name="root">A node from which all others are reachable.</param>
+    /// <param name="pendingCount">The number of extra start nodes that the caller has marked as seen and put in scratch.Pending.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Nearest(int entry, in WalkReach reach, ref SearchStats stats, int root = 0, int waiting = 0)
+    public void Nearest(int entry, in WalkReach reach, ref SearchStats stats, int root = 0, int pendingCount = 0)
     {
         ulong* beam = scratch.Beam;
-        var near = new SortedKeys(beam, reach.Width);
-        int* fresh = scratch.Fresh, pending = scratch.Pending;
+        var sortedBeam = new SortedKeys(beam, reach.Width);
+        int* discovered = scratch.Discovered, pending = scratch.Pending;
         ulong* keys = stackalloc ulong[BatchSize];
         long hops = 0, distanceCount = 0;
-        Descend(entry, ref near, fresh, ref hops, ref distanceCount);
+        Descend(entry, ref sortedBeam, discovered, ref hops, ref distanceCount);
         for (ulong current = None; ;)
         {
-            ulong limit = reach.Limit(beam, _query.Rounding), chosen = near.Take(limit);
+            ulong limit = reach.Limit(beam, _query.Tolerance), chosen = sortedBeam.Take(limit);
             if (chosen != None) _records.PrefetchLinks(BeamKey.Node(chosen));
             int found = 0;
             if (current != None)
             {
                 hops++;
-                found = Neighbors(current, limit, fresh);
+                found = CollectNeighbors(current, limit, discovered);
             }
 
-            distanceCount += waiting;
-            for (int first = 0; first < waiting; first += BatchSize)
+            distanceCount += pendingCount;
+            for (int first = 0; first < pendingCount; first += BatchSize)
             {
-                int batchCount = ComputeDistances(pending, first, waiting, keys);
+                int batchCount = ComputeDistances(pending, first, pendingCount, keys);
                 for (int i = 0; i < batchCount; i++)
                 {
-                    if (keys[i] < limit) near.Insert<TKernels>(keys[i], limit);
+                    if (keys[i] < limit) sortedBeam.Insert<TKernels>(keys[i], limit);
                 }
             }
 
-            if (chosen == None && found == 0 && waiting == 0)
+            if (chosen == None && found == 0 && pendingCount == 0)
             {
-                // If short of results, continue from the root, which reaches every node.
-                if (beam[reach.K - 1] != None || !scratch.TryMark(root)) break;
-                fresh[found++] = root;
+                // If fewer than k nodes were found, continue from the root, from which every node is reachable.
+                if (beam[reach.K - 1] != None || !scratch.TryMarkSeen(root)) break;
+                discovered[found++] = root;
             }
 
             current = chosen;
-            waiting = found;
-            int* read = fresh;
-            fresh = pending;
-            pending = read;
+            pendingCount = found;
+            int* swap = discovered;
+            discovered = pending;
+            pending = swap;
         }
 
         stats.Hops += hops;
@@ -78,62 +79,63 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     }
 
     /// <summary>
-    /// As <see cref="Nearest"/>, but only allowed nodes enter the beam. The frontier holds the nearest nodes, allowed or not, and
-    /// bounds the walk. If it fills up with excluded nodes, as for a query about a deleted topic, the walk gives up early.
+    /// Like <see cref="Nearest"/>, but only nodes that pass the filter enter the beam. The nodes to expand come from a second list, the
+    /// frontier, which also holds excluded nodes. The search gives up early if excluded nodes fill the frontier, for example when all rows
+    /// near the query have been deleted.
     /// </summary>
     /// <param name="entry">A node near the query.</param>
     /// <param name="capacity">The frontier's capacity.</param>
     /// <param name="budget">The maximum number of hops.</param>
     /// <returns>False if the budget or frontier was too small, so results may be missing.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public bool Allowed<TFilter>(
+    public bool NearestAllowed<TFilter>(
         int entry, in WalkReach reach, int capacity, TFilter filter, int* duplicates, long budget, ref SearchStats stats)
         where TFilter : struct, IRowFilter
     {
         ulong* beam = scratch.Beam, frontier = scratch.Frontier;
-        SortedKeys near = new(beam, reach.Width), passed = new(frontier, capacity);
-        int* fresh = scratch.Fresh, pending = scratch.Pending;
+        SortedKeys sortedBeam = new(beam, reach.Width), sortedFrontier = new(frontier, capacity);
+        int* discovered = scratch.Discovered, pending = scratch.Pending;
         ulong* keys = stackalloc ulong[BatchSize];
-        int waiting = 0, allowedMin = Math.Max(reach.K, reach.Width / 4);
+        int pendingCount = 0, allowedMin = Math.Max(reach.K, reach.Width / 4);
         long hops = 0, distanceCount = 0;
-        scratch.TryMark(entry);
-        pending[waiting++] = entry;
+        scratch.TryMarkSeen(entry);
+        pending[pendingCount++] = entry;
         for (ulong current = None; ;)
         {
-            ulong limit = Math.Min(reach.Limit(beam, _query.Rounding), frontier[capacity - 1]), chosen = passed.Take(limit);
+            ulong limit = Math.Min(reach.Limit(beam, _query.Tolerance), frontier[capacity - 1]), chosen = sortedFrontier.Take(limit);
             if (chosen != None) _records.PrefetchLinks(BeamKey.Node(chosen));
             int found = 0;
             if (current != None)
             {
                 hops++;
-                found = Neighbors(current, limit, fresh);
+                found = CollectNeighbors(current, limit, discovered);
             }
 
-            distanceCount += waiting;
-            for (int first = 0; first < waiting; first += BatchSize)
+            distanceCount += pendingCount;
+            for (int first = 0; first < pendingCount; first += BatchSize)
             {
-                int batchCount = ComputeDistances(pending, first, waiting, keys);
+                int batchCount = ComputeDistances(pending, first, pendingCount, keys);
                 for (int i = 0; i < batchCount; i++)
                 {
                     if (keys[i] >= limit) continue;
-                    passed.Insert<TKernels>(keys[i], limit);
-                    if (IsAllowed(BeamKey.Node(keys[i]), filter, duplicates)) near.Insert<TKernels>(keys[i], limit);
+                    sortedFrontier.Insert<TKernels>(keys[i], limit);
+                    if (IsAllowed(BeamKey.Node(keys[i]), filter, duplicates)) sortedBeam.Insert<TKernels>(keys[i], limit);
                 }
             }
 
             // Do not check the frontier during the first hops: the search has not reached the query's neighborhood yet.
             if (hops > budget || (hops >= allowedMin && IsCrowdedOut(reach, allowedMin, frontier[capacity - 1]))) break;
-            if (chosen == None && found == 0 && waiting == 0)
+            if (chosen == None && found == 0 && pendingCount == 0)
             {
-                if (beam[reach.K - 1] != None || !scratch.TryMark(0)) break;
-                fresh[found++] = 0;
+                if (beam[reach.K - 1] != None || !scratch.TryMarkSeen(0)) break;
+                discovered[found++] = 0;
             }
 
             current = chosen;
-            waiting = found;
-            int* read = fresh;
-            fresh = pending;
-            pending = read;
+            pendingCount = found;
+            int* swap = discovered;
+            discovered = pending;
+            pending = swap;
         }
 
         stats.Hops += hops;
@@ -142,34 +144,35 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     }
 
     /// <summary>
-    /// Whether the frontier is full, ends before the stopping distance, and holds too few allowed nodes for a reliable result.
+    /// Whether excluded nodes have made the result unreliable: the frontier is full, its farthest node is still within the stopping
+    /// distance, and it holds fewer than <paramref name="allowedMin"/> allowed nodes.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool IsCrowdedOut(in WalkReach reach, int allowedMin, ulong frontierEnd) =>
-        frontierEnd < scratch.Beam[allowedMin - 1] && frontierEnd < reach.Limit(scratch.Beam, _query.Rounding);
+        frontierEnd < scratch.Beam[allowedMin - 1] && frontierEnd < reach.Limit(scratch.Beam, _query.Tolerance);
 
     /// <summary>
-    /// Greedy descent, which skips neighbors estimated to be farther than the current node. Nodes stay unexpanded in the beam, so the main
-    /// search revisits those that are near enough.
+    /// Moves greedily toward the query, skipping neighbors that are estimated to be farther than the current node. Nodes are added to the
+    /// beam without being marked as expanded, so the main search can still reach the skipped neighbors.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Descend(int entry, ref SortedKeys near, int* fresh, ref long hops, ref long distanceCount)
+    private void Descend(int entry, ref SortedKeys sortedBeam, int* discovered, ref long hops, ref long distanceCount)
     {
-        scratch.TryMark(entry);
+        scratch.TryMarkSeen(entry);
         _records.PrefetchLinks(entry);
-        ulong nearest = BeamKey.Of(_query.To<TKernels>(entry, _records), entry), current;
-        near.Insert<TKernels>(nearest, None);
+        ulong nearest = BeamKey.Of(_query.DistanceTo<TKernels>(entry, _records), entry), current;
+        sortedBeam.Insert<TKernels>(nearest, None);
         distanceCount++;
         do
         {
             current = nearest;
             hops++;
-            int found = Neighbors(current, current, fresh);
+            int found = CollectNeighbors(current, current, discovered);
             distanceCount += found;
             for (int i = 0; i < found; i++)
             {
-                ulong key = BeamKey.Of(_query.To<TKernels>(fresh[i], _records), fresh[i]);
-                near.Insert<TKernels>(key, None);
+                ulong key = BeamKey.Of(_query.DistanceTo<TKernels>(discovered[i], _records), discovered[i]);
+                sortedBeam.Insert<TKernels>(key, None);
                 nearest = Math.Min(nearest, key);
             }
 
@@ -186,12 +189,12 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         int left = end - first;
         if (left == 1)
         {
-            keys[0] = BeamKey.Of(_query.To<TKernels>(nodes[first], _records), nodes[first]);
+            keys[0] = BeamKey.Of(_query.DistanceTo<TKernels>(nodes[first], _records), nodes[first]);
             return 1;
         }
 
         for (int i = left; i < BatchSize; i++) nodes[first + i] = nodes[first];
-        _query.To4<TKernels>(nodes + first, _records, keys);
+        _query.DistancesTo4<TKernels>(nodes + first, _records, keys);
         return Math.Min(left, BatchSize);
     }
 
@@ -200,7 +203,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         where TFilter : struct, IRowFilter
     {
         if (duplicates == null) return filter.Allows(node);
-        // Chains ascend, so stop at the end of the snapshot. Later entries may not be visible to this CPU yet.
+        // Duplicates are chained in row order. Stop at the first row beyond the snapshot: the writer's initialization of its entry may not
+        // be visible to this thread yet.
         for (; (uint)node < (uint)_records.Rows; node = duplicates[node])
         {
             if (filter.Allows(node)) return true;
@@ -211,28 +215,29 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
 
     /// <summary>Collects the unseen neighbors estimated to be nearer than the worst key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int Neighbors(ulong of, ulong worst, int* fresh)
+    private int CollectNeighbors(ulong nodeKey, ulong worst, int* discovered)
     {
-        int node = BeamKey.Node(of), count = 0;
+        int node = BeamKey.Node(nodeKey), count = 0;
         int* links = _records.Links(node);
         ulong* seen = scratch.Seen;
         float limit = worst == None ? float.MaxValue : BeamKey.Distance(worst);
         for (int block = 0; block < _records.Slots / QuantizedRecords.BlockSlots; block++, links += QuantizedRecords.BlockSlots)
         {
-            uint near = _records.IsGrowing
-                ? NearOptimistic(links, _records.Block(node, block), BeamKey.Distance(of), limit)
-                : TKernels.Near(_records.Block(node, block), _query.Table, BeamKey.Distance(of), limit, scratch.Estimates);
-            for (; near != 0; near &= near - 1)
+            uint belowLimit = _records.IsGrowing
+                ? EstimateOptimistically(links, _records.Block(node, block), BeamKey.Distance(nodeKey), limit)
+                : TKernels.EstimateNeighbors(
+                    _records.Block(node, block), _query.Table, BeamKey.Distance(nodeKey), limit, scratch.Estimates);
+            for (; belowLimit != 0; belowLimit &= belowLimit - 1)
             {
-                int neighbor = links[BitOperations.TrailingZeroCount(near)];
+                int neighbor = links[BitOperations.TrailingZeroCount(belowLimit)];
                 if ((uint)neighbor >= (uint)_records.Rows) continue; // A slot being written, or a row beyond the snapshot.
                 ref ulong word = ref seen[neighbor >> 6];
                 ulong bit = 1UL << neighbor;
                 if ((word & bit) != 0) continue;
                 word |= bit;
-                scratch.Log(neighbor);
+                scratch.LogSeen(neighbor);
                 _records.PrefetchCode(neighbor);
-                fresh[count++] = neighbor;
+                discovered[count++] = neighbor;
             }
         }
 
@@ -240,23 +245,24 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     }
 
     /// <summary>
-    /// An optimistic read, like a seqlock. The writer clears a slot's ID, writes the code, then sets the new ID
-    /// (<see cref="Building.NodeLinker{TKernels}.Write"/>). An ID never returns to a slot, so an unchanged ID proves a consistent read.
-    /// Changed slots count as near and are evaluated with their immutable int8 vectors.
+    /// Estimates a block's distances while a writer may be changing it. As with a seqlock, the neighbor IDs are read before and after. The
+    /// writer clears a slot's ID, writes the sign bits, then sets the new ID (<see cref="Building.NodeLinker{TKernels}.Write"/>). A slot
+    /// never gets a previous ID back, so an unchanged ID proves a consistent read. Changed slots are reported as below the limit, so their
+    /// distances are computed from the immutable int8 vectors.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private uint NearOptimistic(int* links, byte* block, float start, float limit)
+    private uint EstimateOptimistically(int* links, byte* block, float nodeDistance, float limit)
     {
         Vector256<int> a = Vector256.Load(links), b = Vector256.Load(links + 8);
         Vector256<int> c = Vector256.Load(links + 16), d = Vector256.Load(links + 24);
         Volatile.ReadBarrier();
-        uint near = TKernels.Near(block, _query.Table, start, limit, scratch.Estimates);
+        uint belowLimit = TKernels.EstimateNeighbors(block, _query.Table, nodeDistance, limit, scratch.Estimates);
         Volatile.ReadBarrier();
-        uint same = Same(a, links) | (Same(b, links + 8) << 8) | (Same(c, links + 16) << 16) | (Same(d, links + 24) << 24);
-        return near | ~same;
+        uint same = SameIds(a, links) | (SameIds(b, links + 8) << 8) | (SameIds(c, links + 16) << 16) | (SameIds(d, links + 24) << 24);
+        return belowLimit | ~same;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint Same(Vector256<int> before, int* links) =>
+    private static uint SameIds(Vector256<int> before, int* links) =>
         Vector256.Equals(before, Vector256.Load(links)).ExtractMostSignificantBits();
 }

@@ -6,31 +6,33 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// A random rotation in O(n log n): four rounds of random sign flips and a Walsh-Hadamard transform, alternating between a power-of-two
-/// prefix and suffix. It spreads a vector's energy evenly, so one scale and one sign bit suit every dimension.
+/// A random rotation in O(n log n). It spreads a vector's magnitude evenly over the dimensions, so that all of them can be quantized alike.
+/// Each of four rounds flips random signs and applies a Walsh-Hadamard transform. The transform needs a power-of-two length, so the rounds
+/// alternate between a prefix and a suffix of that length.
 /// </summary>
 internal sealed unsafe class RandomRotation
 {
     private const int Rounds = 4;
     private readonly int _length;
-    private readonly int _power;
+    private readonly int _transformLength;
 
-    // Each round's signs times the previous round's normalization, followed by the final normalization.
+    // One multiplier per round and dimension. It combines the round's random sign with the normalization of the previous round's transform.
+    // An extra set of multipliers normalizes the last round.
     private readonly float[] _factors;
 
-    /// <param name="length">A multiple of 16.</param>
+    /// <param name="length">The vectors' dimension, a multiple of 16.</param>
     /// <param name="seed">The same seed gives the same rotation on every machine.</param>
     public RandomRotation(int length, ulong seed)
     {
         _length = length;
-        _power = 1 << BitOperations.Log2((uint)length);
+        _transformLength = 1 << BitOperations.Log2((uint)length);
         _factors = new float[(Rounds + 1) * length];
-        float scale = 1 / MathF.Sqrt(_power);
+        float scale = 1 / MathF.Sqrt(_transformLength);
         for (int round = 0; round <= Rounds; round++)
         {
             for (int i = 0; i < length; i++)
             {
-                bool isScaled = round > 0 && i >= From(round - 1) && i < From(round - 1) + _power;
+                bool isScaled = round > 0 && i >= StartOf(round - 1) && i < StartOf(round - 1) + _transformLength;
                 bool isNegative = round < Rounds && (Mix(seed + (ulong)((round * length) + i)) & 1) != 0;
                 _factors[(round * length) + i] = (isNegative ? -1 : 1) * (isScaled ? scale : 1);
             }
@@ -46,14 +48,14 @@ internal sealed unsafe class RandomRotation
             for (int round = 0; round < Rounds; round++)
             {
                 Multiply(values, factors + (round * _length), _length);
-                Transform(values + From(round), _power, useAvx512);
+                Transform(values + StartOf(round), _transformLength, useAvx512);
             }
 
             Multiply(values, factors + (Rounds * _length), _length);
         }
     }
 
-    private int From(int round) => (round & 1) == 0 ? 0 : _length - _power;
+    private int StartOf(int round) => (round & 1) == 0 ? 0 : _length - _transformLength;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Multiply(float* values, float* factors, int length)
@@ -81,35 +83,35 @@ internal sealed unsafe class RandomRotation
             return;
         }
 
-        Vector128<float> last2 = Vector128.Create(1f, 1, -1, -1), last1 = Vector128.Create(1f, -1, 1, -1);
+        Vector128<float> signs2 = Vector128.Create(1f, 1, -1, -1), signs1 = Vector128.Create(1f, -1, 1, -1);
         for (int i = 0; i < length; i += 16)
         {
             Vector128<float> a = Vector128.Load(values + i), b = Vector128.Load(values + i + 4);
             Vector128<float> c = Vector128.Load(values + i + 8), d = Vector128.Load(values + i + 12);
             (a, b, c, d) = (a + c, b + d, a - c, b - d);
             (a, b, c, d) = (a + b, a - b, c + d, c - d);
-            TransformLanes(a, last2, last1).Store(values + i);
-            TransformLanes(b, last2, last1).Store(values + i + 4);
-            TransformLanes(c, last2, last1).Store(values + i + 8);
-            TransformLanes(d, last2, last1).Store(values + i + 12);
+            TransformLanes(a, signs2, signs1).Store(values + i);
+            TransformLanes(b, signs2, signs1).Store(values + i + 4);
+            TransformLanes(c, signs2, signs1).Store(values + i + 8);
+            TransformLanes(d, signs2, signs1).Store(values + i + 12);
         }
     }
 
-    /// <summary>The last four butterfly stages in one register, with identical results.</summary>
+    /// <summary>Runs the transform's last four butterfly stages in one AVX-512 register. Results match the 128-bit path exactly.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Transform512(float* values, int length)
     {
-        Vector512<float> last8 = Vector512.Create(Vector256.Create(1f), Vector256.Create(-1f));
-        Vector512<float> last4 = Vector512.Create(Vector256.Create(Vector128.Create(1f), Vector128.Create(-1f)));
-        Vector512<float> last2 = Vector512.Create(Vector256.Create(1f, 1, -1, -1, 1, 1, -1, -1));
-        Vector512<float> last1 = Vector512.Create(Vector256.Create(1f, -1, 1, -1, 1, -1, 1, -1));
+        Vector512<float> signs8 = Vector512.Create(Vector256.Create(1f), Vector256.Create(-1f));
+        Vector512<float> signs4 = Vector512.Create(Vector256.Create(Vector128.Create(1f), Vector128.Create(-1f)));
+        Vector512<float> signs2 = Vector512.Create(Vector256.Create(1f, 1, -1, -1, 1, 1, -1, -1));
+        Vector512<float> signs1 = Vector512.Create(Vector256.Create(1f, -1, 1, -1, 1, -1, 1, -1));
         for (int i = 0; i < length; i += 16)
         {
             Vector512<float> v = Vector512.Load(values + i);
-            v = Avx512F.Shuffle4x128(v, v, 0b01_00_11_10) + (v * last8);
-            v = Avx512F.Shuffle4x128(v, v, 0b10_11_00_01) + (v * last4);
-            v = Avx512F.Permute4x32(v, 0b01_00_11_10) + (v * last2);
-            v = Avx512F.Permute4x32(v, 0b10_11_00_01) + (v * last1);
+            v = Avx512F.Shuffle4x128(v, v, 0b01_00_11_10) + (v * signs8);
+            v = Avx512F.Shuffle4x128(v, v, 0b10_11_00_01) + (v * signs4);
+            v = Avx512F.Permute4x32(v, 0b01_00_11_10) + (v * signs2);
+            v = Avx512F.Permute4x32(v, 0b10_11_00_01) + (v * signs1);
             v.Store(values + i);
         }
     }

@@ -5,8 +5,9 @@ using System.Runtime.Intrinsics.X86;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// A query's FastScan lookup table for sign codes (RaBitQ). For each group of four values, it holds the 16 sums ±a ±b ±c ±d as bytes. Then
-/// Σ ±value ≈ <see cref="Step"/> · (sum of one entry per group) + <see cref="Offset"/>.
+/// A lookup table for the dot product of a query with a vector of signs (FastScan, RaBitQ). For each group of four query values, it holds
+/// all 16 sums ±a ±b ±c ±d, quantized to bytes. Four sign bits select one entry per group, and the dot product is approximately
+/// <see cref="Step"/> · (sum of the selected entries) + <see cref="Offset"/>.
 /// </summary>
 internal readonly unsafe struct ScanTable
 {
@@ -31,29 +32,30 @@ internal readonly unsafe struct ScanTable
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal static ScanTable Fill(float* values, int coded, byte* entries, bool useAvx512)
     {
-        // A group's sums are within ±s, where s = Σ |value|. Store s in the group's table entries until the second pass fills them.
-        Vector128<float> widest = default, all = default;
+        // First pass: compute each group's bound |a| + |b| + |c| + |d|, and store it temporarily in the group's entries. The second pass
+        // adds the bound to each of the group's sums, so that no entry is negative.
+        Vector128<float> boundMax = default, boundSum = default;
         for (int i = 0; i < coded; i += 4)
         {
             Vector128<float> v = Vector128.Abs(Vector128.Load(values + i));
             v += Vector128.Shuffle(v, Vector128.Create(1, 0, 3, 2));
             v += Vector128.Shuffle(v, Vector128.Create(2, 3, 0, 1));
             v.Store((float*)(entries + (4 * i)));
-            widest = Vector128.Max(widest, v);
-            all += v;
+            boundMax = Vector128.Max(boundMax, v);
+            boundSum += v;
         }
 
-        float step = Math.Max(1e-30f, 2 * widest.ToScalar() / 255);
+        float step = Math.Max(1e-30f, 2 * boundMax.ToScalar() / 255);
         if (useAvx512) Fill512(values, coded, entries, 1 / step);
         else Fill128(values, coded, entries, 1 / step);
-        return new ScanTable(entries, coded / 4, step, -all.ToScalar());
+        return new ScanTable(entries, coded / 4, step, -boundSum.ToScalar());
     }
 
-    // Both variants add in the same order, for identical results. Adding 0.5 turns truncation into rounding.
+    // Fill512 and Fill128 add in the same order, for identical results. Adding 0.5 turns truncation into rounding.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Fill512(float* values, int coded, byte* entries, float inverse)
+    private static void Fill512(float* values, int coded, byte* entries, float inverseStep)
     {
-        Vector512<float> steps = Vector512.Create(inverse), half = Vector512.Create(0.5f);
+        Vector512<float> scale = Vector512.Create(inverseStep), half = Vector512.Create(0.5f);
         Vector512<float> signs1 = Vector512.Create(Vector256.Create(-1f, 1, -1, 1, -1, 1, -1, 1));
         Vector512<float> signs2 = Vector512.Create(Vector256.Create(-1f, -1, 1, 1, -1, -1, 1, 1));
         Vector512<float> signs3 = Vector512.Create(Vector256.Create(Vector128.Create(-1f), Vector128.Create(1f)));
@@ -63,14 +65,14 @@ internal readonly unsafe struct ScanTable
             float* v = values + i;
             Vector512<float> sum = Vector512.Create(*(float*)(entries + (4 * i))) + (Vector512.Create(v[0]) * signs1);
             sum = sum + (Vector512.Create(v[1]) * signs2) + (Vector512.Create(v[2]) * signs3) + (Vector512.Create(v[3]) * signs4);
-            Avx512F.ConvertToVector128Byte(Avx512F.ConvertToVector512Int32WithTruncation((sum * steps) + half)).Store(entries + (4 * i));
+            Avx512F.ConvertToVector128Byte(Avx512F.ConvertToVector512Int32WithTruncation((sum * scale) + half)).Store(entries + (4 * i));
         }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Fill128(float* values, int coded, byte* entries, float inverse)
+    private static void Fill128(float* values, int coded, byte* entries, float inverseStep)
     {
-        Vector128<float> steps = Vector128.Create(inverse), half = Vector128.Create(0.5f);
+        Vector128<float> scale = Vector128.Create(inverseStep), half = Vector128.Create(0.5f);
         Vector128<float> signs1 = Vector128.Create(-1f, 1, -1, 1), signs2 = Vector128.Create(-1f, -1, 1, 1);
         for (int i = 0; i < coded; i += 4)
         {
@@ -78,9 +80,9 @@ internal readonly unsafe struct ScanTable
             Vector128<float> c = Vector128.Create(v[2]), d = Vector128.Create(v[3]);
             Vector128<float> sum = Vector128.Load((float*)(entries + (4 * i)));
             sum = sum + (Vector128.Create(v[0]) * signs1) + (Vector128.Create(v[1]) * signs2);
-            Vector128<float> less = sum - c, more = sum + c;
-            Vector128<ushort> low = Vector128.Narrow(ToInt(((less - d) * steps) + half), ToInt(((more - d) * steps) + half));
-            Vector128<ushort> high = Vector128.Narrow(ToInt(((less + d) * steps) + half), ToInt(((more + d) * steps) + half));
+            Vector128<float> minusC = sum - c, plusC = sum + c;
+            Vector128<ushort> low = Vector128.Narrow(ToInt(((minusC - d) * scale) + half), ToInt(((plusC - d) * scale) + half));
+            Vector128<ushort> high = Vector128.Narrow(ToInt(((minusC + d) * scale) + half), ToInt(((plusC + d) * scale) + half));
             Vector128.Narrow(low, high).Store(entries + (4 * i));
         }
     }

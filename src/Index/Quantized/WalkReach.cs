@@ -6,13 +6,14 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// The stopping rule: expand only nodes within <paramref name="Factor"/> times the current k-th distance (distance-adaptive beam search,
-/// Al-Jazzazi et al. 2025). Unlike a fixed beam, it stops early if the nearest neighbors stand out, and late if many rows are similarly
-/// close. On average, a beam of ef matches a factor of (ef / k) to the power of <see cref="GrowthOf"/>.
+/// Decides when a graph search stops. The search expands only nodes within <paramref name="Factor"/> times the current k-th distance
+/// (distance-adaptive beam search, Al-Jazzazi et al. 2025). Compared with a fixed-width beam, it stops earlier if the nearest neighbors are
+/// much closer than the other rows, and later if many rows are similarly close. On average, a factor of (ef / k)^g is equivalent to a beam
+/// of width ef, where g comes from <see cref="EstimateGrowth"/>.
 /// </summary>
 /// <param name="K">The number of results requested.</param>
 /// <param name="Width">The beam's capacity, a multiple of 8, which bounds the search.</param>
-/// <param name="Factor">Applies to squared distances.</param>
+/// <param name="Factor">The multiplier for the k-th squared distance.</param>
 internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
 {
     /// <summary>Added to ef, so that the factor exceeds 1 even if ef = k.</summary>
@@ -24,54 +25,55 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     private const int ZerosMax = 64;
 
     /// <summary>A fixed-width beam search.</summary>
-    public static WalkReach Whole(int width) => new(width, width, 1);
+    public static WalkReach FixedWidth(int width) => new(width, width, 1);
 
     /// <param name="ef">The width of a fixed beam with the same recall.</param>
-    /// <param name="growth">The result of <see cref="GrowthOf"/>.</param>
+    /// <param name="growth">The result of <see cref="EstimateGrowth"/>.</param>
     public static WalkReach Of(int k, int ef, float growth) =>
-        growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + EfMargin) / k, growth)) : Whole((ef + 7) / 8 * 8);
+        growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + EfMargin) / k, growth)) : FixedWidth((ef + 7) / 8 * 8);
 
     /// <summary>Keys above this limit are not expanded.</summary>
     /// <param name="beam">Nearest first.</param>
-    /// <param name="rounding">The tolerance for quantization error.</param>
+    /// <param name="tolerance">The tolerance for quantization error.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public ulong Limit(ulong* beam, float rounding)
+    public ulong Limit(ulong* beam, float tolerance)
     {
         ulong last = beam[Width - 1], kth = beam[K - 1];
-        return kth == BeamKey.None ? last : Math.Min(last, BeamKey.LastOf((Factor * BeamKey.Distance(kth)) + rounding));
+        return kth == BeamKey.None ? last : Math.Min(last, BeamKey.LastOf((Factor * BeamKey.Distance(kth)) + tolerance));
     }
 
     /// <summary>
-    /// Estimates g in squared distance ∝ rank^g, which is 2 / intrinsic dimension, using sample rows as queries. Returns 0 if the rows are
-    /// too few or too similar.
+    /// Estimates the exponent g such that the squared distance to the n-th nearest row grows like n^g. In theory, g is 2 divided by the
+    /// data's intrinsic dimension. Sample rows serve as queries. Returns 0 if the rows are too few or too similar.
     /// </summary>
-    public static float GrowthOf<TKernels>(
+    public static float EstimateGrowth<TKernels>(
         VectorSource source, Int8Encoder encoder, in QuantizedRecords records, in EntryPoints entries)
         where TKernels : struct, IGraphKernels
     {
         if (records.Rows <= FarRank) return 0;
         var scratch = new QuantizedScratch();
         var unused = default(SearchStats);
-        Span<double> found = stackalloc double[SampledRows];
-        found.Clear();
+        Span<double> exponents = stackalloc double[SampledRows];
+        exponents.Clear();
         for (int i = 0; i < SampledRows; i++)
         {
-            ReadOnlySpan<float> row = Sample(source, (int)((long)i * records.Rows / SampledRows), records.Rows);
+            ReadOnlySpan<float> row = FindNonzeroVector(source, (int)((long)i * records.Rows / SampledRows), records.Rows);
             if (row.IsEmpty) continue;
             scratch.Prepare(records, FarRank + 1, 0);
             QuantizedQuery query = QuantizedQuery.Of(row, encoder, records, scratch);
             int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
-            new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, Whole(FarRank + 1), ref unused);
+            new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, FixedWidth(FarRank + 1), ref unused);
             float near = BeamKey.Distance(scratch.Beam[NearRank]), far = BeamKey.Distance(scratch.Beam[FarRank]);
-            found[i] = near > query.Rounding && far > near ? Math.Log(far / near) / Math.Log((double)FarRank / NearRank) : 0;
+            exponents[i] = near > query.Tolerance && far > near ? Math.Log(far / near) / Math.Log((double)FarRank / NearRank) : 0;
         }
 
-        double least = TensorPrimitives.Max<double>(found) / 8;
+        // Average the samples, ignoring those at or below 1/8 of the largest.
+        double threshold = TensorPrimitives.Max<double>(exponents) / 8;
         double sum = 0;
         int counted = 0;
-        foreach (double growth in found)
+        foreach (double growth in exponents)
         {
-            if (growth <= least) continue;
+            if (growth <= threshold) continue;
             sum += growth;
             counted++;
         }
@@ -80,10 +82,10 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     }
 
     /// <summary>
-    /// The next nonzero vector, or empty if none follows soon. Null vectors are stored as zeros, which make useless samples: their cosine
-    /// distance to every row is the same.
+    /// Returns the first nonzero vector among the next <see cref="ZerosMax"/> rows, or an empty span. Null vectors are stored as zeros,
+    /// which are useless as samples: their cosine distance to every row is the same.
     /// </summary>
-    private static ReadOnlySpan<float> Sample(VectorSource source, int first, int rows)
+    private static ReadOnlySpan<float> FindNonzeroVector(VectorSource source, int first, int rows)
     {
         for (int row = first; row < Math.Min(rows, first + ZerosMax); row++)
         {

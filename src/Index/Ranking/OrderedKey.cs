@@ -3,8 +3,9 @@ using System.Runtime.CompilerServices;
 namespace MiniMilvus.Index.Ranking;
 
 /// <summary>
-/// Packs a distance and a row into a ulong that sorts by (distance, row), so a search beam is a plain sorted array. From the top: 32 bits
-/// of order-preserving distance, 31 of row, and a mark bit. NaN sorts last.
+/// Packs a distance and a row into a ulong that sorts by (distance, row), so a search can keep its candidates in a plain sorted array. Bits
+/// 63..32 hold the distance in an order-preserving encoding, bits 31..1 the row, and bit 0 a flag for the caller (<see cref="Mark"/>). NaN
+/// is stored as infinity.
 /// </summary>
 internal static class OrderedKey
 {

@@ -6,8 +6,8 @@ namespace MiniMilvus.Index.Ranking;
 /// Keeps the k best items in a bounded heap with the worst on top. It is a mutable struct: pass it by <c>ref</c>. Ties are broken by key,
 /// and NaN counts as infinitely far.
 /// <para>
-/// Indexes offer their rows almost in order, which is the worst case for a heap. The items are therefore kept as a sorted list until an
-/// offer arrives far out of order. The reversed list is a valid heap.
+/// Indexes push their rows roughly best first, which is the worst case for this heap. The items are therefore kept as a sorted list until
+/// one arrives far out of order. The list is then reversed, which turns it into a valid heap.
 /// </para>
 /// </summary>
 public struct TopKHeap
@@ -47,18 +47,18 @@ public struct TopKHeap
     /// <summary>Offers an item and returns whether it was kept.</summary>
     public bool Push(long key, float distance)
     {
-        var offer = new Neighbor(key, float.IsNaN(distance) ? float.PositiveInfinity : distance);
+        var candidate = new Neighbor(key, float.IsNaN(distance) ? float.PositiveInfinity : distance);
         bool isFull = _count == _items.Length;
-        if (isFull && !Neighbor.IsBefore(offer, Worst)) return false;
-        if (!_isHeap && _count > MovesMax && Neighbor.IsBefore(offer, _items[_count - MovesMax - 1]))
+        if (isFull && !Neighbor.IsBefore(candidate, Worst)) return false;
+        if (!_isHeap && _count > MovesMax && Neighbor.IsBefore(candidate, _items[_count - MovesMax - 1]))
         {
             _items.AsSpan(0, _count).Reverse();
             _isHeap = true;
         }
 
-        if (!_isHeap) InsertSorted(isFull ? _count - 1 : _count++, offer);
-        else if (isFull) SiftDown(_items, 0, _count, offer);
-        else SiftUp(_count++, offer);
+        if (!_isHeap) InsertSorted(isFull ? _count - 1 : _count++, candidate);
+        else if (isFull) SiftDown(_items, 0, _count, candidate);
+        else SiftUp(_count++, candidate);
         return true;
     }
 

@@ -7,9 +7,9 @@ using MiniMilvus.Index.Distances;
 namespace MiniMilvus.Index.Scan;
 
 /// <summary>
-/// Prunes rows by their quantized vectors. The estimate, <c>base + factor · integer sum</c>, differs from the true distance by a bound
-/// derived from the quantization errors of query and row (triangle inequality; Cauchy-Schwarz for products). A row is skipped only if that
-/// bound rules it out.
+/// A quantized query that lets an exact scan skip rows. It estimates each distance from the row's int8 vector, as <c>base + factor ·
+/// integer dot product</c>. The quantization errors of the query and the row bound the estimate's error (by the triangle inequality for L2,
+/// and by Cauchy-Schwarz for IP and COSINE). A row is skipped only if it is too far away even with the largest possible error.
 /// </summary>
 internal readonly ref struct CodedQuery
 {
@@ -17,8 +17,8 @@ internal readonly ref struct CodedQuery
     private readonly short[] _query;
     private readonly float _base;
     private readonly float _factor;
-    private readonly float _error;
-    private readonly float _rounding;
+    private readonly float _error; // The bound on the quantization error. For L2, it applies to the unsquared distance.
+    private readonly float _roundingMargin;
 
     /// <param name="prepared">The output of <see cref="VectorSpace.Prepare"/>.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -57,32 +57,32 @@ internal readonly ref struct CodedQuery
             _base = Vector256.Sum(squares);
             _factor = -2 * step * codes.Scale;
             _error = codes.ErrorMax + queryError;
-            _rounding = _base + (codes.NormMax * codes.NormMax);
+            _roundingMargin = _base + (codes.NormMax * codes.NormMax);
         }
         else
         {
             _base = -Vector256.Sum(midpointProducts);
             _factor = -step * codes.Scale;
             _error = (norm * codes.ErrorMax) + (queryError * codes.NormMax);
-            _rounding = norm * (codes.MidpointsNorm + codes.NormMax);
+            _roundingMargin = norm * (codes.MidpointsNorm + codes.NormMax);
         }
 
         // Allow for floating-point rounding in both the distance and its estimate: each addition in a SIMD lane can be off by 2⁻²³ of the
         // largest term.
-        _rounding *= (32 + (codes.Stride / 4)) / 8_388_608f;
+        _roundingMargin *= (32 + (codes.Stride / 4)) / 8_388_608f;
     }
 
     /// <summary>
     /// Tests 64 rows, starting at an index in the block. Returns a bit mask of the rows whose exact distance may be at most the given one.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public unsafe ulong Near(int index, float distance)
+    public unsafe ulong FindCandidates(int index, float distance)
     {
-        float reach = _codes.Space.Metric == MetricType.L2 ? Square(MathF.Sqrt(MathF.Max(0, distance)) + _error) : distance + _error;
-        float limit = reach + _rounding;
+        float bound = _codes.Space.Metric == MetricType.L2 ? Square(MathF.Sqrt(MathF.Max(0, distance)) + _error) : distance + _error;
+        float limit = bound + _roundingMargin;
         if (!(limit < float.MaxValue)) return ulong.MaxValue;
         int padded = _codes.Stride;
-        ulong near = 0;
+        ulong candidates = 0;
         fixed (short* query = _query)
         fixed (sbyte* codes = &_codes.Codes[(long)index * padded])
         fixed (float* squares = &_codes.Squares[index])
@@ -94,11 +94,11 @@ internal readonly ref struct CodedQuery
                     CodeSums.Four<InnerProductMetric>(query, code, code + padded, code + (2 * padded), code + (3 * padded), padded);
                 Vector128<float> distances =
                     (Vector128.ConvertToSingle(sums) * _factor) + Vector128.Load(squares + row) + Vector128.Create(_base);
-                near |= (ulong)(~Vector128.GreaterThan(distances, Vector128.Create(limit)).ExtractMostSignificantBits() & 15) << row;
+                candidates |= (ulong)(~Vector128.GreaterThan(distances, Vector128.Create(limit)).ExtractMostSignificantBits() & 15) << row;
             }
         }
 
-        return near;
+        return candidates;
     }
 
     public void Dispose() => ArrayPool<short>.Shared.Return(_query);

@@ -19,7 +19,10 @@ public static class ExactScan
 {
     private const int BlockBytes = 64 * 1024;
 
-    /// <summary>Pruning always processes 64 rows at once, so it is skipped if the bitmap allows at most this many of them.</summary>
+    /// <summary>
+    /// Pruning by quantized vectors always processes 64 rows at once. If the bitmap allows at most this many of them, computing their exact
+    /// distances directly is cheaper.
+    /// </summary>
     private const int UnprunedRowsMax = 12;
 
     /// <summary>
@@ -40,14 +43,14 @@ public static class ExactScan
         VectorSource source, int first, int count, ReadOnlySpan<float> queries, BitSet? allowed, Span<TopKHeap> heaps, long keyBase = 0)
     {
         if (allowed is null) ScanBatch(source, first, count, queries, default(AllRows), heaps, keyBase);
-        else Start(source, first, count, queries, new RowsIn(allowed), allowed, heaps, keyBase);
+        else RunScan(source, first, count, queries, new RowsIn(allowed), allowed, heaps, keyBase);
     }
 
     /// <summary>Scans for several queries with a struct predicate.</summary>
     public static void ScanBatch<TFilter>(
         VectorSource source, int first, int count, ReadOnlySpan<float> queries, TFilter filter, Span<TopKHeap> heaps, long keyBase = 0)
         where TFilter : struct, IRowFilter =>
-        Start(source, first, count, queries, filter, null, heaps, keyBase);
+        RunScan(source, first, count, queries, filter, null, heaps, keyBase);
 
     /// <summary>The k best rows of a whole source, best first.</summary>
     public static Neighbor[] Search(VectorSource source, ReadOnlySpan<float> query, int k, BitSet? allowed = null)
@@ -57,7 +60,7 @@ public static class ExactScan
         return heap.DrainSorted();
     }
 
-    private static void Start<TFilter>(
+    private static void RunScan<TFilter>(
         VectorSource source, int first, int count, ReadOnlySpan<float> queries, TFilter filter, BitSet? bits, Span<TopKHeap> heaps,
         long keyBase)
         where TFilter : struct, IRowFilter
@@ -107,16 +110,16 @@ public static class ExactScan
                 if ((uint)first >= (uint)end) return;
                 if (source is BatchedVectors batches && batches.CodesOf(first) is { } codes)
                 {
-                    int until = Math.Min(end, codes.First + codes.Rows);
+                    int codesEnd = Math.Min(end, codes.First + codes.Rows);
                     for (int q = 0; q < _heaps.Length; q++)
-                        ScanQuantized<TMetric>(batches, codes, first, until, _queries.Slice(q * dimension, dimension), ref _heaps[q]);
-                    first = until;
+                        ScanQuantized<TMetric>(batches, codes, first, codesEnd, _queries.Slice(q * dimension, dimension), ref _heaps[q]);
+                    first = codesEnd;
                     continue;
                 }
 
                 ReadOnlySpan<float> run = source.NarrowAt(first).Column is null ? source.Run(first) : Widen(first, end);
                 int runEnd = (int)Math.Min(end, (long)first + run.Length / dimension);
-                // A view whose row 0 is the run's first row: within a run every source is contiguous.
+                // A run is a range of rows that is contiguous in memory. This view numbers the run's rows from 0.
                 var rows = new ContiguousRows(run, dimension);
                 ReadOnlySpan<float> norms = TMetric.UsesNorms ? source.InverseNorms[first..] : default;
                 int runFirst = first;
@@ -156,13 +159,14 @@ public static class ExactScan
             var measure = new Measure<BatchedRows, TMetric>(rows, batches.InverseNorms, in query[0], query.Length);
             for (int word = first >> 6; word << 6 < end; word++)
             {
-                ulong near = bits?.WordWithin(word, first, end) ?? BitSet.Within(word, first, end);
-                if (BitOperations.PopCount(near) > UnprunedRowsMax) near &= coded.Near((word << 6) - codes.First, heap.Threshold);
-                for (ulong ahead = near; ahead != 0; ahead &= ahead - 1)
-                    measure.Prefetch((word << 6) + BitOperations.TrailingZeroCount(ahead));
-                for (; near != 0; near &= near - 1)
+                ulong candidates = bits?.WordWithin(word, first, end) ?? BitSet.Within(word, first, end);
+                if (BitOperations.PopCount(candidates) > UnprunedRowsMax)
+                    candidates &= coded.FindCandidates((word << 6) - codes.First, heap.Threshold);
+                for (ulong toPrefetch = candidates; toPrefetch != 0; toPrefetch &= toPrefetch - 1)
+                    measure.Prefetch((word << 6) + BitOperations.TrailingZeroCount(toPrefetch));
+                for (; candidates != 0; candidates &= candidates - 1)
                 {
-                    int row = (word << 6) + BitOperations.TrailingZeroCount(near);
+                    int row = (word << 6) + BitOperations.TrailingZeroCount(candidates);
                     if (!filter.Allows(row)) continue;
                     float distance = measure.ToRow(row);
                     if (distance <= heap.Threshold || float.IsNaN(distance)) heap.Push(keyBase + row, distance);
@@ -192,8 +196,8 @@ public static class ExactScan
             for (int index = first >> 6; index << 6 < end; index++)
             {
                 ulong word = bits!.WordWithin(index, first, end);
-                for (ulong ahead = word; ahead != 0 && word != ulong.MaxValue; ahead &= ahead - 1)
-                    measure.Prefetch((index << 6) + BitOperations.TrailingZeroCount(ahead) - runFirst);
+                for (ulong toPrefetch = word; toPrefetch != 0 && word != ulong.MaxValue; toPrefetch &= toPrefetch - 1)
+                    measure.Prefetch((index << 6) + BitOperations.TrailingZeroCount(toPrefetch) - runFirst);
                 for (; word != 0; word &= word - 1)
                 {
                     int row = (index << 6) + BitOperations.TrailingZeroCount(word);

@@ -28,7 +28,7 @@ internal sealed class RowCodes
 
     public VectorSpace Space { get; }
 
-    /// <summary>The block's offset in its source.</summary>
+    /// <summary>The row number of the block's first row in its source.</summary>
     public int First { get; }
 
     public int Rows { get; }
@@ -41,7 +41,7 @@ internal sealed class RowCodes
     /// <summary>The query-independent distance term: ‖scale · code‖² for L2, otherwise zero.</summary>
     public float[] Squares { get; }
 
-    /// <summary>The midpoint of each dimension, zero-padded.</summary>
+    /// <summary>The midpoint of each dimension's value range, padded with zeros to <see cref="Stride"/>.</summary>
     public float[] Midpoints { get; }
 
     public float MidpointsNorm { get; private set; }
@@ -76,7 +76,7 @@ internal sealed class RowCodes
 
     private static int Pad(int dimension) => (dimension + CodeSums.Padding - 1) / CodeSums.Padding * CodeSums.Padding;
 
-    // Bypasses tiered compilation: after a restart this runs only a few times, over many rows.
+    // Optimize at once: after a restart, this method processes many rows in too few calls for tiered compilation to optimize it.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void FindRange(VectorSource source, float[] row)
     {
@@ -107,30 +107,31 @@ internal sealed class RowCodes
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Encode(int index, float[] row)
     {
-        Vector256<float> error = default, length = default;
+        Vector256<float> error = default, squaredNorm = default;
         float factor = Scale > 0 ? 1 / Scale : 0;
         for (int at = 0; at < row.Length; at += CodeSums.Padding)
         {
             Vector256.Narrow(
-                Vector256.Narrow(Quantize(row, at, factor, ref error, ref length), Quantize(row, at + 8, factor, ref error, ref length)),
                 Vector256.Narrow(
-                    Quantize(row, at + 16, factor, ref error, ref length), Quantize(row, at + 24, factor, ref error, ref length)))
+                    Quantize(row, at, factor, ref error, ref squaredNorm), Quantize(row, at + 8, factor, ref error, ref squaredNorm)),
+                Vector256.Narrow(
+                    Quantize(row, at + 16, factor, ref error, ref squaredNorm), Quantize(row, at + 24, factor, ref error, ref squaredNorm)))
                 .StoreUnsafe(ref Codes[(index * Stride) + at]);
         }
 
-        float squares = Vector256.Sum(length) * Scale * Scale;
+        float squares = Vector256.Sum(squaredNorm) * Scale * Scale;
         Squares[index] = Space.Metric == MetricType.L2 ? squares : 0;
         ErrorMax = MathF.Max(ErrorMax, MathF.Sqrt(Vector256.Sum(error)));
         NormMax = MathF.Max(NormMax, MathF.Sqrt(squares));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private Vector256<int> Quantize(float[] row, int at, float factor, ref Vector256<float> error, ref Vector256<float> length)
+    private Vector256<int> Quantize(float[] row, int at, float factor, ref Vector256<float> error, ref Vector256<float> squaredNorm)
     {
         Vector256<float> value = Vector256.LoadUnsafe(ref row[at]) - Vector256.LoadUnsafe(ref Midpoints[at]);
         Vector256<float> steps = Vector256.Round(value * factor), residual = value - (steps * Scale);
         error += residual * residual;
-        length += steps * steps;
+        squaredNorm += steps * steps;
         return Vector256.ConvertToInt32(steps);
     }
 

@@ -32,34 +32,37 @@ internal sealed record GraphLayout
     public required int Levels { get; init; }
     public required ulong Seed { get; init; }
 
-    /// <summary>The entry point: an index into the top level, a node if there are no upper levels, or −1 if empty.</summary>
+    /// <summary>
+    /// The entry point, as an index into the top level's records. It is a node number if the graph has no upper levels, and −1 if the graph
+    /// is empty.
+    /// </summary>
     public required int Entry { get; init; }
 
     /// <summary>The quantization step of an int8 graph.</summary>
     public required float Scale { get; init; }
 
-    public int VectorBytes => Encoding == NodeEncoding.Float32 ? Dimension * sizeof(float) : Aligned(Dimension, 32);
+    public int VectorBytes => Encoding == NodeEncoding.Float32 ? Dimension * sizeof(float) : AlignUp(Dimension, 32);
 
     /// <summary>Where the links begin in a record.</summary>
-    public int LinksAt => Aligned(VectorBytes, Layouts.Alignment);
+    public int LinksOffset => AlignUp(VectorBytes, Layouts.Alignment);
 
-    public int RecordBytes => Aligned(LinksAt + (2 * M * sizeof(int)), Layouts.Alignment);
+    public int RecordBytes => AlignUp(LinksOffset + (2 * M * sizeof(int)), Layouts.Alignment);
 
-    /// <summary>The size of an upper-level record: node, index in the level below, M links.</summary>
+    /// <summary>The number of ints in an upper-level record: the node number, the node's index in the level below, and M links.</summary>
     public int UpperInts => 2 + M;
 
     public required bool HasDuplicates { get; init; }
 
     public required long UpperBytes { get; init; }
 
-    public const long RecordsAt = HeaderBytes;
-    public long RowsAt => Layouts.AlignUp(RecordsAt + ((long)Rows * RecordBytes));
-    public long NormsAt => Layouts.AlignUp(RowsAt + (4L * Rows));
+    public const long RecordsOffset = HeaderBytes;
+    public long RowsOffset => Layouts.AlignUp(RecordsOffset + ((long)Rows * RecordBytes));
+    public long NormsOffset => Layouts.AlignUp(RowsOffset + (4L * Rows));
     public bool HasNorms => Metric == MetricType.Cosine && Encoding == NodeEncoding.Float32;
-    public long DuplicatesOffset => Layouts.AlignUp(NormsAt + (HasNorms ? 4L * Rows : 0));
+    public long DuplicatesOffset => Layouts.AlignUp(NormsOffset + (HasNorms ? 4L * Rows : 0));
     public long MidpointsOffset => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
-    public long UpperAt => Layouts.AlignUp(MidpointsOffset + (Encoding == NodeEncoding.Int8 ? 4L * Dimension : 0));
-    public long TotalBytes => Layouts.AlignUp(UpperAt + UpperBytes);
+    public long UpperOffset => Layouts.AlignUp(MidpointsOffset + (Encoding == NodeEncoding.Int8 ? 4L * Dimension : 0));
+    public long TotalBytes => Layouts.AlignUp(UpperOffset + UpperBytes);
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH1"u8;
 
@@ -68,14 +71,14 @@ internal sealed record GraphLayout
         header = header[..HeaderBytes];
         header.Clear();
         Magic.CopyTo(header);
-        int[] numbers =
+        int[] fields =
         [
             Version, (int)Encoding, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, Levels, Entry, HasDuplicates ? 1 : 0,
-            RecordBytes, LinksAt,
+            RecordBytes, LinksOffset,
         ];
-        for (int i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], numbers[i]);
+        for (int i = 0; i < fields.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], fields[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
-        long[] offsets = [RowsAt, NormsAt, DuplicatesOffset, MidpointsOffset, UpperAt, UpperBytes, TotalBytes];
+        long[] offsets = [RowsOffset, NormsOffset, DuplicatesOffset, MidpointsOffset, UpperOffset, UpperBytes, TotalBytes];
         for (int i = 0; i < offsets.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(header[(64 + (8 * i))..], offsets[i]);
         BinaryPrimitives.WriteSingleLittleEndian(header[120..], Scale);
     }
@@ -105,11 +108,11 @@ internal sealed record GraphLayout
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
         if (!float.IsFinite(layout.Scale) || layout.Scale < 0)
             throw Layouts.Malformed("scale", "a number that is not negative", layout.Scale);
-        Span<byte> again = stackalloc byte[HeaderBytes];
-        layout.Encode(again);
-        Layouts.CheckHeader(again, bytes);
+        Span<byte> reencoded = stackalloc byte[HeaderBytes];
+        layout.Encode(reencoded);
+        Layouts.CheckHeader(reencoded, bytes);
         return layout;
     }
 
-    private static int Aligned(int bytes, int to) => (bytes + to - 1) / to * to;
+    private static int AlignUp(int bytes, int alignment) => (bytes + alignment - 1) / alignment * alignment;
 }

@@ -16,10 +16,10 @@ internal sealed class Int8Code
     private const float OutlierFactor = 16;
     private const float RangeMargin = 4;
 
-    // The L2 query limit, in steps: keeps the sum of 32768 squares within 32 bits.
+    // The largest magnitude of a quantized query value for L2. It keeps a sum of 32768 squared differences within 32 bits.
     private const int L2QueryMax = 230;
 
-    // The IP and cosine query limit: keeps the sum of 32768 products within 31 bits.
+    // The largest magnitude of a quantized query value for IP and cosine. It keeps a sum of 32768 products within 31 bits.
     private const int ProductQueryMax = 500;
 
     public Int8Code(MetricType metric, float[] midpoints, float scale)
@@ -57,27 +57,30 @@ internal sealed class Int8Code
         }
 
         var midpoints = new float[dimension];
-        float widest = 0;
+        float halfRangeMax = 0;
         for (int i = 0; i < dimension; i++)
         {
             if (low[i] > high[i]) continue;
             midpoints[i] = (low[i] / 2) + (high[i] / 2);
-            widest = Math.Max(widest, Math.Min(float.MaxValue, (high[i] / 2) - (low[i] / 2)));
+            halfRangeMax = Math.Max(halfRangeMax, Math.Min(float.MaxValue, (high[i] / 2) - (low[i] / 2)));
         }
 
-        (float[] typical, float width) = TypicalRange(source, rows);
-        return width > 0 && widest > OutlierFactor * width
-            ? new Int8Code(source.Space.Metric, typical, RangeMargin * width / CodeMax)
-            : new Int8Code(source.Space.Metric, midpoints, widest / CodeMax);
+        (float[] typicalMidpoints, float halfRange) = TypicalRange(source, rows);
+        return halfRange > 0 && halfRangeMax > OutlierFactor * halfRange
+            ? new Int8Code(source.Space.Metric, typicalMidpoints, RangeMargin * halfRange / CodeMax)
+            : new Int8Code(source.Space.Metric, midpoints, halfRangeMax / CodeMax);
     }
 
-    /// <summary>Returns the midpoints and half the widest range of a trimmed sample.</summary>
-    private static (float[] Midpoints, float Width) TypicalRange(VectorSource source, int rows)
+    /// <summary>
+    /// Estimates each dimension's value range from a sample, ignoring the most extreme values. Returns the ranges' midpoints and half the
+    /// width of the widest range, or zeros if there are too few rows.
+    /// </summary>
+    private static (float[] Midpoints, float HalfRange) TypicalRange(VectorSource source, int rows)
     {
-        const int sampled = 1000, trimmed = 2; // Trim few at each end: a small, distant cluster is not an outlier.
-        int dimension = source.Space.Dimension, count = Math.Min(rows, sampled);
+        const int sampleSize = 1000, trimmed = 2; // Trim only a few values, so that a small, distant cluster stays in range.
+        int dimension = source.Space.Dimension, count = Math.Min(rows, sampleSize);
         float[] midpoints = new float[dimension], vector = new float[dimension];
-        if (count < sampled) return (midpoints, 0);
+        if (count < sampleSize) return (midpoints, 0);
         var values = new float[dimension][];
         for (int i = 0; i < dimension; i++) values[i] = new float[count];
         for (int n = 0; n < count; n++)
@@ -86,29 +89,30 @@ internal sealed class Int8Code
             for (int i = 0; i < dimension; i++) values[i][n] = float.IsFinite(vector[i]) ? vector[i] : 0;
         }
 
-        float width = 0;
+        float halfRange = 0;
         for (int i = 0; i < dimension; i++)
         {
             Array.Sort(values[i]);
             float low = values[i][trimmed], high = values[i][^(trimmed + 1)];
             midpoints[i] = (low / 2) + (high / 2);
-            width = Math.Max(width, (high / 2) - (low / 2));
+            halfRange = Math.Max(halfRange, (high / 2) - (low / 2));
         }
 
-        return (midpoints, width);
+        return (midpoints, halfRange);
     }
 
     /// <summary>Quantizes a vector and zeroes the padding.</summary>
     public void Encode(ReadOnlySpan<float> vector, Span<sbyte> code)
     {
-        float norm = Metric == MetricType.Cosine ? InnerProduct.InverseNorm(vector) : 1;
+        float inverseNorm = Metric == MetricType.Cosine ? InnerProduct.InverseNorm(vector) : 1;
         code.Clear();
-        for (int i = 0; i < vector.Length; i++) code[i] = (sbyte)Quantize((vector[i] * norm) - Midpoints[i], Scale, CodeMax);
+        for (int i = 0; i < vector.Length; i++) code[i] = (sbyte)Quantize((vector[i] * inverseNorm) - Midpoints[i], Scale, CodeMax);
     }
 
     /// <summary>
-    /// Quantizes a query so that distance = <c>Base + Factor · integer sum</c>. L2 uses the rows' scale. Other metrics use a finer,
-    /// per-query scale, and the midpoints contribute a constant.
+    /// Quantizes a query and returns the constants in distance ≈ <c>Base + Factor · sum</c>. For L2, the sum is over the squared
+    /// differences of the codes, so the query uses the rows' scale. For other metrics, the sum is the codes' dot product, the query gets
+    /// its own finer scale, and Base accounts for the midpoints.
     /// </summary>
     public (float Base, float Factor) Prepare(ReadOnlySpan<float> prepared, Span<short> query)
     {
@@ -119,16 +123,16 @@ internal sealed class Int8Code
             return (0, Scale * Scale);
         }
 
-        float largest = 0, midpoints = 0;
+        float largest = 0, midpointProduct = 0;
         for (int i = 0; i < prepared.Length; i++)
         {
             if (float.IsFinite(prepared[i])) largest = Math.Max(largest, Math.Abs(prepared[i]));
-            midpoints += prepared[i] * Midpoints[i];
+            midpointProduct += prepared[i] * Midpoints[i];
         }
 
         float step = largest / ProductQueryMax;
         for (int i = 0; i < prepared.Length; i++) query[i] = (short)Quantize(prepared[i], step, ProductQueryMax);
-        return (-midpoints, -step * Scale);
+        return (-midpointProduct, -step * Scale);
     }
 
     private static int Quantize(float value, float step, int max)

@@ -10,7 +10,7 @@ internal static class Layouts
 
     public static long AlignUp(long bytes) => (bytes + Alignment - 1) / Alignment * Alignment;
 
-    public static int ReadInt32(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadInt32LittleEndian(bytes[at..]);
+    public static int ReadInt32(ReadOnlySpan<byte> bytes, int offset) => BinaryPrimitives.ReadInt32LittleEndian(bytes[offset..]);
 
     public static int NumberOf(MetricType metric) => metric switch { MetricType.L2 => 0, MetricType.IP => 1, _ => 2 };
 
@@ -31,7 +31,7 @@ internal static class Layouts
     public static InvalidDataException Malformed(string what, object expected, object found) =>
         new($"sealed index: {what}: expected {expected}, found {found}");
 
-    /// <summary>Compares a header with its re-encoded form.</summary>
+    /// <summary>Throws if a stored header differs from the header that was re-encoded from its parsed fields.</summary>
     public static void CheckHeader(ReadOnlySpan<byte> expected, ReadOnlySpan<byte> found)
     {
         int differs = expected.CommonPrefixLength(found);

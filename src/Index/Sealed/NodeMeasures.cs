@@ -5,9 +5,13 @@ using MiniMilvus.Index.Distances;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>Query-to-node distances, inlined into the search. Node bounds are checked only when the graph is opened.</summary>
+/// <summary>
+/// Computes distances from one query to nodes. Implementations are structs, so the JIT inlines them into the search. They do no bounds
+/// checks, because node numbers are validated when the graph is opened.
+/// </summary>
 internal interface INodeMeasure
 {
+    /// <summary>The distance to one node.</summary>
     float One(int node);
 
     /// <summary>Four distances, bit-identical to <see cref="One"/>.</summary>
@@ -25,14 +29,15 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float One(int node)
     {
-        float distance = FloatSums<TMetric>.Distance(in *query, in *At(node), dimension);
+        float distance = FloatSums<TMetric>.Distance(in *query, in *VectorOf(node), dimension);
         return TMetric.UsesNorms ? distance * norms[node] : distance;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Vector128<float> Four(int a, int b, int c, int d)
     {
-        Vector128<float> distances = FourRows<TMetric>.Distances(in *query, in *At(a), in *At(b), in *At(c), in *At(d), dimension);
+        Vector128<float> distances =
+            FourRows<TMetric>.Distances(in *query, in *VectorOf(a), in *VectorOf(b), in *VectorOf(c), in *VectorOf(d), dimension);
         return TMetric.UsesNorms ? distances * Vector128.Create(norms[a], norms[b], norms[c], norms[d]) : distances;
     }
 
@@ -46,27 +51,27 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private float* At(int node) => (float*)(records + (node * stride));
+    private float* VectorOf(int node) => (float*)(records + (node * stride));
 }
 
 /// <summary>Approximate distances from int8 vectors.</summary>
-internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, short* query, int padded, float start, float factor)
+internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, short* query, int padded, float baseDistance, float factor)
     : INodeMeasure
     where TMetric : struct, IMetric
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public float One(int node)
     {
-        int sum = CodeSums.One<TMetric>(query, At(node), padded);
-        return start + (factor * (TMetric.IsL2 ? (float)(uint)sum : sum));
+        int sum = CodeSums.One<TMetric>(query, VectorOf(node), padded);
+        return baseDistance + (factor * (TMetric.IsL2 ? (float)(uint)sum : sum));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Vector128<float> Four(int a, int b, int c, int d)
     {
-        Vector128<int> sums = CodeSums.Four<TMetric>(query, At(a), At(b), At(c), At(d), padded);
+        Vector128<int> sums = CodeSums.Four<TMetric>(query, VectorOf(a), VectorOf(b), VectorOf(c), VectorOf(d), padded);
         Vector128<float> floats = TMetric.IsL2 ? Vector128.ConvertToSingle(sums.AsUInt32()) : Vector128.ConvertToSingle(sums);
-        return Vector128.Create(start) + (factor * floats);
+        return Vector128.Create(baseDistance) + (factor * floats);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -77,5 +82,5 @@ internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, s
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private sbyte* At(int node) => (sbyte*)(records + (node * stride));
+    private sbyte* VectorOf(int node) => (sbyte*)(records + (node * stride));
 }

@@ -6,7 +6,7 @@ using MiniMilvus.Index.Ranking;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>A sealed graph as one query sees it. A node's vector and its level-0 links are stored in one record.</summary>
+/// <summary>Traverses a sealed graph for one query. A node's vector and its level-0 links are stored in one record.</summary>
 internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in GraphView graph, HnswScratch scratch) : IGraphLevel
     where TMeasure : struct, INodeMeasure
 {
@@ -16,15 +16,15 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
     /// <summary>Greedy descent through the upper levels. Returns the key of the nearest node found.</summary>
     public ulong Descend(ref SearchStats stats)
     {
-        int place = _graph.Entry, level = _graph.Levels;
-        int node = level == 0 ? place : _graph.Upper(level, place)[0];
+        int index = _graph.Entry, level = _graph.Levels;
+        int node = level == 0 ? index : _graph.Upper(level, index)[0];
         ulong best = OrderedKey.Pack(_measure.One(node), node);
         stats.DistanceComputations++;
         for (; level > 0; level--)
         {
-            for (int from = -1; from != place;)
+            for (int from = -1; from != index;)
             {
-                from = place;
+                from = index;
                 stats.Hops++;
                 int* links = _graph.Upper(level, from) + 2;
                 int count = 0;
@@ -36,11 +36,11 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
                     ulong key = OrderedKey.Pack(_measure.One(neighbor), neighbor);
                     if (key >= best) continue;
                     best = key;
-                    place = links[i];
+                    index = links[i];
                 }
             }
 
-            place = _graph.Upper(level, place)[1];
+            index = _graph.Upper(level, index)[1];
         }
 
         return best;
@@ -65,6 +65,7 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
         for (int offset = 0; offset < 2 * _graph.M * sizeof(int); offset += 64) Sse.Prefetch0(links + offset);
     }
 
+    /// <summary>Marks the node's unvisited neighbors as visited, writes them to scratch.Pending, and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Collect(int node)
     {
@@ -94,7 +95,7 @@ internal readonly unsafe struct GraphView
 {
     public required byte* Records { get; init; }
     public required nint RecordBytes { get; init; }
-    public required nint LinksAt { get; init; }
+    public required nint LinksOffset { get; init; }
     public required int* RowOf { get; init; }
     public required float* Norms { get; init; }
 
@@ -108,9 +109,9 @@ internal readonly unsafe struct GraphView
     public required int M { get; init; }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int* Links(int node) => (int*)(Records + (node * RecordBytes) + LinksAt);
+    public int* Links(int node) => (int*)(Records + (node * RecordBytes) + LinksOffset);
 
-    /// <summary>An upper-level record: node, index in the level below, links.</summary>
+    /// <summary>An upper-level record: [0] is the node number, [1] the node's index in the level below, and the rest are M links.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int* Upper(int level, int place) => UpperLevels[level - 1] + ((nint)place * (2 + M));
+    public int* Upper(int level, int index) => UpperLevels[level - 1] + ((nint)index * (2 + M));
 }

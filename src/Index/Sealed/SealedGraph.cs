@@ -32,11 +32,11 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         byte* start = bytes.Pointer;
         _view = new GraphView
         {
-            Records = start + GraphLayout.RecordsAt,
+            Records = start + GraphLayout.RecordsOffset,
             RecordBytes = layout.RecordBytes,
-            LinksAt = layout.LinksAt,
-            RowOf = (int*)(start + layout.RowsAt),
-            Norms = layout.HasNorms ? (float*)(start + layout.NormsAt) : null,
+            LinksOffset = layout.LinksOffset,
+            RowOf = (int*)(start + layout.RowsOffset),
+            Norms = layout.HasNorms ? (float*)(start + layout.NormsOffset) : null,
             Duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null,
             Midpoints = layout.Encoding == NodeEncoding.Int8 ? (float*)(start + layout.MidpointsOffset) : null,
             UpperLevels = bytes.KeepLevels(levels),
@@ -95,8 +95,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
         if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int count = Count;
-        int refined = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.RefineK))) : k;
-        int ef = Math.Min(Math.Max(search.Ef, refined), count);
+        int rerankCount = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.RefineK))) : k;
+        int ef = Math.Min(Math.Max(search.Ef, rerankCount), count);
         if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * M))
         {
             HnswScratch scratch = pool.Rent();
@@ -106,7 +106,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
                 scratch.RequireFullReset();
                 if (Walk(query, search, allowed, limit, ef, scratch, ref stats) && scratch.BeamCount >= k)
                 {
-                    Collect(query, scratch, k, Math.Min(refined, scratch.BeamCount), results, ref stats);
+                    WriteResults(query, scratch, k, Math.Min(rerankCount, scratch.BeamCount), results, ref stats);
                     return k;
                 }
             }
@@ -143,14 +143,15 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
                 };
             }
 
-            // A separate buffer, so that quantizing does not overwrite its input.
-            short[] steps = ArrayPool<short>.Shared.Rent(_layout.VectorBytes);
+            // Quantize the query into a separate buffer, because scratch.Query is the input.
+            short[] queryCodes = ArrayPool<short>.Shared.Rent(_layout.VectorBytes);
             try
             {
-                var code = new Int8Code(
+                var quantizer = new Int8Code(
                     _layout.Metric, new ReadOnlySpan<float>(_view.Midpoints, _layout.Dimension).ToArray(), _layout.Scale);
-                (float start, float factor) = code.Prepare(scratch.Query.AsSpan(0, query.Length), steps.AsSpan(0, _layout.VectorBytes));
-                fixed (short* coded = steps)
+                (float start, float factor) =
+                    quantizer.Prepare(scratch.Query.AsSpan(0, query.Length), queryCodes.AsSpan(0, _layout.VectorBytes));
+                fixed (short* coded = queryCodes)
                 {
                     return _layout.Metric == MetricType.L2
                         ? Walk(
@@ -163,7 +164,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             }
             finally
             {
-                ArrayPool<short>.Shared.Return(steps);
+                ArrayPool<short>.Shared.Return(queryCodes);
             }
         }
     }
@@ -177,29 +178,30 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         return new BeamSearch<NodeWalk<TMeasure>>(walk, ef, scratch).Run(best, search, Count, limit, allowed, ref stats);
     }
 
-    private void Collect(ReadOnlySpan<float> query, HnswScratch scratch, int k, int refined, Span<Neighbor> results, ref SearchStats stats)
+    private void WriteResults(
+        ReadOnlySpan<float> query, HnswScratch scratch, int k, int rerankCount, Span<Neighbor> results, ref SearchStats stats)
     {
         ReadOnlySpan<ulong> beam = scratch.Beam;
         if (!IsQuantized)
         {
             // The beam breaks ties by node, but results break them by row. Include all ties with the k-th result.
-            float last = OrderedKey.Distance(beam[k - 1]);
+            float kthDistance = OrderedKey.Distance(beam[k - 1]);
             int tied = k;
-            while (tied < scratch.BeamCount && OrderedKey.Distance(beam[tied]).Equals(last)) tied++;
-            Neighbor[]? more = tied > k ? ArrayPool<Neighbor>.Shared.Rent(tied) : null;
-            Span<Neighbor> found = more is null ? results[..k] : more.AsSpan(0, tied);
+            while (tied < scratch.BeamCount && OrderedKey.Distance(beam[tied]).Equals(kthDistance)) tied++;
+            Neighbor[]? rented = tied > k ? ArrayPool<Neighbor>.Shared.Rent(tied) : null;
+            Span<Neighbor> found = rented is null ? results[..k] : rented.AsSpan(0, tied);
             for (int i = 0; i < tied; i++) found[i] = new Neighbor(_view.RowOf[OrderedKey.Row(beam[i])], OrderedKey.Distance(beam[i]));
             found.Sort();
-            if (more is null) return;
+            if (rented is null) return;
             found[..k].CopyTo(results);
-            ArrayPool<Neighbor>.Shared.Return(more);
+            ArrayPool<Neighbor>.Shared.Return(rented);
             return;
         }
 
         // Rerank at full precision.
-        stats.DistanceComputations += refined;
+        stats.DistanceComputations += rerankCount;
         var heap = new TopKHeap(k);
-        for (int i = 0; i < refined; i++)
+        for (int i = 0; i < rerankCount; i++)
         {
             int row = _view.RowOf[OrderedKey.Row(beam[i])];
             ExactScan.Scan(Source, row, 1, query, default(AllRows), ref heap);
@@ -229,6 +231,7 @@ internal sealed unsafe class PinnedBytes : IDisposable
 
     public byte* Pointer => (byte*)_pin.Pointer;
 
+    /// <summary>Copies the pointers to the upper levels into native memory, which is freed with this object.</summary>
     public int** KeepLevels(int*[] levels)
     {
         _levels = (int**)NativeMemory.Alloc((nuint)Math.Max(1, levels.Length), (nuint)sizeof(int*));

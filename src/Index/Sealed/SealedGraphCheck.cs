@@ -3,7 +3,10 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Sealed;
 
-/// <summary>Validates every index that searches use without bounds checks, so corrupt input cannot cause out-of-bounds reads.</summary>
+/// <summary>
+/// Validates a graph file when it is opened. Searches follow the stored node numbers without bounds checks, so a corrupt file could
+/// otherwise cause out-of-bounds reads.
+/// </summary>
 internal static unsafe class SealedGraphCheck
 {
     /// <summary>Validates the sizes of the upper levels and returns a pointer to each, starting with level 1.</summary>
@@ -12,7 +15,7 @@ internal static unsafe class SealedGraphCheck
         if (layout.UpperBytes < 4L * layout.Levels)
             throw Layouts.Malformed("upper bytes", $"{4 * layout.Levels} or more", layout.UpperBytes);
         var levels = new int*[layout.Levels];
-        int* counts = (int*)(start + layout.UpperAt);
+        int* counts = (int*)(start + layout.UpperOffset);
         long at = layout.Levels, ints = layout.UpperBytes / sizeof(int);
         for (int level = 1; level <= layout.Levels; level++)
         {
@@ -28,7 +31,7 @@ internal static unsafe class SealedGraphCheck
     public static void Check(GraphLayout layout, in GraphView view, VectorSource source)
     {
         int rows = layout.Rows;
-        int* counts = (int*)(view.Records - GraphLayout.RecordsAt + layout.UpperAt);
+        int* counts = (int*)(view.Records - GraphLayout.RecordsOffset + layout.UpperOffset);
         if (rows == 0)
         {
             Layouts.CheckRange("entry", -1, -1, layout.Entry);
@@ -71,7 +74,8 @@ internal static unsafe class SealedGraphCheck
         }
     }
 
-    // Chains must ascend (no cycles), be disjoint (no repeated results) and hold equal vectors (correct distances).
+    // Rows with equal vectors form a linked list (a chain). Each chain must be in ascending order, which rules out cycles. Chains must not
+    // overlap, or a search could return a row twice. Their vectors must be equal, because a search computes one distance per chain.
     private static void CheckDuplicates(GraphLayout layout, in GraphView view, int* counts, VectorSource source)
     {
         int rows = layout.Rows;

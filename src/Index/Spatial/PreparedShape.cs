@@ -19,7 +19,8 @@ internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
     {
         bool isChecked = _vertices + other.NumPoints <= ShapeComplexity.UncheckedVerticesMax;
 
-        // Check a collection of polygons up front: there, RelateNG sorts the edges around a point even just to locate that point.
+        // For a geometry collection with polygons, check complexity up front. Even locating a point in such a collection makes RelateNG
+        // sort the edges around that point, which can be slow.
         if (IsAreaCollection(shape) || IsAreaCollection(other)) CheckOnce();
         return _relate.Evaluate(other, new GuardedPredicate(predicate, CheckOnce, ct));
 
@@ -47,9 +48,10 @@ internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
     }
 
     /// <summary>
-    /// Adds cancellation and the complexity check to RelateNG. Cancellation is checked in <see cref="IsKnown"/>, which RelateNG reads after
-    /// every step. Complexity is checked in <see cref="RequireSelfNoding"/>, which it calls only just before intersecting edges, so this
-    /// check never rejects a relation that can be decided from bounding boxes or vertices alone.
+    /// Adds cancellation and the complexity check to RelateNG, NetTopologySuite's evaluator of spatial relations. Cancellation is checked
+    /// in <see cref="IsKnown"/>, which RelateNG reads after every step. Complexity is checked in <see cref="RequireSelfNoding"/>, which
+    /// RelateNG calls just before it intersects edges. That check is therefore skipped for relations that bounding boxes or vertices alone
+    /// can decide.
     /// </summary>
     private sealed class GuardedPredicate(TopologyPredicate inner, Action checkEdges, CancellationToken ct) : TopologyPredicate(inner.Name)
     {
@@ -66,7 +68,7 @@ internal sealed class PreparedShape(Geometry shape, CancellationToken ct)
 
         public override bool RequireSelfNoding()
         {
-            if (!inner.RequireSelfNoding()) return false; // st_intersects stops at the first intersection.
+            if (!inner.RequireSelfNoding()) return false; // No check needed: st_intersects stops at the first intersection.
             checkEdges();
             return true;
         }

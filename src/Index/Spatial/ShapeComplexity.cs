@@ -9,8 +9,8 @@ using NetTopologySuite.Index.Strtree;
 namespace MiniMilvus.Index.Spatial;
 
 /// <summary>
-/// Counts the work that NetTopologySuite would do on some edges, and throws Invalid above a limit. The size of a shape does not bound that
-/// work: n edges can intersect n² times.
+/// Counts the edge comparisons and intersections that NetTopologySuite would compute, and rejects the request as invalid if they exceed a
+/// limit. Limiting the size of shapes is not enough, because n edges can intersect on the order of n² times.
 /// </summary>
 internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverlapAction
 {
@@ -35,7 +35,7 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
     private int _intersections;
     private bool _hasCrossing;
 
-    /// <summary>The edges of a shape, in runs that cannot intersect themselves.</summary>
+    /// <summary>Splits a shape's edges into monotone chains: sequences of consecutive edges that cannot cross each other.</summary>
     public static IEnumerable<MonotoneChain> ChainsOf(Geometry shape) => LinearComponentExtracter.GetLines(shape)
         .Select(line => CoordinateArrays.RemoveRepeatedPoints(line.Coordinates)).Where(vertices => vertices.Length > 1)
         .SelectMany(vertices => MonotoneChainBuilder.GetChains(vertices, vertices));

@@ -5,14 +5,14 @@ using NetTopologySuite.Geometries.Utilities;
 namespace MiniMilvus.Index.Spatial;
 
 /// <summary>
-/// The positions within a great-circle distance of a center. A shape intersects the cap if one of its points does. Edges are straight in
-/// longitude and latitude, so a shape has the same points here as in the planar relations.
+/// The region of the globe within a great-circle distance of a center. A shape's edges are treated as straight lines in longitude and
+/// latitude, not as great-circle arcs, for consistency with the other spatial filters.
 /// </summary>
 internal sealed class SphericalCap(Coordinate center, double meters)
 {
     public const double EarthRadiusMeters = 6_371_000;
 
-    /// <summary>The haversine of about a micrometer.</summary>
+    /// <summary>The tolerance for comparing haversines. It is the haversine of an arc of about one micrometer on Earth.</summary>
     private const double Tolerance = 1e-26;
 
     /// <summary>
@@ -21,10 +21,10 @@ internal sealed class SphericalCap(Coordinate center, double meters)
     /// </summary>
     private const int DegreesMax = 720;
 
-    private readonly double _cosine = double.CosPi(center.Y / 180);
-    private readonly double _limit = Haversine(Math.Min(180, double.RadiansToDegrees(meters / EarthRadiusMeters))) + Tolerance;
+    private readonly double _cosLatitude = double.CosPi(center.Y / 180);
+    private readonly double _haversineMax = Haversine(Math.Min(180, double.RadiansToDegrees(meters / EarthRadiusMeters))) + Tolerance;
 
-    public bool Contains(double x, double y) => PositionOf(x, y).Haversine <= _limit;
+    public bool Contains(double x, double y) => PositionOf(x, y).Haversine <= _haversineMax;
 
     public bool Intersects(Geometry shape, CancellationToken ct)
     {
@@ -42,18 +42,18 @@ internal sealed class SphericalCap(Coordinate center, double meters)
     }
 
     /// <summary>
-    /// Bisects an edge. A function on [0, 1] whose second derivative is at most M stays above the lower of its end values minus M / 8,
-    /// which excludes most edges at once.
+    /// Tests an edge by recursive bisection. Along the edge, the haversine of the angle to the center can drop at most M / 8 below the
+    /// smaller of its two endpoint values, where M bounds its second derivative. This lower bound rules out most edges without bisecting.
     /// </summary>
     private bool Intersects(Position a, Position b, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
         double dx = double.DegreesToRadians(Math.Abs(a.X - b.X)), dy = double.DegreesToRadians(Math.Abs(a.Y - b.Y));
         double cosineMax = Math.Min(1, Math.Abs(double.CosPi(a.Y / 180)) + dy);
-        double sag = ((dy * dy) + (Math.Abs(_cosine) * dx * ((2 * dy) + (cosineMax * dx)))) / 16;
-        double nearer = Math.Min(a.Haversine, b.Haversine);
-        if (nearer - sag > _limit) return false;
-        if (nearer <= _limit || sag < Tolerance) return true;
+        double dropMax = ((dy * dy) + (Math.Abs(_cosLatitude) * dx * ((2 * dy) + (cosineMax * dx)))) / 16;
+        double endpointMin = Math.Min(a.Haversine, b.Haversine);
+        if (endpointMin - dropMax > _haversineMax) return false;
+        if (endpointMin <= _haversineMax || dropMax < Tolerance) return true;
         Position middle = PositionOf((a.X + b.X) / 2, (a.Y + b.Y) / 2);
         return Intersects(a, middle, ct) || Intersects(middle, b, ct);
     }
@@ -66,7 +66,7 @@ internal sealed class SphericalCap(Coordinate center, double meters)
     }
 
     private Position PositionOf(double x, double y) =>
-        new(x, y, Math.Min(1, Haversine(y - center.Y) + (_cosine * double.CosPi(y / 180) * Haversine(x - center.X))));
+        new(x, y, Math.Min(1, Haversine(y - center.Y) + (_cosLatitude * double.CosPi(y / 180) * Haversine(x - center.X))));
 
     private static double Haversine(double degrees) => Math.Pow(double.SinPi(degrees / 360), 2);
 

@@ -3,9 +3,9 @@ using MiniMilvus.Index.Bitmaps;
 
 namespace MiniMilvus.Index.Values;
 
-/// <summary>The result of a scalar index lookup, countable without reading the rows. It may contain duplicates.</summary>
+/// <summary>The row numbers that a scalar index lookup found. A row may appear more than once.</summary>
 /// <param name="Known">The number of leading rows that the index covers.</param>
-/// <param name="Parts">The matches of each block, relative to its first row.</param>
+/// <param name="Parts">For each index block, its first row and the matching rows as offsets from that row.</param>
 public sealed record FoundRows(int Known, ImmutableArray<(int FirstRow, ReadOnlyMemory<ushort> Rows)> Parts)
 {
     /// <summary>The number of candidates in a segment: matches plus unindexed rows.</summary>

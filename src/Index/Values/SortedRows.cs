@@ -5,7 +5,7 @@ internal sealed class SortedRows<T>
     where T : notnull
 {
     private readonly T[] _values;
-    private readonly int[] _starts;
+    private readonly int[] _starts; // The rows of _values[i] are _rows[_starts[i].._starts[i + 1]].
     private readonly ushort[] _rows;
 
     /// <param name="ids">Maps each distinct value to an id.</param>
@@ -34,7 +34,7 @@ internal sealed class SortedRows<T>
 
     public ReadOnlySpan<ushort> RowsOf(int rank) => _rows.AsSpan(_starts[rank].._starts[rank + 1]);
 
-    /// <summary>The rows whose values are neither below nor above a range.</summary>
+    /// <summary>The rows whose values are in a range. The predicates tell whether a value is below or above that range.</summary>
     public ReadOnlyMemory<ushort> Between(Func<T, bool> isBelow, Func<T, bool> isAbove)
     {
         int first = PartitionPoint(isBelow, 0), end = PartitionPoint(v => !isAbove(v), first);

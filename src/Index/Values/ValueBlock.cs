@@ -24,14 +24,14 @@ public sealed class ValueBlock
         foreach (string text in texts.Values) _textBytes += 24 + (2L * text.Length);
     }
 
-    /// <summary>The block's offset in the segment.</summary>
+    /// <summary>The row number of the block's first row in the segment.</summary>
     public int FirstRow { get; }
 
     public int Rows { get; }
 
     public int End => FirstRow + Rows;
 
-    /// <summary>The number of entries; an array has one per element.</summary>
+    /// <summary>The number of (value, row) pairs. A row that holds an array contributes one pair per element.</summary>
     public int Count => _numbers.Count + _texts.Count;
 
     public long Bytes => _numbers.Bytes + _texts.Bytes + _textBytes + 200;

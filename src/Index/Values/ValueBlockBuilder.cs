@@ -6,7 +6,7 @@ namespace MiniMilvus.Index.Values;
 /// <summary>Builds a scalar index block from rows or smaller blocks. Single-use and not thread-safe.</summary>
 public sealed class ValueBlockBuilder(int firstRow)
 {
-    /// <summary>Limits a block's entries, since an array adds one per element.</summary>
+    /// <summary>A block is full at this many values. The row limit alone is not enough, because every array element adds a value.</summary>
     public const int ValuesMax = 1 << 20;
 
     private readonly Dictionary<double, int> _numbers = [];

@@ -3,8 +3,9 @@ using MiniMilvus.Core.Expressions;
 namespace MiniMilvus.Index.Values;
 
 /// <summary>
-/// An inclusive range that covers every value a condition can match. False positives are harmless, because rows are rechecked. All numbers
-/// can therefore be compared as doubles, which preserves their order; true and false are 1 and 0.
+/// An inclusive range to look up in a scalar index. It covers every value that a condition can match, and may cover more, because the
+/// filter is evaluated again on the rows found. All numbers can therefore be indexed as doubles: rounding may make two integers equal, but
+/// never reverses their order. Booleans are indexed as 1 and 0.
 /// </summary>
 public readonly record struct ValueRange
 {

@@ -3,10 +3,10 @@ using NetTopologySuite.Geometries;
 
 namespace MiniMilvus.Index.Values;
 
-/// <summary>Reads the bounding box of normalized WKT without building the geometry.</summary>
+/// <summary>Reads the bounding box from normalized well-known text (WKT) without building the geometry.</summary>
 internal static class WktBounds
 {
-    /// <summary>The index key of every geometry other than a point. Each spatial filter tests these rows.</summary>
+    /// <summary>The index key of every geometry other than a point. Such rows are candidates for every spatial filter.</summary>
     public const double NotAPoint = double.PositiveInfinity;
 
     public static bool IsPoint(string wkt) => wkt.StartsWith("POINT", StringComparison.Ordinal) && wkt.EndsWith(')');

@@ -6,9 +6,9 @@ using MiniMilvus.Index.Scan;
 namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
-/// The append-only vectors of a growing segment, kept as zero-copy views of log messages. One writer appends while readers access rows
-/// below a <see cref="Count"/> they have seen, without locks: arrays grow by copying, and active readers keep the old ones. The overhead is
-/// 4 to 8 bytes per row (double for cosine) and a small record per batch.
+/// The append-only vectors of a growing segment, kept as zero-copy views of log messages. While one writer appends, readers may access any
+/// row below <see cref="Count"/> without locks. This is safe because a full array is replaced by a larger copy, and the old array stays
+/// valid for its readers. The overhead is 4 to 8 bytes per row (twice that for cosine) and a small record per batch.
 /// </summary>
 public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
 {
@@ -118,8 +118,9 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
     public long CodeBytes => Volatile.Read(ref _codes).Sum(c => c?.Bytes ?? 0);
 
     /// <summary>
-    /// Quantizes unindexed rows, and frees the quantized vectors of indexed ones. Scans then read a quarter of the bytes for the same
-    /// result. Calls must be serialized; they block neither searches nor the writer.
+    /// Quantizes the rows that are not in the graph yet, so that scanning them reads about a quarter of the bytes for the same result.
+    /// Frees the quantized vectors of rows that are now in the graph. Calls must not overlap, but may run concurrently with searches and
+    /// appends.
     /// </summary>
     /// <param name="linked">The number of leading rows in the graph.</param>
     /// <param name="cancellationToken">Checked between blocks.</param>
@@ -146,7 +147,7 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         return row / _rowsPerBlock is var index && index < codes.Length ? Volatile.Read(ref codes[index]) : null;
     }
 
-    // Both arrays cover all rows below any previously read Count.
+    // Append publishes Count last, so both arrays cover every row below a Count that the caller has already read.
     internal override BatchedRows View() => new(Volatile.Read(ref _batches), Volatile.Read(ref _batchOfRow), Space.Dimension);
 
     private ref readonly Batch BatchOf(int row)

@@ -44,7 +44,7 @@ public sealed class ContiguousVectors : VectorSource
 
     internal override int Capacity => Count;
 
-    /// <summary>All values, row after row. Narrow rows are widened into new memory.</summary>
+    /// <summary>All values in row-major order. Float16, bfloat16 and int8 rows are converted to floats in a new array.</summary>
     public ReadOnlyMemory<float> Values => _narrow?.ToFloats().Values ?? _values;
 
     /// <summary>Which rows are non-null; null if all are.</summary>

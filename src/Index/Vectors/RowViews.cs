@@ -8,8 +8,8 @@ namespace MiniMilvus.Index.Vectors;
 internal interface IRowView
 {
     /// <summary>
-    /// Returns the first element of a row. A narrow row is converted to floats in one of four scratch slots (0 to 3), and stays valid until
-    /// that slot is reused.
+    /// Returns a reference to the first element of a row. A float16, bfloat16 or int8 row is converted to floats in the scratch buffer that
+    /// <paramref name="slot"/> selects (0 to 3). The reference stays valid until that buffer is reused.
     /// </summary>
     ref readonly float At(int row, int slot);
 

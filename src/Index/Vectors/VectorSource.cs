@@ -7,9 +7,8 @@ namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
 /// The vectors that scans and graphs read, numbered 0..Count−1. A published row never changes its value or number. Rows are stored in one
-/// block (<see cref="ContiguousVectors"/>) or in batches (<see cref="BatchedVectors"/>); loops obtain a row view once to avoid virtual
-/// calls. The caller owns the memory, which must outlive the source. Narrow rows (float16, bfloat16, int8) are widened on read, so every
-/// distance is computed from floats.
+/// block (<see cref="ContiguousVectors"/>) or in batches (<see cref="BatchedVectors"/>). The caller owns the memory, which must outlive the
+/// source. Narrow rows (float16, bfloat16, int8) are widened to float32 on read, so every distance is computed from floats.
 /// </summary>
 public abstract class VectorSource
 {
@@ -59,13 +58,16 @@ public abstract class VectorSource
     /// <summary>The column and position of a narrow row. The column is null for a row of floats.</summary>
     internal virtual (NarrowVectorColumn? Column, int Index) NarrowAt(int row) => default;
 
-    /// <summary>A view of the rows published so far.</summary>
+    /// <summary>A view of the rows published so far, through which inner loops read rows without virtual calls.</summary>
     internal abstract BatchedRows View();
 
-    /// <summary>The longest contiguous run that starts at the given row; at least one row.</summary>
+    /// <summary>The values of the given row and of the following rows that are contiguous with it in memory.</summary>
     public abstract ReadOnlySpan<float> Run(int firstRow);
 
-    /// <summary>The CRC-32C of the first rows as floats, so that it does not depend on the stored element type.</summary>
+    /// <summary>
+    /// The CRC-32C of the first <paramref name="count"/> rows. It is computed from their float32 values, so it does not depend on the
+    /// stored element type.
+    /// </summary>
     /// <param name="floatsPerYield">If given, the thread yields after at most this many floats.</param>
     public uint ChecksumOf(int count, int? floatsPerYield = null)
     {

@@ -5,9 +5,10 @@ using MiniMilvus.Index.Quantized.Kernels;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Rows that are far apart, so that an isolated group has one however small it is (a streaming heuristic for k-center). A row's gap is
-/// its distance to the nearest member when it arrives; the rows with the largest gaps stay. The result depends only on the sequence of
-/// rows, so a restored graph has the same members.
+/// Selects up to 128 rows that are far apart, as entry points for searches. Unlike a random sample, the selection also covers small,
+/// isolated clusters (it is a streaming heuristic for the k-center problem). A row's gap is its distance to the nearest selected row at the
+/// time it is offered; the rows with the largest gaps are kept. The selection depends only on the sequence of rows, so a restored graph
+/// selects the same ones.
 /// </summary>
 internal sealed unsafe class CoveringRows<TKernels>
     where TKernels : struct, IGraphKernels
@@ -16,11 +17,11 @@ internal sealed unsafe class CoveringRows<TKernels>
     private readonly int[] _rows = new int[Capacity];
     private readonly float[] _gaps = new float[Capacity];
     private int _count;
-    private int _weakest;
+    private int _smallestGapIndex;
 
     public ReadOnlySpan<int> Rows => _rows.AsSpan(0, _count);
 
-    /// <summary>Returns whether the row became a member.</summary>
+    /// <summary>Considers a row for the selection and returns whether it was selected.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool Offer(int row, in QuantizedRecords records)
     {
@@ -30,15 +31,16 @@ internal sealed unsafe class CoveringRows<TKernels>
         float gap = float.MaxValue;
         for (int i = 0; i < _count; i++)
         {
-            // With the weights of IP, short rows would seem far from everything.
+            // Subtract the per-row weights that Distance adds for the inner product metric. They would make vectors with a small norm seem
+            // far from all others.
             float weights = numbers.Weight + records.Numbers(_rows[i])->Weight;
             gap = Math.Min(gap, records.Distance<TKernels>(_rows[i], code, numbers) - weights);
-            if (gap <= _gaps[_weakest]) return false;
+            if (gap <= _gaps[_smallestGapIndex]) return false;
         }
 
-        (_rows[_weakest], _gaps[_weakest]) = (row, gap);
+        (_rows[_smallestGapIndex], _gaps[_smallestGapIndex]) = (row, gap);
         _count = Math.Min(_count + 1, Capacity);
-        _weakest = TensorPrimitives.IndexOfMin<float>(_gaps);
+        _smallestGapIndex = TensorPrimitives.IndexOfMin<float>(_gaps);
         return true;
     }
 }

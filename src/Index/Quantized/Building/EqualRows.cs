@@ -6,8 +6,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Detects duplicate vectors. The first becomes a graph node, and the rest form an ascending chain. Null vectors, stored as zeros, are not
-/// chained: they never match, and a search reaching them would visit them all.
+/// Detects rows with equal vectors. Only the first such row becomes a graph node; its duplicates are chained to it in row order. Null
+/// vectors (stored as zeros) are not appended to a chain: a search never returns them, but would have to step through all of them.
 /// </summary>
 internal sealed class EqualRows
 {
@@ -16,9 +16,12 @@ internal sealed class EqualRows
     /// <summary>Memory per row: two array elements and an entry in a hash table that is two-thirds full.</summary>
     public const int BytesPerRow = (2 * sizeof(int)) + 42;
 
-    private Dictionary<ulong, int>? _last;
+    private Dictionary<ulong, int>? _lastRowByHash;
 
-    /// <summary>Maps each row to the first with the same vector. An unchained null repeats the previous row's entry.</summary>
+    /// <summary>
+    /// Maps each row to the first row with the same vector, which is its graph node. A null vector that was left out of a chain maps to the
+    /// node of the preceding row.
+    /// </summary>
     public int[] First { get; private set; } = [];
 
     /// <summary>Each row's previous duplicate, or −1.</summary>
@@ -28,6 +31,7 @@ internal sealed class EqualRows
 
     public bool HasAny { get; private set; }
 
+    /// <summary>Processes the source's rows from <see cref="Count"/> up to, but not including, <paramref name="end"/>.</summary>
     public void Add(VectorSource source, int end, CooperativeYield yielder = default)
     {
         if (end <= Count) return;
@@ -40,34 +44,37 @@ internal sealed class EqualRows
             (First, Before) = (first, before);
         }
 
-        int row = _last is null ? 0 : Count;
-        _last ??= new Dictionary<ulong, int>(end);
+        int row = _lastRowByHash is null ? 0 : Count;
+        _lastRowByHash ??= new Dictionary<ulong, int>(end);
         for (; row < end; row++)
         {
-            ref int last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, HashOf(source.Row(row)), out bool isKnown);
-            // On a hash collision, only the last row is kept. Missed duplicates waste links but lose no results.
+            ref int last = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastRowByHash, HashOf(source.Row(row)), out bool isKnown);
+            // If different vectors have the same hash, the table keeps only the latest row. A duplicate that is missed as a result becomes
+            // a separate node, which wastes links but loses no search results.
             bool isDuplicate = isKnown && source.Row(last).SequenceEqual(source.Row(row));
-            bool isExcluded = isDuplicate && source.IsAbsent(row);
-            First[row] = isExcluded ? First[row - 1] : isDuplicate ? First[last] : row;
-            Before[row] = isDuplicate && !isExcluded ? last : None;
+            bool isRepeatedNull = isDuplicate && source.IsAbsent(row);
+            First[row] = isRepeatedNull ? First[row - 1] : isDuplicate ? First[last] : row;
+            Before[row] = isDuplicate && !isRepeatedNull ? last : None;
             HasAny |= isDuplicate;
-            if (!isExcluded) last = row;
+            if (!isRepeatedNull) last = row;
             yielder.After(row);
-            Count = Math.Max(Count, row + 1); // Updated per row, or a retry would make a row its own duplicate.
+            Count = Math.Max(Count, row + 1); // Per row, so that a retry after an exception does not chain a row to itself.
         }
     }
 
     /// <summary>The graph node with this vector, or −1.</summary>
     public int Find(VectorSource source, ReadOnlySpan<float> vector) =>
-        _last is not null && _last.TryGetValue(HashOf(vector), out int last) && source.Row(last).SequenceEqual(vector) ? First[last] : None;
+        _lastRowByHash is not null && _lastRowByHash.TryGetValue(HashOf(vector), out int last) && source.Row(last).SequenceEqual(vector)
+            ? First[last]
+            : None;
 
     /// <summary>Releases the hash table; Add rebuilds it if needed.</summary>
-    public void Finish() => _last = null;
+    public void Finish() => _lastRowByHash = null;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static ulong HashOf(ReadOnlySpan<float> row)
     {
-        // −0 equals +0: adding zero makes their bits equal, too.
+        // −0 and +0 compare equal, so they must have the same hash. Adding zero turns −0 into +0.
         Vector128<uint> first = Vector128.Create(17u), second = Vector128.Create(23u), factor = Vector128.Create(0x9E37_79B1u);
         int i = 0;
         for (; i + 8 <= row.Length; i += 8)
@@ -76,8 +83,8 @@ internal sealed class EqualRows
             second = (second * factor) ^ (Vector128.Create(row[(i + 4)..]) + Vector128<float>.Zero).AsUInt32();
         }
 
-        Vector128<ulong> both = (first ^ (second * factor)).AsUInt64();
-        ulong hash = (both[0] * 0x9E37_79B9_7F4A_7C15) ^ both[1];
+        Vector128<ulong> combined = (first ^ (second * factor)).AsUInt64();
+        ulong hash = (combined[0] * 0x9E37_79B9_7F4A_7C15) ^ combined[1];
         for (; i < row.Length; i++) hash = (hash * 0x9E37_79B9_7F4A_7C15) ^ BitConverter.SingleToUInt32Bits(row[i] + 0f);
         return hash ^ (hash >> 31);
     }

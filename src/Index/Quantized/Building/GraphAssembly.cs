@@ -9,12 +9,12 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Builds a graph of fixed capacity directly in its file layout. <see cref="LinkingSteps"/> runs these steps for each batch:
+/// Builds a graph of fixed capacity directly in its file layout. <see cref="LinkingSteps"/> inserts rows in batches:
 /// <code>
-/// FindNeighbors  parallel  each new row searches the graph and the batch's earlier rows, and writes its list
-/// Gather         serial    reverse links are grouped by target
-/// LinkBack       parallel  each target adds its reverse links in order
-/// End            serial    rows without a parent get one
+/// FindNeighbors      parallel  link each new row to neighbors in the graph and among the batch's earlier rows
+/// GroupReverseLinks  serial    group the reverse links (neighbor to new row) by neighbor
+/// AddReverseLinks    parallel  add each group to its neighbor's list
+/// EndBatch           serial    ensure that each new row has a parent: an earlier row whose link to it is never pruned
 /// </code>
 /// Within a step, no worker depends on another's writes, so the result is independent of the number of workers.
 /// </summary>
@@ -22,10 +22,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
     where TKernels : struct, IGraphKernels
 {
     private const int BatchRowsMax = 256;
-    private const int LinkedPerBatchRow = 8;
-    private const int RowsPerTake = 64;
+    private const int GraphToBatchRatio = 8;
+    private const int RowsPerClaim = 64;
     private const int ListsPerYield = 64;
-    private const int LinkedPerYield = 1024;
+    private const int SerialRowsPerYield = 1024;
     private readonly VectorSource _source;
     private readonly QuantizedLayout _layout;
     private readonly Memory<byte> _content; // Empty for a growing graph, which is never sealed.
@@ -36,12 +36,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly EqualRows _equal;
     private readonly RowStatistics _statistics;
     private readonly Int8Encoder _encoder;
-    private readonly ulong[] _selected;
-    private readonly ulong[] _permanent;
-    private readonly int[][] _chosen = new int[BatchRowsMax][];
+    private readonly ulong[] _selected; // Per row, a mask of the slots whose neighbors were selected for diversity.
+    private readonly ulong[] _permanent; // Per row, a mask of the slots that are never pruned.
+    private readonly int[][] _chosenNeighbors = new int[BatchRowsMax][];
     private readonly bool[] _hasParent = new bool[BatchRowsMax];
-    private readonly List<ulong> _links = [];
-    private readonly List<int> _targets = [];
+    private readonly List<ulong> _reverseLinks = []; // The neighbor in the high 32 bits, the new row's position in the low 32.
+    private readonly List<int> _groupStarts = [];
     private readonly NeighborSearch<TKernels> _search;
     private readonly bool _isGrowing;
     private readonly MergedLinks? _merged;
@@ -51,30 +51,30 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private LinkedRows? _savedLinks;
     private EntryPoints _entries;
     private byte[] _entryMemory = [];
-    private int _entryRows;
-    private int _coveredRows;
-    private float _growth;
-    private int _next;
+    private int _entryRows; // The row count when the entry points were last sampled.
+    private int _coveredRows; // The number of rows already considered for _covering.
+    private float _growthExponent;
+    private int _nextWorkItem;
 
     /// <param name="layout">Its row count sets the capacity.</param>
     /// <param name="equal">The duplicate detector. Each row must be added to it before the row is inserted.</param>
-    /// <param name="begun">Saved links to resume from.</param>
+    /// <param name="savedLinks">Saved links to resume from.</param>
     /// <param name="isGrowing">Whether searches run concurrently.</param>
-    /// <param name="merged">An alternative to <paramref name="begun"/>, only without concurrent searches.</param>
+    /// <param name="merged">Links to reuse from the graphs being merged. Only for a non-growing graph without saved links.</param>
     /// <param name="previous">A smaller growing graph with the same statistics, whose records are reused.</param>
     public GraphAssembly(
-        VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? begun, bool isGrowing,
+        VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? savedLinks, bool isGrowing,
         MergedLinks? merged = null, GraphAssembly<TKernels>? previous = null)
     {
-        (_source, _statistics, _equal, _savedLinks, _isGrowing, _merged) = (source, statistics, equal, begun, isGrowing, merged);
+        (_source, _statistics, _equal, _savedLinks, _isGrowing, _merged) = (source, statistics, equal, savedLinks, isGrowing, merged);
         _order = merged is null ? default : new LinkOrder(merged.ChooseReusedLists());
-        RowsToImport = begun?.Rows ?? _order.FirstRows;
+        RowsToImport = savedLinks?.Rows ?? _order.FirstRows;
         Capacity = layout.Rows;
         _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length };
         if (isGrowing)
         {
             _memory = previous?._memory is { } reserved && reserved.Layout.Rows >= Capacity ? reserved : new GraphMemory(_layout);
-            _memory.Charge(Capacity);
+            _memory.ReportUsage(Capacity);
             _layout = _memory.Layout;
             _start = _memory.Start;
         }
@@ -100,21 +100,21 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     public RowStatistics Statistics => _statistics;
 
-    /// <summary>Rows whose links have yet to be imported from another graph.</summary>
+    /// <summary>The number of rows whose links have yet to be imported from another graph.</summary>
     public int RowsToImport { get; private set; }
 
     /// <summary>The position of the batch's first row in the <see cref="LinkOrder"/>.</summary>
-    public int From { get; private set; }
+    public int BatchStart { get; private set; }
 
-    public int To { get; private set; }
+    public int BatchEnd { get; private set; }
 
     /// <summary>The number of inserted rows.</summary>
-    public int Linked { get; private set; }
+    public int LinkedCount { get; private set; }
 
     /// <summary>The number of rows between CPU yields. Without yielding, other threads wait for the next scheduler tick.</summary>
     public int RowsPerYield { get; set; } = 1;
 
-    /// <summary>Whether to also yield while encoding. False when searches must scan the rows in the meantime.</summary>
+    /// <summary>Whether encoding also yields the CPU. False if indexing is urgent, because searches must scan unindexed rows.</summary>
     public bool YieldsWhileEncoding { get; set; }
 
     /// <summary>False while a batch is partly applied.</summary>
@@ -123,45 +123,45 @@ internal sealed unsafe class GraphAssembly<TKernels>
     /// <summary>Allocates a linker per worker.</summary>
     public void EnsureWorkers(int workers)
     {
-        int more = Math.Max(0, workers - _linkers.Length);
-        _linkers = [.. _linkers, .. Enumerable.Range(0, more).Select(_ => NewLinker())];
+        int missing = Math.Max(0, workers - _linkers.Length);
+        _linkers = [.. _linkers, .. Enumerable.Range(0, missing).Select(_ => NewLinker())];
         NodeLinker<TKernels> NewLinker() => new(_records, _selected, _permanent, _layout.M, _order);
     }
 
     /// <summary>Chains the duplicates among the new rows and prepares for encoding.</summary>
     public void BeginEncoding(int end)
     {
-        _next = Linked;
-        for (int row = Linked; row < end && _twins != null; row++)
+        _nextWorkItem = LinkedCount;
+        for (int row = LinkedCount; row < end && _twins != null; row++)
         {
             _twins[row] = -1;
             if (_equal.Before[row] >= 0) _twins[_equal.Before[row]] = row;
         }
     }
 
-    /// <summary>Writes int8 vectors and empty lists. Runs in parallel, like every step with a worker parameter.</summary>
+    /// <summary>Quantizes the new rows and initializes their neighbor lists. Workers call this in parallel.</summary>
     public void Encode(int worker, int end, CancellationToken ct)
     {
         QuantizedScratch scratch = _linkers[worker].Scratch;
         scratch.Prepare(_records, 0, 0);
-        for (int first = Take(RowsPerTake); first < end; first = Take(RowsPerTake))
+        for (int first = ClaimWork(RowsPerClaim); first < end; first = ClaimWork(RowsPerClaim))
         {
             ct.ThrowIfCancellationRequested();
-            for (int row = first; row < Math.Min(first + RowsPerTake, end); row++) Encode(row, scratch);
+            for (int row = first; row < Math.Min(first + RowsPerClaim, end); row++) Encode(row, scratch);
             if (YieldsWhileEncoding) Thread.Yield();
         }
     }
 
     private void CopyFrom(GraphAssembly<TKernels> other)
     {
-        Linked = other.Linked;
-        other._selected.AsSpan(0, Linked).CopyTo(_selected);
-        other._permanent.AsSpan(0, Linked).CopyTo(_permanent);
+        LinkedCount = other.LinkedCount;
+        other._selected.AsSpan(0, LinkedCount).CopyTo(_selected);
+        other._permanent.AsSpan(0, LinkedCount).CopyTo(_permanent);
         if (other._memory == _memory) return;
-        long codes = (long)Linked * _layout.CodeBytes, lists = (long)Linked * _layout.ListBytes;
+        long codes = (long)LinkedCount * _layout.CodeBytes, lists = (long)LinkedCount * _layout.ListBytes;
         Copy(other._records.Code(0), _records.Code(0), codes);
         Copy((byte*)other._records.Links(0), (byte*)_records.Links(0), lists);
-        new ReadOnlySpan<int>(other._twins, Linked).CopyTo(new Span<int>(_twins, Linked));
+        new ReadOnlySpan<int>(other._twins, LinkedCount).CopyTo(new Span<int>(_twins, LinkedCount));
         GC.KeepAlive(other);
     }
 
@@ -175,18 +175,18 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    public void BeginImport() => _next = 0;
+    public void BeginImport() => _nextWorkItem = 0;
 
-    /// <summary>Imports and re-encodes another graph's links.</summary>
+    /// <summary>Copies another graph's links and recomputes their sign codes. Workers call this in parallel.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void ImportLinks(int worker, CancellationToken ct)
     {
-        for (int first = Take(RowsPerTake); first < RowsToImport; first = Take(RowsPerTake))
+        for (int first = ClaimWork(RowsPerClaim); first < RowsToImport; first = ClaimWork(RowsPerClaim))
         {
             ct.ThrowIfCancellationRequested();
-            for (int place = first; place < Math.Min(first + RowsPerTake, RowsToImport); place++)
+            for (int position = first; position < Math.Min(first + RowsPerClaim, RowsToImport); position++)
             {
-                int row = _order.RowAt(place);
+                int row = _order.RowAt(position);
                 ReadOnlySpan<int> links = _savedLinks is null ? _merged!.Of(row) : _savedLinks.Of(row);
                 foreach (int neighbor in links)
                 {
@@ -197,7 +197,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
                 for (int slot = 0; slot < links.Length; slot++)
                 {
                     int neighbor = links[slot];
-                    if (neighbor < 0 || _equal.First[neighbor] != neighbor || _order.PlaceOf(neighbor) >= RowsToImport) continue;
+                    if (neighbor < 0 || _equal.First[neighbor] != neighbor || _order.PositionOf(neighbor) >= RowsToImport) continue;
                     _linkers[worker].Write(row, slot, neighbor);
                     if (_merged is not null && _merged.Of(neighbor).Contains(row)) mutual |= 1UL << slot;
                 }
@@ -216,93 +216,93 @@ internal sealed unsafe class GraphAssembly<TKernels>
     public void EndImport()
     {
         if (_savedLinks is { EntryRows: > 0 }) ChooseEntries(_savedLinks.EntryRows);
-        for (int place = 1; _savedLinks is null && place < RowsToImport; place++)
+        for (int position = 1; _savedLinks is null && position < RowsToImport; position++)
         {
-            int row = _order.RowAt(place);
-            if (!_linkers[0].TryNeighbors(row, mayLink: false)) _linkers[0].FindParent(row, _equal.First);
-            if (place % LinkedPerYield == 0) Thread.Yield();
+            int row = _order.RowAt(position);
+            if (!_linkers[0].TryNeighborAsParent(row, mayLink: false)) _linkers[0].AssignParent(row, _equal.First);
+            if (position % SerialRowsPerYield == 0) Thread.Yield();
         }
 
-        (Linked, RowsToImport, _savedLinks) = (RowsToImport, 0, null);
-        if (UpdateCoveringRows(Linked) && _entryRows > 0) WriteEntries();
+        (LinkedCount, RowsToImport, _savedLinks) = (RowsToImport, 0, null);
+        if (UpdateCoveringRows(LinkedCount) && _entryRows > 0) WriteEntries();
     }
 
     /// <summary>Begins the next batch; false if no rows remain.</summary>
-    public bool Begin(int end)
+    public bool BeginBatch(int end)
     {
-        From = Math.Max(1, Linked); // The first row has nothing to link to.
-        Linked = Math.Min(From, end);
-        if (From >= end) return false;
-        To = Math.Min(end, From + Math.Clamp(From / LinkedPerBatchRow, 1, BatchRowsMax));
-        _next = 0;
-        if (From >= _entryRows + Math.Max(1, _entryRows / 8)) ChooseEntries(From);
+        BatchStart = Math.Max(1, LinkedCount); // The first row has nothing to link to.
+        LinkedCount = Math.Min(BatchStart, end);
+        if (BatchStart >= end) return false;
+        BatchEnd = Math.Min(end, BatchStart + Math.Clamp(BatchStart / GraphToBatchRatio, 1, BatchRowsMax));
+        _nextWorkItem = 0;
+        if (BatchStart >= _entryRows + Math.Max(1, _entryRows / 8)) ChooseEntries(BatchStart);
         return true;
     }
 
     public void FindNeighbors(int worker, CancellationToken ct)
     {
         NodeLinker<TKernels> linker = _linkers[worker];
-        for (int i = Take(1); i < To - From; i = Take(1))
+        for (int i = ClaimWork(1); i < BatchEnd - BatchStart; i = ClaimWork(1))
         {
             ct.ThrowIfCancellationRequested();
-            int row = _order.RowAt(From + i);
+            int row = _order.RowAt(BatchStart + i);
             _hasParent[i] = _equal.First[row] != row;
-            _chosen[i] = _hasParent[i] ? [] : FindNeighbors(row, linker);
+            _chosenNeighbors[i] = _hasParent[i] ? [] : FindNeighbors(row, linker);
             if (i % RowsPerYield == 0) Thread.Yield();
         }
     }
 
-    /// <summary>Groups the reverse links by target, so that each list has one writer.</summary>
-    public void Gather()
+    /// <summary>Groups the reverse links by the neighbor list that they modify, so that each list has only one writer.</summary>
+    public void GroupReverseLinks()
     {
-        _next = 0;
-        _links.Clear();
-        _targets.Clear();
-        for (int i = 0; i < To - From; i++)
+        _nextWorkItem = 0;
+        _reverseLinks.Clear();
+        _groupStarts.Clear();
+        for (int i = 0; i < BatchEnd - BatchStart; i++)
         {
-            foreach (int target in _chosen[i]) _links.Add(((ulong)target << 32) | (uint)(From + i));
+            foreach (int target in _chosenNeighbors[i]) _reverseLinks.Add(((ulong)target << 32) | (uint)(BatchStart + i));
         }
 
-        _links.Sort();
-        for (int i = 0; i < _links.Count; i++)
+        _reverseLinks.Sort();
+        for (int i = 0; i < _reverseLinks.Count; i++)
         {
-            if (i == 0 || _links[i] >> 32 != _links[i - 1] >> 32) _targets.Add(i);
+            if (i == 0 || _reverseLinks[i] >> 32 != _reverseLinks[i - 1] >> 32) _groupStarts.Add(i);
         }
 
-        _targets.Add(_links.Count);
+        _groupStarts.Add(_reverseLinks.Count);
         IsConsistent = false;
     }
 
-    public void LinkBack(int worker)
+    public void AddReverseLinks(int worker)
     {
-        for (int group = Take(1); group < _targets.Count - 1; group = Take(1))
+        for (int group = ClaimWork(1); group < _groupStarts.Count - 1; group = ClaimWork(1))
         {
-            for (int i = _targets[group]; i < _targets[group + 1]; i++)
+            for (int i = _groupStarts[group]; i < _groupStarts[group + 1]; i++)
             {
-                int target = (int)(_links[i] >> 32), place = (int)(uint)_links[i];
-                bool asParent = _chosen[place - From][0] == target;
-                if (_linkers[worker].LinkTo(target, _order.RowAt(place), asParent)) _hasParent[place - From] = true;
+                int target = (int)(_reverseLinks[i] >> 32), position = (int)(uint)_reverseLinks[i];
+                bool asParent = _chosenNeighbors[position - BatchStart][0] == target;
+                if (_linkers[worker].LinkTo(target, _order.RowAt(position), asParent)) _hasParent[position - BatchStart] = true;
             }
 
             if (group % ListsPerYield == 0) Thread.Yield();
         }
     }
 
-    /// <summary>Ends a batch by making all its rows reachable from the root.</summary>
-    public void End()
+    /// <summary>Ends a batch by making all its rows reachable from the root, the first row inserted.</summary>
+    public void EndBatch()
     {
-        for (int i = 0; i < To - From; i++)
+        for (int i = 0; i < BatchEnd - BatchStart; i++)
         {
-            if (!_hasParent[i]) _linkers[0].FindParent(_order.RowAt(From + i), _equal.First);
+            if (!_hasParent[i]) _linkers[0].AssignParent(_order.RowAt(BatchStart + i), _equal.First);
         }
 
-        Linked = To;
+        LinkedCount = BatchEnd;
         IsConsistent = true;
-        if (UpdateCoveringRows(Linked)) WriteEntries();
+        if (UpdateCoveringRows(LinkedCount)) WriteEntries();
     }
 
     /// <summary>Creates a searchable snapshot of the first rows.</summary>
-    public QuantizedSnapshot Show(int rows)
+    public QuantizedSnapshot CreateSnapshot(int rows)
     {
         if (_entryRows == 0) ChooseEntries(rows);
         var records = new QuantizedRecords(_layout, _start, rows, isGrowing: true);
@@ -311,17 +311,17 @@ internal sealed unsafe class GraphAssembly<TKernels>
         return new QuantizedSnapshot(_source, records, _entries, _encoder, _twins, rows, (this, _entryMemory))
         {
             MemoryBytes = bytes,
-            Growth = _growth,
+            Growth = _growthExponent,
         };
     }
 
-    public LinkedRows Links()
+    public LinkedRows ExportLinks()
     {
         if (_savedLinks is not null) return _savedLinks;
-        var links = new LinkedRows(Linked, _layout.Slots, _entryRows, _statistics);
-        for (int row = 0; row < Linked; row++) new ReadOnlySpan<int>(_records.Links(row), _layout.Slots).CopyTo(links.Of(row));
-        _selected.AsSpan(0, Linked).CopyTo(links.Selected);
-        _permanent.AsSpan(0, Linked).CopyTo(links.Permanent);
+        var links = new LinkedRows(LinkedCount, _layout.Slots, _entryRows, _statistics);
+        for (int row = 0; row < LinkedCount; row++) new ReadOnlySpan<int>(_records.Links(row), _layout.Slots).CopyTo(links.Of(row));
+        _selected.AsSpan(0, LinkedCount).CopyTo(links.Selected);
+        _permanent.AsSpan(0, LinkedCount).CopyTo(links.Permanent);
         return links;
     }
 
@@ -334,11 +334,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
             return;
         }
 
-        LinkedRows.Begin(writer, _layout.Slots, _entryRows, _statistics, _selected.AsSpan(0, Linked), _permanent.AsSpan(0, Linked));
-        for (int row = 0; row < Linked; row++)
+        LinkedRows.WritePreamble(
+            writer, _layout.Slots, _entryRows, _statistics, _selected.AsSpan(0, LinkedCount), _permanent.AsSpan(0, LinkedCount));
+        for (int row = 0; row < LinkedCount; row++)
         {
             writer.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<int>(_records.Links(row), _layout.Slots)));
-            if (row % LinkedPerYield == 0) Thread.Yield();
+            if (row % SerialRowsPerYield == 0) Thread.Yield();
         }
     }
 
@@ -349,35 +350,35 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (_order.RowAt(0) is > 0 and var root && _linkers[0].SlotOf(0, root) < 0) _linkers[0].LinkTo(0, root, asParent: false);
         _layout.Encode(_content.Span);
         _statistics.Centroid.CopyTo(new Span<float>(_start + _layout.CentroidOffset, _layout.Dimension));
-        EntriesAt((int*)(_start + _layout.EntriesAt), _start + _layout.EntryBlocksAt, _layout.Entries, _layout.Rows);
+        EncodeEntries((int*)(_start + _layout.EntriesOffset), _start + _layout.EntryBlocksOffset, _layout.Entries, _layout.Rows);
         return _content;
     }
 
     /// <summary>
-    /// Checks int8 accuracy with sample searches: the ten truly nearest candidates should rank in the first half of the beam. In clusters
-    /// tighter than the quantization step, their ranks are random.
+    /// Runs sample searches to check that int8 distances rank rows well enough. The ten candidates with the smallest exact distances should
+    /// be in the first half of the beam. This fails if rows differ by less than the quantization step.
     /// </summary>
-    public bool IsQuantizationAccurate(int from, int end, int sampled)
+    public bool IsQuantizationAccurate(int from, int end, int sampleCount)
     {
         const int width = 64, nearest = 10;
         if (_entryRows == 0) ChooseEntries(end);
-        int counted = 0, correct = 0;
-        for (int i = 0; i < sampled; i++)
+        int expected = 0, correct = 0;
+        for (int i = 0; i < sampleCount; i++)
         {
-            int row = from + (int)((long)i * (end - from) / sampled);
+            int row = from + (int)((long)i * (end - from) / sampleCount);
             ReadOnlySpan<ulong> beam = _search.Walk(row, width, _entries, _linkers[0].Scratch, out _);
             if (beam[^1] == ulong.MaxValue) continue;
             float[] distances = [.. beam.ToArray().Select(key => _source.Space.Distance(_source.Row(row), _source.Row(BeamKey.Node(key))))];
-            // Near-ties count as correct. Around a zero vector, all rows may tie.
+            // Count near-ties with the tenth distance as correct: if the query is a zero vector, all rows may be equally distant.
             float tenth = distances.Order().ElementAt(nearest - 1), limit = tenth + (1e-5f * Math.Abs(tenth));
-            counted += nearest;
+            expected += nearest;
             correct += Math.Min(nearest, distances.Take(width / 2).Count(distance => distance <= limit));
         }
 
-        return correct >= 0.9 * counted;
+        return correct >= 0.9 * expected;
     }
 
-    private int Take(int count) => Interlocked.Add(ref _next, count) - count;
+    private int ClaimWork(int count) => Interlocked.Add(ref _nextWorkItem, count) - count;
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Encode(int row, QuantizedScratch scratch)
@@ -398,7 +399,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     private int[] FindNeighbors(int row, NodeLinker<TKernels> linker)
     {
-        linker.LinkFrom(row, _search.Of(row, From, _entries, linker.Scratch));
+        linker.LinkFrom(row, _search.FindCandidates(row, BatchStart, _entries, linker.Scratch));
         return linker.Chosen.ToArray();
     }
 
@@ -408,10 +409,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
         UpdateCoveringRows(rows);
         WriteEntries();
         var records = new QuantizedRecords(_layout, _start, rows, isGrowing: false);
-        if (_isGrowing) _growth = WalkReach.GrowthOf<TKernels>(_source, _encoder, records, _entries);
+        if (_isGrowing) _growthExponent = WalkReach.EstimateGrowth<TKernels>(_source, _encoder, records, _entries);
     }
 
-    /// <summary>Returns whether the newly linked rows changed the covering rows.</summary>
+    /// <summary>Offers the newly inserted rows as entry points for isolated clusters. Returns whether any was selected.</summary>
     private bool UpdateCoveringRows(int rows)
     {
         bool hasChanged = false;
@@ -419,7 +420,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         {
             int row = _order.RowAt(_coveredRows);
             if (_equal.First[row] == row) hasChanged |= _covering.Offer(row, _records);
-            if (_coveredRows % LinkedPerYield == 0) Thread.Yield();
+            if (_coveredRows % SerialRowsPerYield == 0) Thread.Yield();
         }
 
         return hasChanged;
@@ -431,16 +432,16 @@ internal sealed unsafe class GraphAssembly<TKernels>
         int count = QuantizedLayout.EntriesOf(_entryRows);
         _entryMemory = GC.AllocateArray<byte>(count * (sizeof(int) + (_layout.BlockBytes / QuantizedRecords.BlockSlots)), pinned: true);
         byte* start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(_entryMemory, 0);
-        _entries = EntriesAt((int*)start, start + (count * sizeof(int)), count, _entryRows);
+        _entries = EncodeEntries((int*)start, start + (count * sizeof(int)), count, _entryRows);
     }
 
-    private EntryPoints EntriesAt(int* nodes, byte* blocks, int count, int rows)
+    private EntryPoints EncodeEntries(int* nodes, byte* blocks, int count, int rows)
     {
         var entries = new EntryPoints(nodes, blocks, _layout.BlockBytes, count);
         byte* centroid = stackalloc byte[_layout.Padded + NodeNumbers.Bytes];
         new Span<byte>(centroid, _layout.Padded).Fill(128);
         *(NodeNumbers*)(centroid + _layout.Padded) = default;
-        entries.Choose<TKernels>(_records, rows, _covering.Rows, centroid, place => _equal.First[_order.RowAt(place)]);
+        entries.Choose<TKernels>(_records, rows, _covering.Rows, centroid, position => _equal.First[_order.RowAt(position)]);
         return entries;
     }
 }

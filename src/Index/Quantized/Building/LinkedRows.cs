@@ -7,11 +7,17 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// The neighbor lists of a source's first rows, from which another graph can resume. Quantized vectors are not saved; the new graph
+/// The saved neighbor lists of a partly built graph, from which a later build can resume. Quantized vectors are not saved; that build
 /// recomputes them.
 /// </summary>
-// Format, little-endian: magic; i32 rows, slots, dimension, EntryRows; f32 spread, length, largest squared length, centroid; a u64 selected
-// mask per row, then a u64 permanent mask per row (see NodeLinker); i32 neighbors per row, −1 = free.
+// Format (little-endian):
+//   8 bytes             magic
+//   i32 × 4             rows, slots per row, dimension, EntryRows
+//   f32 × 3             spread, median norm, largest squared norm (see RowStatistics)
+//   f32 × dimension     centroid
+//   u64 × rows          Selected: masks of the slots whose neighbors were selected for diversity (see NodeLinker)
+//   u64 × rows          Permanent: masks of the slots that are never pruned
+//   i32 × rows × slots  neighbors; −1 marks a free slot
 public sealed class LinkedRows
 {
     private const int HeaderBytes = 36;
@@ -32,7 +38,7 @@ public sealed class LinkedRows
     /// <summary>The row count when entry points were last chosen; 0 if never.</summary>
     internal int EntryRows { get; }
 
-    /// <summary>The quantizer's statistics. With these and the same entry points, a restored graph returns the same results.</summary>
+    /// <summary>The statistics used for quantization. They are saved so that a restored graph returns the same results.</summary>
     internal RowStatistics Statistics { get; }
 
     internal ulong[] Selected { get; }
@@ -49,8 +55,8 @@ public sealed class LinkedRows
     {
         if (bytes.Length < HeaderBytes || !IsLinkedRows(bytes))
             throw Layouts.Malformed("links", "a header", $"{bytes.Length} bytes without it");
-        int wanted = QuantizedLayout.Of(source.Space, options, 1).Slots;
-        int slots = Layouts.CheckRange("slots", wanted, wanted, MemoryMarshal.Read<int>(bytes[12..]));
+        int expectedSlots = QuantizedLayout.Of(source.Space, options, 1).Slots;
+        int slots = Layouts.CheckRange("slots", expectedSlots, expectedSlots, MemoryMarshal.Read<int>(bytes[12..]));
         int rows = Layouts.CheckRange("linked rows", 0, source.Count, MemoryMarshal.Read<int>(bytes[8..]));
         int dimension =
             Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, MemoryMarshal.Read<int>(bytes[16..]));
@@ -58,30 +64,30 @@ public sealed class LinkedRows
         if (bytes.Length != expected) throw Layouts.Malformed("bytes of links", expected, bytes.Length);
         int entryRows = Layouts.CheckRange("rows at the choice of entry points", 0, rows, MemoryMarshal.Read<int>(bytes[20..]));
         (float[] centroid, float[] numbers) = (new float[dimension], new float[3]);
-        bytes = Take(Take(bytes[24..], numbers), centroid);
+        bytes = ReadInto(ReadInto(bytes[24..], numbers), centroid);
         if (centroid.Concat(numbers).Any(value => !float.IsFinite(value)))
             throw Layouts.Malformed("statistics", "finite numbers", "others");
-        var read = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, numbers[0], numbers[1], numbers[2]));
-        Take(Take(Take(bytes, read.Selected), read.Permanent), read._links);
-        for (int i = 0; i < read._links.Length; i++)
+        var result = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, numbers[0], numbers[1], numbers[2]));
+        ReadInto(ReadInto(ReadInto(bytes, result.Selected), result.Permanent), result._links);
+        for (int i = 0; i < result._links.Length; i++)
         {
-            int neighbor = read._links[i], row = i / slots;
+            int neighbor = result._links[i], row = i / slots;
             if (neighbor < -1 || neighbor >= rows || neighbor == row)
                 throw Layouts.Malformed($"link of row {row}", $"another row below {rows}, or -1", neighbor);
         }
 
-        return read;
+        return result;
     }
 
     /// <summary>Serializes the links.</summary>
     public void WriteTo(IBufferWriter<byte> writer)
     {
-        Begin(writer, Slots, EntryRows, Statistics, Selected, Permanent);
+        WritePreamble(writer, Slots, EntryRows, Statistics, Selected, Permanent);
         writer.Write(MemoryMarshal.AsBytes(_links.AsSpan()));
     }
 
     /// <summary>Writes everything before the neighbor lists, which the caller appends.</summary>
-    internal static void Begin(
+    internal static void WritePreamble(
         IBufferWriter<byte> writer, int slots, int entryRows, RowStatistics statistics, ReadOnlySpan<ulong> selected,
         ReadOnlySpan<ulong> permanent)
     {
@@ -95,7 +101,8 @@ public sealed class LinkedRows
 
     internal Span<int> Of(int row) => _links.AsSpan(row * Slots, Slots);
 
-    private static ReadOnlySpan<byte> Take<T>(ReadOnlySpan<byte> from, T[] to)
+    /// <summary>Fills the array from the start of the bytes and returns the remaining bytes.</summary>
+    private static ReadOnlySpan<byte> ReadInto<T>(ReadOnlySpan<byte> from, T[] to)
         where T : unmanaged
     {
         Span<byte> bytes = MemoryMarshal.AsBytes(to.AsSpan());

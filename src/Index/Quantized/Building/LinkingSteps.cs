@@ -8,9 +8,9 @@ internal static class LinkingSteps
 {
     /// <param name="graph">Must have capacity for the rows.</param>
     /// <param name="end">The exclusive end of the rows to insert.</param>
-    /// <param name="linked">Called after each batch with the number of linked rows.</param>
+    /// <param name="onProgress">Called after each batch with the number of linked rows.</param>
     /// <param name="ct">Checked between rows. Completed batches are kept.</param>
-    public static void Run<TKernels>(GraphAssembly<TKernels> graph, int end, Action<int> linked, CancellationToken ct)
+    public static void Run<TKernels>(GraphAssembly<TKernels> graph, int end, Action<int> onProgress, CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
         graph.EnsureWorkers(1);
@@ -23,21 +23,21 @@ internal static class LinkingSteps
             graph.EndImport();
         }
 
-        while (graph.Begin(end))
+        while (graph.BeginBatch(end))
         {
             graph.FindNeighbors(0, ct);
-            graph.Gather();
-            graph.LinkBack(0);
-            graph.End();
-            linked(graph.Linked);
+            graph.GroupReverseLinks();
+            graph.AddReverseLinks(0);
+            graph.EndBatch();
+            onProgress(graph.LinkedCount);
         }
 
-        linked(end);
+        onProgress(end);
     }
 
     /// <summary>Runs the steps on the pool. All workers have stopped when it returns or throws.</summary>
     public static async Task RunAsync<TKernels>(
-        GraphAssembly<TKernels> graph, int end, IComputePool pool, int workers, Action<int> linked, CancellationToken ct)
+        GraphAssembly<TKernels> graph, int end, IComputePool pool, int workers, Action<int> onProgress, CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
         graph.EnsureWorkers(workers);
@@ -50,16 +50,16 @@ internal static class LinkingSteps
             await SharedWork.RunAsync(pool, 1, _ => graph.EndImport(), ct);
         }
 
-        while (graph.Begin(end))
+        while (graph.BeginBatch(end))
         {
-            int shared = Math.Min(workers, graph.To - graph.From);
-            await SharedWork.RunAsync(pool, shared, w => graph.FindNeighbors(w, ct), ct);
+            int batchWorkers = Math.Min(workers, graph.BatchEnd - graph.BatchStart);
+            await SharedWork.RunAsync(pool, batchWorkers, w => graph.FindNeighbors(w, ct), ct);
             // The next steps modify existing lists and must not be canceled.
-            await SharedWork.RunAsync(pool, 1, _ => graph.Gather(), CancellationToken.None);
-            await SharedWork.RunAsync(pool, shared, graph.LinkBack, CancellationToken.None);
-            await SharedWork.RunAsync(pool, 1, _ => { graph.End(); linked(graph.Linked); }, CancellationToken.None);
+            await SharedWork.RunAsync(pool, 1, _ => graph.GroupReverseLinks(), CancellationToken.None);
+            await SharedWork.RunAsync(pool, batchWorkers, graph.AddReverseLinks, CancellationToken.None);
+            await SharedWork.RunAsync(pool, 1, _ => { graph.EndBatch(); onProgress(graph.LinkedCount); }, CancellationToken.None);
         }
 
-        linked(end);
+        onProgress(end);
     }
 }

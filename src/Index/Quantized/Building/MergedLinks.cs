@@ -4,8 +4,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Reuses the neighbor lists of existing graphs to speed up a merge. Rows of the largest graph keep their lists. Other rows search for new
-/// neighbors starting from their old ones, which takes few hops.
+/// Reuses the neighbor lists of existing graphs to speed up a merge. Rows of the largest input graph keep their lists. Every other row is
+/// reinserted, but the search for its neighbors starts from its old neighbors and therefore takes few hops.
 /// </summary>
 public sealed unsafe class MergedLinks
 {
@@ -14,9 +14,9 @@ public sealed unsafe class MergedLinks
     private readonly int _slots;
     private readonly int[] _links;
 
-    // The input graph of each row's list, numbered from 1.
+    // For each row, the input graph that supplied its neighbor list, numbered from 1; 0 if the row has no list.
     private readonly int[] _origins;
-    private int _graphs;
+    private int _graphCount;
     private (int Origin, int Rows) _largest;
 
     /// <param name="source">The rows of the new graph, which must not change.</param>
@@ -29,7 +29,7 @@ public sealed unsafe class MergedLinks
         Equal.Add(source, source.Count, CooperativeYield.Of(source.Space.Dimension));
     }
 
-    /// <summary>How many rows have a list.</summary>
+    /// <summary>The number of rows with an imported neighbor list.</summary>
     public int Rows { get; private set; }
 
     internal VectorSource Source { get; }
@@ -38,15 +38,18 @@ public sealed unsafe class MergedLinks
 
     internal EqualRows Equal { get; } = new();
 
-    /// <summary>Imports the lists of rows that occur in the source, unless M differs or efConstruction is lower.</summary>
+    /// <summary>
+    /// Imports the neighbor lists of the graph's rows that also occur in the new graph. Imports nothing if the graph was built with a
+    /// different M or a lower efConstruction.
+    /// </summary>
     /// <returns>The number of lists imported.</returns>
     public int Add(QuantizedGraph graph)
     {
         if (graph.M != Options.M || graph.EfConstruction < Options.EfConstruction) return 0;
         QuantizedRecords records = graph.Records;
-        int taken = Add(graph.Source, graph.Count, row => new ReadOnlySpan<int>(records.Links(row), _slots));
+        int imported = Add(graph.Source, graph.Count, row => new ReadOnlySpan<int>(records.Links(row), _slots));
         GC.KeepAlive(graph);
-        return taken;
+        return imported;
     }
 
     /// <summary>Imports the lists of a growing graph.</summary>
@@ -58,31 +61,32 @@ public sealed unsafe class MergedLinks
     {
         if (linked.Space != Source.Space) return 0;
         CooperativeYield yielder = CooperativeYield.Of(Source.Space.Dimension);
-        var moved = new int[rows];
+        var newRowOf = new int[rows];
         for (int row = 0; row < rows; row++)
         {
-            moved[row] = Equal.Find(Source, linked.Row(row));
+            newRowOf[row] = Equal.Find(Source, linked.Row(row));
             yielder.After(row);
         }
 
-        (int origin, int before) = (++_graphs, Rows);
+        (int origin, int rowsBefore) = (++_graphCount, Rows);
         for (int row = 0; row < rows; row++)
         {
             s_yield.After(row);
-            if (moved[row] is not (>= 0 and var to) || _origins[to] != 0) continue;
-            Span<int> list = _links.AsSpan(to * _slots, _slots);
+            if (newRowOf[row] is not (>= 0 and var newRow) || _origins[newRow] != 0) continue;
+            Span<int> list = _links.AsSpan(newRow * _slots, _slots);
             int count = 0;
             foreach (int old in listOf(row))
             {
-                if (old >= 0 && moved[old] >= 0 && moved[old] != to && !list[..count].Contains(moved[old])) list[count++] = moved[old];
+                if (old >= 0 && newRowOf[old] >= 0 && newRowOf[old] != newRow && !list[..count].Contains(newRowOf[old]))
+                    list[count++] = newRowOf[old];
             }
 
             list[count..].Fill(-1);
-            if (count > 0) (_origins[to], Rows) = (origin, Rows + 1);
+            if (count > 0) (_origins[newRow], Rows) = (origin, Rows + 1);
         }
 
-        if (Rows - before > _largest.Rows) _largest = (origin, Rows - before);
-        return Rows - before;
+        if (Rows - rowsBefore > _largest.Rows) _largest = (origin, Rows - rowsBefore);
+        return Rows - rowsBefore;
     }
 
     /// <summary>A row's neighbors in its input graph.</summary>
@@ -93,9 +97,10 @@ public sealed unsafe class MergedLinks
     }
 
     /// <summary>
-    /// Selects the lists to reuse: those of the largest graph that remain three-quarters full. A row surrounded by deleted rows would be
-    /// hard to reach, so it is removed from other lists and reinserted. Selects none if more than one slot in 32 would be empty, which
-    /// would hurt recall.
+    /// Returns, for each row, whether its neighbor list is reused. A list qualifies if it comes from the largest input graph and at least
+    /// 3/4 of its slots point to other reused rows. A row that lost more neighbors would be hard to reach, so it is reinserted. That can
+    /// disqualify further lists, so the check is repeated. To protect recall, no list is reused if more than 1/32 of all their slots would
+    /// be empty.
     /// </summary>
     internal bool[] ChooseReusedLists()
     {

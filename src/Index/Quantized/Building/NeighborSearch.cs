@@ -2,31 +2,32 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>Finds a new row's neighbor candidates and leaves them in the beam, nearest first.</summary>
-/// <param name="merged">Neighbors that rows had in other graphs.</param>
+/// <summary>Finds neighbor candidates for a row being inserted. They are returned in the scratch's beam, nearest first.</summary>
+/// <param name="merged">In a merge, each row's old neighbors from its input graph; otherwise null.</param>
 internal sealed unsafe class NeighborSearch<TKernels>(
     QuantizedRecords records, LinkOrder order, EqualRows equal, MergedLinks? merged, int efConstruction)
     where TKernels : struct, IGraphKernels
 {
     /// <summary>In a merge, a row's old neighbors seed its search only if at least this many are already in the new graph.</summary>
-    private const int KnownMin = 4;
+    private const int SeedsMin = 4;
 
-    // Spare slots are filled with near rows, so a much narrower beam matches full-precision HNSW in quality.
+    // The beam is much narrower than efConstruction. Graph quality still matches full-precision HNSW, because NodeLinker fills the spare
+    // slots of each neighbor list with the nearest remaining candidates.
     private readonly int _width = WidthOf(efConstruction * 2 / 5, records.Slots);
-    private readonly int _widthFromKnown = WidthOf(efConstruction * 6 / 25, records.Slots);
+    private readonly int _seededWidth = WidthOf(efConstruction * 6 / 25, records.Slots);
 
-    /// <param name="batch">The insertion position of the first row that is not in the graph yet.</param>
-    public ReadOnlySpan<ulong> Of(int row, int batch, in EntryPoints entries, QuantizedScratch scratch)
+    /// <param name="batchStart">The insertion position of the first row that is not in the graph yet.</param>
+    public ReadOnlySpan<ulong> FindCandidates(int row, int batchStart, in EntryPoints entries, QuantizedScratch scratch)
     {
-        ReadOnlySpan<int> known = merged is null ? [] : merged.Of(row);
-        int linked = 0;
-        foreach (int other in known) linked += order.PlaceOf(other) < batch ? 1 : 0;
-        if (linked >= KnownMin) return FromKnown(row, batch, known, entries, scratch);
+        ReadOnlySpan<int> oldNeighbors = merged is null ? [] : merged.Of(row);
+        int seedCount = 0;
+        foreach (int other in oldNeighbors) seedCount += order.PositionOf(other) < batchStart ? 1 : 0;
+        if (seedCount >= SeedsMin) return SearchFromOldNeighbors(row, batchStart, oldNeighbors, entries, scratch);
         ReadOnlySpan<ulong> beam = Walk(row, _width, entries, scratch, out QuantizedQuery query);
-        for (int place = batch; place < order.PlaceOf(row); place++)
+        for (int position = batchStart; position < order.PositionOf(row); position++)
         {
-            int other = order.RowAt(place);
-            if (equal.First[other] == other) Offer(BeamKey.Of(query.To<TKernels>(other, records), other), scratch);
+            int other = order.RowAt(position);
+            if (equal.First[other] == other) Offer(BeamKey.Of(query.DistanceTo<TKernels>(other, records), other), scratch);
         }
 
         return beam;
@@ -38,7 +39,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
         query = QuantizedQuery.Of(row, records, scratch);
         var unused = default(SearchStats);
         int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
-        new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, WalkReach.Whole(width), ref unused, order.RowAt(0));
+        new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, WalkReach.FixedWidth(width), ref unused, order.RowAt(0));
         return new ReadOnlySpan<ulong>(scratch.Beam, width);
     }
 
@@ -48,35 +49,36 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     /// Starts the search from the row's neighbors in its input graph. Earlier rows of the same batch are considered only if they are among
     /// those neighbors.
     /// </summary>
-    private ReadOnlySpan<ulong> FromKnown(int row, int batch, ReadOnlySpan<int> known, in EntryPoints entries, QuantizedScratch scratch)
+    private ReadOnlySpan<ulong> SearchFromOldNeighbors(
+        int row, int batchStart, ReadOnlySpan<int> oldNeighbors, in EntryPoints entries, QuantizedScratch scratch)
     {
         scratch.Prepare(records, _width, 0);
         QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
         // Also use an entry point: the old neighbors inserted so far may all be distant.
-        int entry = entries.Nearest<TKernels>(query, scratch.Estimates), waiting = 0;
-        scratch.TryMark(entry);
-        foreach (int other in known)
+        int entry = entries.Nearest<TKernels>(query, scratch.Estimates), pendingCount = 0;
+        scratch.TryMarkSeen(entry);
+        foreach (int other in oldNeighbors)
         {
-            if (order.PlaceOf(other) >= batch || !scratch.TryMark(other)) continue;
+            if (order.PositionOf(other) >= batchStart || !scratch.TryMarkSeen(other)) continue;
             records.PrefetchCode(other);
-            scratch.Pending[waiting++] = other;
+            scratch.Pending[pendingCount++] = other;
         }
 
         var unused = default(SearchStats);
         new QuantizedWalk<TKernels>(records, query, scratch)
-            .Nearest(entry, WalkReach.Whole(_widthFromKnown), ref unused, order.RowAt(0), waiting);
+            .Nearest(entry, WalkReach.FixedWidth(_seededWidth), ref unused, order.RowAt(0), pendingCount);
         var beam = new ReadOnlySpan<ulong>(scratch.Beam, _width);
         // Restore distant old neighbors that the search dropped: they add diversity.
-        foreach (int other in known)
+        foreach (int other in oldNeighbors)
         {
-            if (order.PlaceOf(other) < order.PlaceOf(row) && !Has(beam, other))
-                Offer(BeamKey.Of(query.To<TKernels>(other, records), other), scratch);
+            if (order.PositionOf(other) < order.PositionOf(row) && !Contains(beam, other))
+                Offer(BeamKey.Of(query.DistanceTo<TKernels>(other, records), other), scratch);
         }
 
         return beam;
     }
 
-    private static bool Has(ReadOnlySpan<ulong> beam, int node)
+    private static bool Contains(ReadOnlySpan<ulong> beam, int node)
     {
         foreach (ulong key in beam)
         {

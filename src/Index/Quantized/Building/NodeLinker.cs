@@ -6,22 +6,25 @@ using MiniMilvus.Index.Quantized.Kernels;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Selects diverse neighbors by int8 distance (Malkov and Yashunin 2016, algorithm 4). The nearest remaining candidates fill the spare
-/// slots, because an empty slot costs as much to scan. Holds working memory, so it is not thread-safe.
+/// Writes and prunes neighbor lists. It selects diverse neighbors by int8 distance (Malkov and Yashunin 2016, algorithm 4). It then fills
+/// the spare slots with the nearest remaining candidates (fillers), because a search spends as much time on an empty slot as on a used one.
+/// Not thread-safe.
 /// </summary>
-/// <param name="selected">Per node, a mask of the selected slots. The others are replaceable fillers.</param>
-/// <param name="permanent">The subset that is never pruned. Every row but the first has such a link from an earlier row, its parent, so
-/// all are reachable from the first.</param>
+/// <param name="selected">Per node, a mask of the slots with selected neighbors. The other slots may be overwritten.</param>
+/// <param name="permanent">
+/// Per node, a mask of the selected slots that are never pruned. Every row except the first has a permanent link from an earlier row,
+/// called its parent. This keeps all rows reachable from the first row.
+/// </param>
 internal sealed unsafe class NodeLinker<TKernels>(
     QuantizedRecords records, ulong[] selected, ulong[] permanent, int m, LinkOrder order = default)
     where TKernels : struct, IGraphKernels
 {
     private const int Alignment = 64;
     private readonly byte[] _memory = GC.AllocateUninitializedArray<byte>((records.Slots * records.Padded) + Alignment, pinned: true);
-    private readonly NodeNumbers[] _numbers = new NodeNumbers[records.Slots];
+    private readonly NodeNumbers[] _chosenNumbers = new NodeNumbers[records.Slots];
     private readonly int[] _chosen = new int[records.Slots];
-    private readonly int[] _others = new int[records.Slots];
-    private readonly ulong[] _nearest = new ulong[records.Slots];
+    private readonly int[] _fillers = new int[records.Slots];
+    private readonly ulong[] _slotsByDistance = new ulong[records.Slots];
 
     public QuantizedScratch Scratch { get; } = new();
 
@@ -30,25 +33,26 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     private int ChosenCount { get; set; }
 
-    private sbyte* Codes => (sbyte*)(((nuint)Marshal.UnsafeAddrOfPinnedArrayElement(_memory, 0) + Alignment - 1) & ~(nuint)(Alignment - 1));
+    private sbyte* ChosenCodes =>
+        (sbyte*)(((nuint)Marshal.UnsafeAddrOfPinnedArrayElement(_memory, 0) + Alignment - 1) & ~(nuint)(Alignment - 1));
 
     /// <summary>Writes the list of a new node.</summary>
-    /// <param name="sorted">Candidate keys, nearest first, up to the first empty slot.</param>
+    /// <param name="sorted">The candidates as beam keys, nearest first. <see cref="BeamKey.None"/> ends the list.</param>
     public void LinkFrom(int node, ReadOnlySpan<ulong> sorted)
     {
-        int others = 0;
+        int fillerCount = 0;
         ChosenCount = 0;
         foreach (ulong key in sorted)
         {
-            if (key == ulong.MaxValue || (ChosenCount == m && ChosenCount + others >= records.Slots)) break;
+            if (key == ulong.MaxValue || (ChosenCount == m && ChosenCount + fillerCount >= records.Slots)) break;
             // Continue even with enough fillers: a farther candidate may add a new direction.
             if (ChosenCount < m && IsDiverse(BeamKey.Node(key), BeamKey.Distance(key))) Choose(BeamKey.Node(key));
-            else if (others < records.Slots) _others[others++] = BeamKey.Node(key);
+            else if (fillerCount < records.Slots) _fillers[fillerCount++] = BeamKey.Node(key);
         }
 
-        others = Math.Min(others, records.Slots - ChosenCount);
+        fillerCount = Math.Min(fillerCount, records.Slots - ChosenCount);
         for (int i = 0; i < ChosenCount; i++) Write(node, i, _chosen[i]);
-        for (int i = 0; i < others; i++) Write(node, ChosenCount + i, _others[i]);
+        for (int i = 0; i < fillerCount; i++) Write(node, ChosenCount + i, _fillers[i]);
         selected[node] = (1UL << ChosenCount) - 1;
     }
 
@@ -57,9 +61,9 @@ internal sealed unsafe class NodeLinker<TKernels>(
     /// <returns>Whether the link is permanent. At most half of a list's slots may hold permanent links.</returns>
     public bool LinkTo(int target, int node, bool asParent)
     {
-        ulong all = records.Slots == 64 ? ulong.MaxValue : (1UL << records.Slots) - 1;
-        if (selected[target] == all) Prune(target, all);
-        int slot = FindReplaceableSlot(target, ~selected[target] & all);
+        ulong allSlots = records.Slots == 64 ? ulong.MaxValue : (1UL << records.Slots) - 1;
+        if (selected[target] == allSlots) Prune(target, allSlots);
+        int slot = FindReplaceableSlot(target, ~selected[target] & allSlots);
         Write(target, slot, node);
         selected[target] |= 1UL << slot;
         if (!asParent || !CanAddChild(target)) return false;
@@ -68,24 +72,24 @@ internal sealed unsafe class NodeLinker<TKernels>(
     }
 
     /// <summary>Assigns a fallback parent: a neighbor if possible, or else the latest earlier row that can take a child.</summary>
-    /// <param name="first">Maps each row to its graph node.</param>
-    public void FindParent(int row, int[] first)
+    /// <param name="nodeOfRow">Maps each row to its graph node.</param>
+    public void AssignParent(int row, int[] nodeOfRow)
     {
-        if (TryNeighbors(row, mayLink: true)) return;
-        for (int place = order.PlaceOf(row) - 1; place >= 0; place--)
+        if (TryNeighborAsParent(row, mayLink: true)) return;
+        for (int position = order.PositionOf(row) - 1; position >= 0; position--)
         {
-            int parent = order.RowAt(place);
-            if (first[parent] == parent && TryAdopt(parent, row, mayLink: true)) return;
+            int parent = order.RowAt(position);
+            if (nodeOfRow[parent] == parent && TryAdopt(parent, row, mayLink: true)) return;
         }
     }
 
     /// <summary>Tries to make an earlier neighbor, usually the nearest, the row's parent.</summary>
     /// <param name="mayLink">Whether a missing link to the row may be added.</param>
-    public bool TryNeighbors(int row, bool mayLink)
+    public bool TryNeighborAsParent(int row, bool mayLink)
     {
         foreach (int neighbor in new ReadOnlySpan<int>(records.Links(row), records.Slots))
         {
-            if (neighbor >= 0 && order.PlaceOf(neighbor) < order.PlaceOf(row) && TryAdopt(neighbor, row, mayLink)) return true;
+            if (neighbor >= 0 && order.PositionOf(neighbor) < order.PositionOf(row) && TryAdopt(neighbor, row, mayLink)) return true;
         }
 
         return false;
@@ -115,7 +119,8 @@ internal sealed unsafe class NodeLinker<TKernels>(
         {
             int slot = BitOperations.TrailingZeroCount(slots);
             if (links[slot] < 0) return slot;
-            // The second factor's magnitude grows with the link's length.
+            // A block stores two factors per link (see ScalarKernels.SetFactors). The magnitude of the second one grows with the distance
+            // to the neighbor, so it serves as an estimate of that distance.
             float* lengths = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + QuantizedRecords.BlockSlots;
             float length = -lengths[slot % QuantizedRecords.BlockSlots];
             if (length > farthest) (farthest, found) = (length, slot);
@@ -131,25 +136,25 @@ internal sealed unsafe class NodeLinker<TKernels>(
         records.Links(node)[slot] = -1;
         Volatile.WriteBarrier();
         byte* block = records.Block(node, slot / QuantizedRecords.BlockSlots);
-        TKernels.Link(
+        TKernels.EncodeLink(
             records.Code(node), records.Code(neighbor), records.Padded, records.Coded, block, slot % QuantizedRecords.BlockSlots);
         Volatile.WriteBarrier();
         records.Links(node)[slot] = neighbor;
     }
 
-    // Prunes a full list by updating its mask; no codes are rewritten.
+    // Repeats the neighbor selection when all slots are selected. Only the mask changes: rejected neighbors remain as fillers.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Prune(int target, ulong all)
+    private void Prune(int target, ulong allSlots)
     {
         int* links = records.Links(target);
         ChosenCount = 0;
-        Choose(target); // Loads the target's vector for Between(…, 0).
+        Choose(target); // Temporarily make the target chosen node 0, to compute distances to it.
         for (int i = 0; i < records.Slots; i++) records.PrefetchCode(links[i]);
-        for (int i = 0; i < records.Slots; i++) _nearest[i] = BeamKey.Of(Math.Max(0, Between(links[i], 0)), i);
-        Array.Sort(_nearest);
+        for (int i = 0; i < records.Slots; i++) _slotsByDistance[i] = BeamKey.Of(Math.Max(0, DistanceToChosen(links[i], 0)), i);
+        Array.Sort(_slotsByDistance);
         ChosenCount = 0;
         ulong slots = 0;
-        foreach (ulong key in _nearest)
+        foreach (ulong key in _slotsByDistance)
         {
             int slot = BeamKey.Node(key);
             if (!IsDiverse(links[slot], BeamKey.Distance(key))) continue;
@@ -158,29 +163,32 @@ internal sealed unsafe class NodeLinker<TKernels>(
         }
 
         slots |= permanent[target];
-        for (int i = records.Slots - 1; slots == all; i--) slots &= ~(1UL << BeamKey.Node(_nearest[i])) | permanent[target];
+        // If all slots are still selected, deselect the farthest neighbor that is not permanent.
+        for (int i = records.Slots - 1; slots == allSlots; i--) slots &= ~(1UL << BeamKey.Node(_slotsByDistance[i])) | permanent[target];
         selected[target] = slots;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Choose(int node)
     {
-        records.CopySigned(node, Codes + (ChosenCount * records.Padded));
-        _numbers[ChosenCount] = *records.Numbers(node);
+        records.CopySigned(node, ChosenCodes + (ChosenCount * records.Padded));
+        _chosenNumbers[ChosenCount] = *records.Numbers(node);
         _chosen[ChosenCount++] = node;
     }
 
+    /// <summary>Whether a candidate is at least as close to the list's owner as to every neighbor chosen so far.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool IsDiverse(int node, float toBase)
+    private bool IsDiverse(int node, float distanceToOwner)
     {
         for (int i = 0; i < ChosenCount; i++)
         {
-            if (Between(node, i) < toBase) return false;
+            if (DistanceToChosen(node, i) < distanceToOwner) return false;
         }
 
         return true;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private float Between(int node, int chosen) => records.Distance<TKernels>(node, Codes + (chosen * records.Padded), _numbers[chosen]);
+    private float DistanceToChosen(int node, int chosen) =>
+        records.Distance<TKernels>(node, ChosenCodes + (chosen * records.Padded), _chosenNumbers[chosen]);
 }

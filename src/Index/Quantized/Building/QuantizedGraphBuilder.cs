@@ -5,7 +5,7 @@ using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
 
-/// <summary>Builds a <see cref="QuantizedGraph"/> in parallel. The bytes depend on rows, options and seed, not on the workers.</summary>
+/// <summary>Builds a <see cref="QuantizedGraph"/> in parallel. The output does not depend on the number of workers.</summary>
 public static class QuantizedGraphBuilder
 {
     private const int SampledRows = 64;

@@ -8,7 +8,7 @@ namespace MiniMilvus.Index.Quantized.Building;
 /// <param name="Centroid">The sample mean, excluding unusually long vectors. For COSINE, the mean of normalized vectors.</param>
 /// <param name="Spread">The sample's mean squared distance to the centroid.</param>
 /// <param name="Length">The median norm, ignoring near-zero vectors.</param>
-/// <param name="SquaredLengthMax">The maximum over all rows; infinite if any is not finite.</param>
+/// <param name="SquaredLengthMax">The largest squared norm of any row; infinity if a row's squared norm is not finite.</param>
 internal sealed record RowStatistics(float[] Centroid, float Spread, float Length, float SquaredLengthMax)
 {
     private const int SampledRowsMax = 16_384;
@@ -19,14 +19,14 @@ internal sealed record RowStatistics(float[] Centroid, float Spread, float Lengt
     // A vector is an outlier above this multiple of the median squared norm.
     private const float OutlierThreshold = 16;
 
-    // The tolerated squared shift of the centroid, relative to the spread.
+    // The quantizer stays valid while the squared distance that the centroid has moved is at most this fraction of Spread.
     private const float DriftMax = 1 / 16f;
 
     /// <param name="rows">The number of leading rows to use.</param>
     public static RowStatistics Of(VectorSource source, int rows, CooperativeYield yielder = default)
     {
-        float longest = SquaredLengthMaxOf(source, 0, rows, yielder);
-        if (!float.IsFinite(longest)) return new RowStatistics([], 0, 0, float.PositiveInfinity);
+        float squaredNormMax = SquaredLengthMaxOf(source, 0, rows, yielder);
+        if (!float.IsFinite(squaredNormMax)) return new RowStatistics([], 0, 0, float.PositiveInfinity);
         int dimension = source.Space.Dimension, step = Math.Max(1, rows / SampledRowsMax);
         bool isCosine = source.Space.Metric == MetricType.Cosine;
         (int Row, float Square)[] sampled =
@@ -35,41 +35,41 @@ internal sealed record RowStatistics(float[] Centroid, float Spread, float Lengt
                 .Select(i => (i * step, InnerProduct.Compute(source.Row(i * step), source.Row(i * step)))),
         ];
         float[] squares = [.. sampled.Select(s => s.Square).Order()];
-        // Missing vectors are stored as zeros.
+        // Exclude near-zero vectors from the median, because null vectors are stored as zeros.
         squares = [.. squares.SkipWhile(s => s <= squares[squares.Length * 9 / 10] * ZeroThreshold)];
         float median = squares.Length == 0 ? 0 : squares[squares.Length / 2];
         var sums = new double[dimension];
         (int counted, double total) = (0, 0);
-        foreach ((int row, float square) in sampled)
+        foreach ((int row, float squaredNorm) in sampled)
         {
-            if (!isCosine && square > OutlierThreshold * median) continue;
+            if (!isCosine && squaredNorm > OutlierThreshold * median) continue;
             float factor = isCosine ? source.InverseNorms[row] : 1;
             ReadOnlySpan<float> vector = source.Row(row);
             for (int i = 0; i < dimension; i++) sums[i] += vector[i] * factor;
-            total += isCosine ? 1 : square;
+            total += isCosine ? 1 : squaredNorm;
             counted++;
         }
 
         float[] centroid = [.. sums.Select(s => (float)(s / counted))];
         float spread = (float)Math.Max(0, (total / counted) - InnerProduct.Compute(centroid, centroid));
-        return new RowStatistics(centroid, spread, isCosine ? 1 : MathF.Sqrt(median), isCosine ? 1 : longest);
+        return new RowStatistics(centroid, spread, isCosine ? 1 : MathF.Sqrt(median), isCosine ? 1 : squaredNormMax);
     }
 
     /// <summary>Whether the centroid has moved little enough to keep the quantizer.</summary>
-    public bool IsValidFor(RowStatistics others) => L2Squared.Compute(Centroid, others.Centroid) <= DriftMax * others.Spread;
+    public bool IsValidFor(RowStatistics current) => L2Squared.Compute(Centroid, current.Centroid) <= DriftMax * current.Spread;
 
-    /// <summary>Returns infinity if any row is not finite.</summary>
+    /// <summary>The largest squared norm in a range of rows, or infinity if one of them is not finite.</summary>
     public static float SquaredLengthMaxOf(VectorSource source, int from, int end, CooperativeYield yielder = default)
     {
-        float longest = 0;
+        float squaredNormMax = 0;
         for (int row = from; row < end; row++)
         {
-            float square = InnerProduct.Compute(source.Row(row), source.Row(row));
-            if (!float.IsFinite(square)) return float.PositiveInfinity;
-            longest = Math.Max(longest, square);
+            float squaredNorm = InnerProduct.Compute(source.Row(row), source.Row(row));
+            if (!float.IsFinite(squaredNorm)) return float.PositiveInfinity;
+            squaredNormMax = Math.Max(squaredNormMax, squaredNorm);
             yielder.After(row);
         }
 
-        return longest;
+        return squaredNormMax;
     }
 }

@@ -4,7 +4,7 @@ using System.Runtime.Intrinsics.X86;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
-/// <summary>For x86 with AVX2.</summary>
+/// <summary>The quantized graph's kernels for x86 with AVX2. See <see cref="ScalarKernels"/> for the same logic without SIMD.</summary>
 internal readonly unsafe struct Avx2Kernels : IGraphKernels
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
@@ -65,38 +65,39 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
+    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
     {
-        // As in Vector128Kernels, two groups at a time.
+        // Sum each neighbor's lookup table entries, eight dimensions per iteration. Each 16-bit lane holds the entries of an even and an
+        // odd slot, so `even` also accumulates 256 times the odd slot's entry. That excess is subtracted after the loop.
         Vector256<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
-        Vector256<byte> low = Vector256.Create((byte)15);
+        Vector256<byte> nibbleMask = Vector256.Create((byte)15);
         for (int i = 0; i < table.Groups * 16; i += 32)
         {
             Vector256<byte> code = Vector256.Load(codes + i), values = Vector256.Load(entries + i);
-            Vector256<ushort> x = Avx2.Shuffle(values, code & low).AsUInt16();
-            Vector256<ushort> y = Avx2.Shuffle(values, (code.AsUInt16() >> 4).AsByte() & low).AsUInt16();
+            Vector256<ushort> x = Avx2.Shuffle(values, code & nibbleMask).AsUInt16();
+            Vector256<ushort> y = Avx2.Shuffle(values, (code.AsUInt16() >> 4).AsByte() & nibbleMask).AsUInt16();
             even += x;
             odd += x >> 8;
             evenHigh += y;
             oddHigh += y >> 8;
         }
 
-        return Estimate(even - (odd << 8), odd, 0, block, table, start, limit, estimates)
-            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, start, limit, estimates) << 16);
+        return Estimate(even - (odd << 8), odd, 0, block, table, nodeDistance, limit, estimates)
+            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, nodeDistance, limit, estimates) << 16);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
+    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
         NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
-        int shift = slot / 16 * 4, keep = 0xF0 >> shift;
+        int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
         Vector256<float> squares = default, absSum = default, signedSum = default;
         Vector256<float> nodeScale = Vector256.Create(origin->Scale), otherScale = Vector256.Create(other->Scale);
         for (int i = 0; i < padded; i += 8)
         {
-            Vector256<float> from = Values(node + i) * nodeScale, difference = (Values(neighbor + i) * otherScale) - from;
+            Vector256<float> from = LoadFloats(node + i) * nodeScale, difference = (LoadFloats(neighbor + i) * otherScale) - from;
             squares += difference * difference;
             if (i >= coded) continue;
             Vector256<float> isNonNegative = Vector256.GreaterThanOrEqual(difference, Vector256<float>.Zero);
@@ -104,51 +105,54 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
             signedSum += Vector256.ConditionalSelect(isNonNegative, from, -from);
             int signs = (int)isNonNegative.ExtractMostSignificantBits();
             byte* code = codes + (i * 4);
-            code[0] = (byte)((code[0] & keep) | ((signs & 15) << shift));
-            code[16] = (byte)((code[16] & keep) | ((signs >> 4) << shift));
+            code[0] = (byte)((code[0] & keepMask) | ((signs & 15) << shift));
+            code[16] = (byte)((code[16] & keepMask) | ((signs >> 4) << shift));
         }
 
         ScalarKernels.SetFactors(
             origin, other, Vector256.Sum(squares), Vector256.Sum(absSum), Vector256.Sum(signedSum), (float*)block, slot);
     }
 
-    /// <summary>Four keys at a time, from the end: new[i] = max(old[i−1], min(old[i], key)).</summary>
+    /// <summary>
+    /// Shifts larger keys up by one, four at a time, starting at the end. The key is then merged into its group of four without branching:
+    /// new[i] = max(old[i−1], min(old[i], key)).
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static int Insert(ulong* keys, int count, ulong key)
     {
-        int place = count - 4;
-        for (; place > 0 && keys[place - 1] > key; place -= 4) Vector256.Load(keys + place - 1).Store(keys + place);
+        int index = count - 4;
+        for (; index > 0 && keys[index - 1] > key; index -= 4) Vector256.Load(keys + index - 1).Store(keys + index);
 
-        Vector256<ulong> current = Vector256.Load(keys + place);
+        Vector256<ulong> current = Vector256.Load(keys + index);
         Vector256<ulong> previous = Avx2.Permute4x64(current, 0b10_01_00_00) & Vector256.Create(0, ~0UL, ~0UL, ~0UL);
-        Vector256.Max(previous, Vector256.Min(current, Vector256.Create(key))).Store(keys + place);
-        return place;
+        Vector256.Max(previous, Vector256.Min(current, Vector256.Create(key))).Store(keys + index);
+        return index;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector256<float> Values(byte* codes) =>
+    private static Vector256<float> LoadFloats(byte* codes) =>
         Vector256.ConvertToSingle(Avx2.ConvertToVector256Int32(codes) - Vector256.Create(128));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint Estimate(
-        Vector256<ushort> even, Vector256<ushort> odd, int from, byte* block, in ScanTable table, float start, float limit,
+        Vector256<ushort> even, Vector256<ushort> odd, int from, byte* block, in ScanTable table, float nodeDistance, float limit,
         float* estimates)
     {
         Vector128<ushort> evens = even.GetLower() + even.GetUpper(), odds = odd.GetLower() + odd.GetUpper();
-        return EstimateSlots(Sse2.UnpackLow(evens, odds), from, block, table, start, limit, estimates)
-            | (EstimateSlots(Sse2.UnpackHigh(evens, odds), from + 8, block, table, start, limit, estimates) << 8);
+        return EstimateSlots(Sse2.UnpackLow(evens, odds), from, block, table, nodeDistance, limit, estimates)
+            | (EstimateSlots(Sse2.UnpackHigh(evens, odds), from + 8, block, table, nodeDistance, limit, estimates) << 8);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint EstimateSlots(
-        Vector128<ushort> sums, int slot, byte* block, in ScanTable table, float start, float limit, float* estimates)
+        Vector128<ushort> sums, int slot, byte* block, in ScanTable table, float nodeDistance, float limit, float* estimates)
     {
         float* first = (float*)block + slot;
-        Vector256<float> numbers = Vector256.ConvertToSingle(Avx2.ConvertToVector256Int32(sums));
-        Vector256<float> signed = (numbers * Vector256.Create(table.Step)) + Vector256.Create(table.Offset);
-        Vector256<float> found =
-            Vector256.Create(start) + Vector256.Load(first) + (Vector256.Load(first + QuantizedRecords.BlockSlots) * signed);
-        found.Store(estimates + slot);
-        return Vector256.LessThan(found, Vector256.Create(limit)).ExtractMostSignificantBits();
+        Vector256<float> floatSums = Vector256.ConvertToSingle(Avx2.ConvertToVector256Int32(sums));
+        Vector256<float> signDot = (floatSums * Vector256.Create(table.Step)) + Vector256.Create(table.Offset);
+        Vector256<float> distances =
+            Vector256.Create(nodeDistance) + Vector256.Load(first) + (Vector256.Load(first + QuantizedRecords.BlockSlots) * signDot);
+        distances.Store(estimates + slot);
+        return Vector256.LessThan(distances, Vector256.Create(limit)).ExtractMostSignificantBits();
     }
 }

@@ -4,7 +4,9 @@ using System.Runtime.Intrinsics.X86;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
-/// <summary>For x86 with AVX-512 (F, BW).</summary>
+/// <summary>
+/// The quantized graph's kernels for x86 with AVX-512 F and BW. See <see cref="ScalarKernels"/> for the same logic without SIMD.
+/// </summary>
 internal readonly unsafe struct Avx512Kernels : IGraphKernels
 {
     public static bool IsSupported => Avx512BW.IsSupported;
@@ -31,33 +33,35 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
         Avx2Kernels.Dot4(a, b, c, d, query, length);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
+    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
     {
-        // As in Vector128Kernels, four groups at a time.
+        // Sum each neighbor's lookup table entries, 16 dimensions per iteration. Each 16-bit lane holds the entries of an even and an odd
+        // slot, so `even` also accumulates 256 times the odd slot's entry. That excess is subtracted after the loop.
         Vector512<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
-        Vector512<byte> low = Vector512.Create((byte)15);
+        Vector512<byte> nibbleMask = Vector512.Create((byte)15);
         for (int i = 0; i < table.Groups * 16; i += 64)
         {
             Vector512<byte> code = Vector512.Load(codes + i), values = Vector512.Load(entries + i);
-            Vector512<ushort> x = Avx512BW.Shuffle(values, code & low).AsUInt16();
-            Vector512<ushort> y = Avx512BW.Shuffle(values, (code.AsUInt16() >> 4).AsByte() & low).AsUInt16();
+            Vector512<ushort> x = Avx512BW.Shuffle(values, code & nibbleMask).AsUInt16();
+            Vector512<ushort> y = Avx512BW.Shuffle(values, (code.AsUInt16() >> 4).AsByte() & nibbleMask).AsUInt16();
             even += x;
             odd += x >> 8;
             evenHigh += y;
             oddHigh += y >> 8;
         }
 
-        return Estimate(even - (odd << 8), odd, 0, block, table, start, limit, estimates)
-            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, start, limit, estimates) << 16);
+        return Estimate(even - (odd << 8), odd, 0, block, table, nodeDistance, limit, estimates)
+            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, nodeDistance, limit, estimates) << 16);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
+    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
         NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         int* codes = (int*)(block + (2 * QuantizedRecords.BlockSlots * sizeof(float)));
-        // 16 signs form four groups, one per 128-bit lane. The slot's four bits are in one int of each lane.
+        // Each iteration produces 16 sign bits and stores four of them in each 128-bit lane. `rotations` moves a lane's four bits to this
+        // slot's position, and `slotMask` preserves the bits of the other slots.
         int bit = (slot % 4 * 8) + (slot / 16 * 4);
         Vector512<int> rotations = Vector512.Create(bit) - (Vector512<int>.Indices & Vector512.Create(12));
         Vector512<int> slotMask =
@@ -67,7 +71,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
         nint i = 0;
         for (; i < coded; i += 16)
         {
-            Vector512<float> from = Values(node + i) * nodeScale, difference = (Values(neighbor + i) * otherScale) - from;
+            Vector512<float> from = LoadFloats(node + i) * nodeScale, difference = (LoadFloats(neighbor + i) * otherScale) - from;
             squares += difference * difference;
             Vector512<float> isNonNegative = Vector512.GreaterThanOrEqual(difference, Vector512<float>.Zero);
             absSum += Vector512.Abs(difference);
@@ -79,7 +83,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
 
         for (; i < padded; i += 16)
         {
-            Vector512<float> difference = (Values(neighbor + i) * otherScale) - (Values(node + i) * nodeScale);
+            Vector512<float> difference = (LoadFloats(neighbor + i) * otherScale) - (LoadFloats(node + i) * nodeScale);
             squares += difference * difference;
         }
 
@@ -87,42 +91,44 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
             origin, other, Vector512.Sum(squares), Vector512.Sum(absSum), Vector512.Sum(signedSum), (float*)block, slot);
     }
 
-    /// <summary>Eight keys at a time, without a branch: new[i] = max(old[i−1], min(old[i], key)).</summary>
+    /// <summary>
+    /// Inserts the key by rewriting the list from its end, eight keys at a time: new[i] = max(old[i−1], min(old[i], key)).
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public static int Insert(ulong* keys, int count, ulong key)
     {
-        Vector512<ulong> wanted = Vector512.Create(key);
-        int place = count - 8;
-        Vector512<ulong> current = Vector512.Load(keys + place);
-        for (; place > 0; place -= 8)
+        Vector512<ulong> newKey = Vector512.Create(key);
+        int index = count - 8;
+        Vector512<ulong> current = Vector512.Load(keys + index);
+        for (; index > 0; index -= 8)
         {
-            Vector512<ulong> before = Vector512.Load(keys + place - 8);
-            Avx512F.Max(Avx512F.AlignRight64(current, before, 7), Avx512F.Min(current, wanted)).Store(keys + place);
-            current = before;
-            if (keys[place - 1] <= key) return place;
+            Vector512<ulong> previous = Vector512.Load(keys + index - 8);
+            Avx512F.Max(Avx512F.AlignRight64(current, previous, 7), Avx512F.Min(current, newKey)).Store(keys + index);
+            current = previous;
+            if (keys[index - 1] <= key) return index;
         }
 
-        Avx512F.Max(Avx512F.AlignRight64(current, Vector512<ulong>.Zero, 7), Avx512F.Min(current, wanted)).Store(keys);
+        Avx512F.Max(Avx512F.AlignRight64(current, Vector512<ulong>.Zero, 7), Avx512F.Min(current, newKey)).Store(keys);
         return 0;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector512<float> Values(byte* codes) =>
+    private static Vector512<float> LoadFloats(byte* codes) =>
         Vector512.ConvertToSingle(Avx512F.ConvertToVector512Int32(Vector128.Load(codes)) - Vector512.Create(128));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint Estimate(
-        Vector512<ushort> even, Vector512<ushort> odd, int from, byte* block, in ScanTable table, float start, float limit,
+        Vector512<ushort> even, Vector512<ushort> odd, int from, byte* block, in ScanTable table, float nodeDistance, float limit,
         float* estimates)
     {
         Vector256<ushort> even4 = even.GetLower() + even.GetUpper(), odd4 = odd.GetLower() + odd.GetUpper();
         Vector128<ushort> evens = even4.GetLower() + even4.GetUpper(), odds = odd4.GetLower() + odd4.GetUpper();
         Vector512<int> sums = Avx512F.ConvertToVector512Int32(Vector256.Create(Sse2.UnpackLow(evens, odds), Sse2.UnpackHigh(evens, odds)));
         float* first = (float*)block + from;
-        Vector512<float> signed = (Vector512.ConvertToSingle(sums) * Vector512.Create(table.Step)) + Vector512.Create(table.Offset);
-        Vector512<float> found =
-            Vector512.Create(start) + Vector512.Load(first) + (Vector512.Load(first + QuantizedRecords.BlockSlots) * signed);
-        found.Store(estimates + from);
-        return (uint)Vector512.LessThan(found, Vector512.Create(limit)).ExtractMostSignificantBits();
+        Vector512<float> signDot = (Vector512.ConvertToSingle(sums) * Vector512.Create(table.Step)) + Vector512.Create(table.Offset);
+        Vector512<float> distances =
+            Vector512.Create(nodeDistance) + Vector512.Load(first) + (Vector512.Load(first + QuantizedRecords.BlockSlots) * signDot);
+        distances.Store(estimates + from);
+        return (uint)Vector512.LessThan(distances, Vector512.Create(limit)).ExtractMostSignificantBits();
     }
 }

@@ -3,7 +3,7 @@ namespace MiniMilvus.Index.Quantized.Kernels;
 /// <summary>The SIMD instruction set used by quantized graphs.</summary>
 public enum InstructionSet
 {
-    /// <summary>The widest that the processor has.</summary>
+    /// <summary>The widest instruction set that the processor supports.</summary>
     Auto,
 
     /// <summary>No SIMD.</summary>

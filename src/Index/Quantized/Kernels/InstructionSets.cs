@@ -5,11 +5,11 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
-/// <summary>The choice of kernels, one for the whole process.</summary>
+/// <summary>Selects the SIMD instruction set that all quantized graphs in the process use.</summary>
 public static class InstructionSets
 {
     /// <summary>
-    /// The supported instruction sets, widest first. These .NET settings restrict them, and all other SIMD code:
+    /// The supported instruction sets, widest first. These environment variables disable instruction sets throughout .NET:
     /// <c>DOTNET_EnableAVX512=0</c>, <c>DOTNET_EnableAVX2=0</c>, <c>DOTNET_EnableHWIntrinsic=0</c>.
     /// </summary>
     public static ImmutableArray<InstructionSet> Available { get; } = [.. Enum.GetValues<InstructionSet>().Where(IsAvailable).Reverse()];

@@ -15,28 +15,28 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
     public static Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length) =>
         Vector128.Create(Dot(a, query, length), Dot(b, query, length), Dot(c, query, length), Dot(d, query, length));
 
-    public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
+    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
     {
         float* first = (float*)block, second = first + QuantizedRecords.BlockSlots;
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float));
-        uint near = 0;
+        uint belowLimit = 0;
         for (int slot = 0; slot < QuantizedRecords.BlockSlots; slot++)
         {
             int sum = 0;
             for (int group = 0; group < table.Groups; group++)
                 sum += table.Entries[(16 * group) + ((codes[(16 * group) + (slot % 16)] >> (slot / 16 * 4)) & 15)];
-            estimates[slot] = start + first[slot] + (second[slot] * ((sum * table.Step) + table.Offset));
-            if (estimates[slot] < limit) near |= 1u << slot;
+            estimates[slot] = nodeDistance + first[slot] + (second[slot] * ((sum * table.Step) + table.Offset));
+            if (estimates[slot] < limit) belowLimit |= 1u << slot;
         }
 
-        return near;
+        return belowLimit;
     }
 
-    public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
+    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
         NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
-        int shift = slot / 16 * 4, keep = 0xF0 >> shift;
+        int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
         float squares = 0, absSum = 0, signedSum = 0;
         for (int i = 0; i < padded; i++)
         {
@@ -46,7 +46,7 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
             absSum += Math.Abs(difference);
             signedSum += difference >= 0 ? from : -from;
             byte* code = codes + (i / 4 * 16);
-            if (i % 4 == 0) *code = (byte)(*code & keep);
+            if (i % 4 == 0) *code = (byte)(*code & keepMask);
             if (difference >= 0) *code |= (byte)(1 << ((i % 4) + shift));
         }
 
@@ -54,9 +54,17 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
     }
 
     /// <summary>
-    /// With n the node, y the neighbor, d = y − n and s the signs of d: |q−y|² = |q−n|² + |d|² − 2 (q−n)·d, and (q−n)·d ≈ (q−n)·s ·
-    /// |d|²/(d·s).
+    /// Stores the two factors from which a search estimates the distance to a neighbor. Let q be the query, n the node, d the vector
+    /// from the node to the neighbor, and s the signs (±1) of d:
+    /// <code>
+    /// |q − neighbor|² = |q − n|² + |d|² − 2 (q − n)·d
+    /// (q − n)·d       ≈ (q·s − n·s) |d|² / (d·s)
+    /// </code>
+    /// The first factor collects the terms that do not depend on q. The second is the coefficient of q·s.
     /// </summary>
+    /// <param name="squares">|d|².</param>
+    /// <param name="absSum">d·s.</param>
+    /// <param name="signedSum">n·s.</param>
     public static void SetFactors(
         NodeNumbers* origin, NodeNumbers* other, float squares, float absSum, float signedSum, float* block, int slot)
     {
@@ -67,9 +75,9 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
 
     public static int Insert(ulong* keys, int count, ulong key)
     {
-        int place = count - 1;
-        for (; place > 0 && keys[place - 1] > key; place--) keys[place] = keys[place - 1];
-        if (keys[place] > key) keys[place] = key;
-        return place;
+        int index = count - 1;
+        for (; index > 0 && keys[index - 1] > key; index--) keys[index] = keys[index - 1];
+        if (keys[index] > key) keys[index] = key;
+        return index;
     }
 }

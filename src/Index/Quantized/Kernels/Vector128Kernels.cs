@@ -3,7 +3,10 @@ using System.Runtime.Intrinsics;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
-/// <summary>For registers of 128 bits: Arm's AdvSimd, and x86 without AVX2.</summary>
+/// <summary>
+/// The quantized graph's kernels for 128-bit SIMD: Arm's AdvSimd, and x86 without AVX2. See <see cref="ScalarKernels"/> for the same logic
+/// without SIMD.
+/// </summary>
 internal readonly unsafe struct Vector128Kernels : IGraphKernels
 {
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -25,17 +28,18 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         Vector128.Create(Dot(a, query, length), Dot(b, query, length), Dot(c, query, length), Dot(d, query, length));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static uint Near(byte* block, ScanTable table, float start, float limit, float* estimates)
+    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
     {
-        // Each 16-bit lane holds the bytes of two slots, so `even` also accumulates 256 times the odd slot's byte. That excess is
-        // subtracted at the end. There are at most 256 groups, so each slot's sum fits in 16 bits.
+        // Sum each neighbor's lookup table entries, one group of four dimensions per iteration. Each 16-bit lane holds the entries of an
+        // even and an odd slot, so `even` also accumulates 256 times the odd slot's entry. That excess is subtracted after the loop. There
+        // are at most 256 groups, so each slot's sum fits in 16 bits.
         Vector128<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
-        Vector128<byte> low = Vector128.Create((byte)15);
+        Vector128<byte> nibbleMask = Vector128.Create((byte)15);
         for (int i = 0; i < table.Groups * 16; i += 16)
         {
             Vector128<byte> code = Vector128.Load(codes + i), values = Vector128.Load(entries + i);
-            Vector128<ushort> x = Vector128.ShuffleNative(values, code & low).AsUInt16();
+            Vector128<ushort> x = Vector128.ShuffleNative(values, code & nibbleMask).AsUInt16();
             Vector128<ushort> y = Vector128.ShuffleNative(values, code >> 4).AsUInt16();
             even += x;
             odd += x >> 8;
@@ -43,30 +47,30 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
             oddHigh += y >> 8;
         }
 
-        uint near = 0;
-        Estimate(even - (odd << 8), odd, 0, block, table, start, limit, estimates, ref near);
-        Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, start, limit, estimates, ref near);
-        return near;
+        uint belowLimit = 0;
+        Estimate(even - (odd << 8), odd, 0, block, table, nodeDistance, limit, estimates, ref belowLimit);
+        Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, nodeDistance, limit, estimates, ref belowLimit);
+        return belowLimit;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void Link(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
+    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
         NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
-        int shift = slot / 16 * 4, keep = 0xF0 >> shift;
+        int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
         Vector128<float> squares = default, absSum = default, signedSum = default;
         Vector128<float> nodeScale = Vector128.Create(origin->Scale), otherScale = Vector128.Create(other->Scale);
         for (int i = 0; i < padded; i += 4)
         {
-            Vector128<float> from = Values(node + i) * nodeScale, difference = (Values(neighbor + i) * otherScale) - from;
+            Vector128<float> from = LoadFloats(node + i) * nodeScale, difference = (LoadFloats(neighbor + i) * otherScale) - from;
             squares += difference * difference;
             if (i >= coded) continue;
             Vector128<float> isNonNegative = Vector128.GreaterThanOrEqual(difference, Vector128<float>.Zero);
             absSum += Vector128.Abs(difference);
             signedSum += Vector128.ConditionalSelect(isNonNegative, from, -from);
             byte* code = codes + (i * 4);
-            *code = (byte)((*code & keep) | ((int)isNonNegative.ExtractMostSignificantBits() << shift));
+            *code = (byte)((*code & keepMask) | ((int)isNonNegative.ExtractMostSignificantBits() << shift));
         }
 
         ScalarKernels.SetFactors(
@@ -78,18 +82,18 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
     {
         if (key >= keys[count - 1]) return count - 1;
         // Branchless binary search, because the comparisons are unpredictable.
-        int place = 0;
+        int index = 0;
         for (int rest = count - 1; rest > 0;)
         {
             int half = (rest + 1) >> 1;
-            bool isBelow = keys[place + half - 1] < key;
-            place += -Unsafe.As<bool, byte>(ref isBelow) & half;
+            bool isBelow = keys[index + half - 1] < key;
+            index += -Unsafe.As<bool, byte>(ref isBelow) & half;
             rest = isBelow ? rest - half : half - 1;
         }
 
-        new Span<ulong>(keys + place, count - 1 - place).CopyTo(new Span<ulong>(keys + place + 1, count - 1 - place));
-        keys[place] = key;
-        return place;
+        new Span<ulong>(keys + index, count - 1 - index).CopyTo(new Span<ulong>(keys + index + 1, count - 1 - index));
+        keys[index] = key;
+        return index;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -101,35 +105,35 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<float> Values(byte* codes) =>
+    private static Vector128<float> LoadFloats(byte* codes) =>
         Vector128.ConvertToSingle(Vector128.Create(codes[0] - 128, codes[1] - 128, codes[2] - 128, codes[3] - 128));
 
-    // Interleaves the even and odd sums into slot order, four at a time.
+    // Restores the slot order of the even and odd sums, and converts them to distance estimates for 16 slots.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Estimate(
-        Vector128<ushort> even, Vector128<ushort> odd, int from, byte* block, in ScanTable table, float start, float limit,
-        float* estimates, ref uint near)
+        Vector128<ushort> even, Vector128<ushort> odd, int from, byte* block, in ScanTable table, float nodeDistance, float limit,
+        float* estimates, ref uint belowLimit)
     {
         (Vector128<uint> lowEven, Vector128<uint> highEven) = Vector128.Widen(even);
         (Vector128<uint> lowOdd, Vector128<uint> highOdd) = Vector128.Widen(odd);
         (Vector128<uint> a, Vector128<uint> b) = Vector128.Widen((lowEven | (lowOdd << 16)).AsUInt16());
         (Vector128<uint> c, Vector128<uint> d) = Vector128.Widen((highEven | (highOdd << 16)).AsUInt16());
-        near |= (EstimateSlots(a, from, block, table, start, limit, estimates)
-            | (EstimateSlots(b, from + 4, block, table, start, limit, estimates) << 4)
-            | (EstimateSlots(c, from + 8, block, table, start, limit, estimates) << 8)
-            | (EstimateSlots(d, from + 12, block, table, start, limit, estimates) << 12)) << from;
+        belowLimit |= (EstimateSlots(a, from, block, table, nodeDistance, limit, estimates)
+            | (EstimateSlots(b, from + 4, block, table, nodeDistance, limit, estimates) << 4)
+            | (EstimateSlots(c, from + 8, block, table, nodeDistance, limit, estimates) << 8)
+            | (EstimateSlots(d, from + 12, block, table, nodeDistance, limit, estimates) << 12)) << from;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint EstimateSlots(
-        Vector128<uint> sums, int slot, byte* block, in ScanTable table, float start, float limit, float* estimates)
+        Vector128<uint> sums, int slot, byte* block, in ScanTable table, float nodeDistance, float limit, float* estimates)
     {
         float* first = (float*)block + slot;
-        Vector128<float> signed =
+        Vector128<float> signDot =
             (Vector128.ConvertToSingle(sums.AsInt32()) * Vector128.Create(table.Step)) + Vector128.Create(table.Offset);
-        Vector128<float> found =
-            Vector128.Create(start) + Vector128.Load(first) + (Vector128.Load(first + QuantizedRecords.BlockSlots) * signed);
-        found.Store(estimates + slot);
-        return Vector128.LessThan(found, Vector128.Create(limit)).ExtractMostSignificantBits();
+        Vector128<float> distances =
+            Vector128.Create(nodeDistance) + Vector128.Load(first) + (Vector128.Load(first + QuantizedRecords.BlockSlots) * signDot);
+        distances.Store(estimates + slot);
+        return Vector128.LessThan(distances, Vector128.Create(limit)).ExtractMostSignificantBits();
     }
 }
