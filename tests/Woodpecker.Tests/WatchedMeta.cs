@@ -15,7 +15,7 @@ internal sealed class WatchedMeta : IMetaStore
 
     public bool LoseNextReply { get; set; }
 
-    /// <summary>The next write of the key happens only when <paramref name="meanwhile"/> has ended.</summary>
+    /// <summary>The next write of the key, or listing of that prefix, waits until <paramref name="meanwhile"/> has ended.</summary>
     public void Stall(string key, Func<Task> meanwhile)
     {
         lock (_lock)
@@ -77,7 +77,6 @@ internal sealed class WatchedMeta : IMetaStore
     public async ValueTask<MetaTransactionResult> TransactAsync(
         ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
     {
-        Func<Task>? meanwhile = null;
         lock (_lock)
         {
             if (operations.Any(o => o.Key == Refused))
@@ -85,14 +84,9 @@ internal sealed class WatchedMeta : IMetaStore
                 RefusedWrites++;
                 throw MiniMilvusException.Unavailable("injected: away");
             }
-
-            if (_stall is { } stall && operations.Any(o => o.Key == stall.Key))
-            {
-                (meanwhile, _stall) = (stall.Meanwhile, null);
-            }
         }
 
-        await (meanwhile?.Invoke() ?? Task.CompletedTask);
+        await StallAsync(key => operations.Any(o => o.Key == key));
         var result = await _inner.TransactAsync(compares, operations, ct);
         if (LoseNextReply)
         {
@@ -103,7 +97,11 @@ internal sealed class WatchedMeta : IMetaStore
         return result;
     }
 
-    public ValueTask<MetaRange> RangeAsync(string prefix, CancellationToken ct) => _inner.RangeAsync(prefix, ct);
+    public async ValueTask<MetaRange> RangeAsync(string prefix, CancellationToken ct)
+    {
+        await StallAsync(key => key == prefix);
+        return await _inner.RangeAsync(prefix, ct);
+    }
 
     public IAsyncEnumerable<MetaWatchBatch> WatchAsync(string prefix, long fromRevision, CancellationToken ct) =>
         _inner.WatchAsync(prefix, fromRevision, ct);
@@ -113,4 +111,18 @@ internal sealed class WatchedMeta : IMetaStore
     public ValueTask KeepAliveAsync(long lease, CancellationToken ct) => _inner.KeepAliveAsync(lease, ct);
 
     public ValueTask RevokeLeaseAsync(long lease, CancellationToken ct) => _inner.RevokeLeaseAsync(lease, ct);
+
+    private Task StallAsync(Func<string, bool> matches)
+    {
+        Func<Task>? meanwhile = null;
+        lock (_lock)
+        {
+            if (_stall is { } stall && matches(stall.Key))
+            {
+                (meanwhile, _stall) = (stall.Meanwhile, null);
+            }
+        }
+
+        return meanwhile?.Invoke() ?? Task.CompletedTask;
+    }
 }

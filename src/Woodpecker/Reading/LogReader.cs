@@ -290,9 +290,17 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
 
     private async ValueTask HandleMissingSegmentAsync(long number, CancellationToken ct)
     {
-        await RequireNotTruncatedAsync(ct);
-        var hasNewerSegment = (await metadata.ListSegmentsAsync(log, ct)).Any(s => s.Record.Number > number);
-        if (hasNewerSegment && (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil.Segment == number)
+        var segments = await metadata.ListSegmentsAsync(log, ct);
+        if (segments.Any(s => s.Record.Number == number))
+        {
+            await PauseAsync(ct);
+            return; // The writer has created it since the lookup.
+        }
+
+        // Truncation precedes deletion, so a truncation point that is read after the listing covers every deleted segment.
+        var truncatedUntil = await RequireNotTruncatedAsync(ct);
+        var hasNewerSegment = segments.Any(s => s.Record.Number > number);
+        if (hasNewerSegment && truncatedUntil.Segment == number)
         {
             // The truncation point is the end of this segment, which has been garbage collected. Continue with the next one.
             MoveTo(new LogPosition(number + 1, 0));
@@ -301,7 +309,6 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
 
         if (hasNewerSegment)
         {
-            await RequireNotTruncatedAsync(ct);
             throw MiniMilvusException.Corrupted($"log '{log}': segment {number} has no metadata, though newer segments have");
         }
 
@@ -359,13 +366,11 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
         throw MiniMilvusException.Corrupted($"log '{log}': segment {cursor.Number} has lost its metadata");
     }
 
-    private async ValueTask RequireNotTruncatedAsync(CancellationToken ct)
+    /// <returns>The log's truncation point.</returns>
+    private async ValueTask<LogPosition> RequireNotTruncatedAsync(CancellationToken ct)
     {
         var record = (await metadata.GetLogAsync(log, ct)).Record;
-        if (_position < record.TruncatedUntil)
-        {
-            throw Truncated(_position, record);
-        }
+        return _position < record.TruncatedUntil ? throw Truncated(_position, record) : record.TruncatedUntil;
     }
 
     private TimeSpan MetadataRefreshInterval => options.ForeignPollInterval * options.ForeignPollsPerMetadataLook;
