@@ -220,6 +220,24 @@ public sealed class LoadTests
         Assert.Equal([1], await keys);
     }
 
+    /// <summary>The node sees the release, the index change and the new load as one catalog change.</summary>
+    [Fact]
+    public async Task Shard_reloads_if_an_index_that_was_created_after_its_load_is_replaced()
+    {
+        await using var world = await World.StartAsync(load: false, loadWait: TimeSpan.FromSeconds(10));
+        var index = world.Record.Indexes[0];
+        world.Insert(10, [1]);
+        world.Tick(11);
+        await world.PutAsync(world.Record with { IsLoaded = true, Indexes = [] });
+        await world.Journal.WaitAsync(6001, 1);
+        await world.PutAsync(world.Record with { Indexes = [index] });
+        Assert.Equal([1], await world.KeysAsync(11));
+
+        await world.PutAsync(world.Record with { Indexes = [index with { Id = 10 }] });
+
+        await world.Journal.WaitAsync(6001, 2);
+    }
+
     [Fact]
     public async Task Shard_restarts_from_the_newer_checkpoint_if_the_log_was_truncated()
     {

@@ -41,8 +41,14 @@ internal sealed class ShardRunners(Func<VChannel, CollectionId, ShardRunner> cre
             _stopping[channel] = StopAsync(stop, task);
         }
 
-        foreach (var (channel, shard) in wanted.Where(w => !_running.ContainsKey(w.Key)))
+        foreach (var (channel, shard) in wanted)
         {
+            if (_running.TryGetValue(channel, out var running))
+            {
+                _running[channel] = running with { Shard = shard }; // The runner adopts new indexes, so dropping them forces a reload too.
+                continue;
+            }
+
             var runner = create(channel, shard.Collection);
             var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
             _stopping.Remove(channel, out var previous);
