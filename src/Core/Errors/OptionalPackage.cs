@@ -2,6 +2,8 @@ namespace MiniMilvus.Core.Errors;
 
 /// <summary>
 /// A package that a program on MiniMilvus.Embedded.Core may lack. Each feature requires its package before it uses the package's types.
+/// Native AOT replaces a whole method with a throw if it uses a missing type, or a class with a field of one. Code that other features
+/// share must therefore reach such a class through a separate method.
 /// </summary>
 public sealed class OptionalPackage
 {

@@ -107,7 +107,9 @@ internal sealed class Stores(
 
     public async Task<IObjectStore> OpenObjectsAsync(IMetaStore meta, CancellationToken ct)
     {
-        var store = hooks.Objects(await OpenStoreAsync(meta, ct));
+        var store = hooks.Objects(options.StorageType == StorageType.Local
+            ? await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct)
+            : await OpenBucketAsync(meta, ct));
         if (options.Roles == Roles.Proxy)
         {
             return store; // which reads and writes none
@@ -125,13 +127,9 @@ internal sealed class Stores(
                 : !await store.ListAsync("logs/", token).AnyAsync(token));
     }
 
-    private async Task<IObjectStore> OpenStoreAsync(IMetaStore meta, CancellationToken ct)
+    /// <summary>Separate, so that the caller compiles without the optional S3 package.</summary>
+    private async Task<IObjectStore> OpenBucketAsync(IMetaStore meta, CancellationToken ct)
     {
-        if (options.StorageType == StorageType.Local)
-        {
-            return await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct);
-        }
-
         // An existing deployment already has its bucket, so a missing one is a mistyped name.
         var minio = options.Minio with { CreateBucket = options.Minio.CreateBucket && await DeploymentMark.FindIdAsync(meta, ct) is null };
         var client = S3Of(minio);

@@ -63,7 +63,7 @@ internal static partial class RowSources
             {
                 Numpy => await NumpyRows.OpenAsync([.. paths.Zip(files, (p, f) => (Path.GetFileNameWithoutExtension(p), f))], fields, ct),
                 ".csv" or ".tsv" => await CsvRows.OpenAsync(files[0], fields, separators, options.NullKey, ct),
-                ".parquet" => await ParquetRows.OpenAsync(files[0], fields, pool, ct),
+                ".parquet" => await OpenParquetAsync(files[0], fields, pool, ct),
                 _ => await JsonRows.OpenAsync(files[0], fields, ct),
             };
         }
@@ -105,6 +105,10 @@ internal static partial class RowSources
     public static MiniMilvusException InFile(MiniMilvusException error, long firstRow) => new(
         error.Kind, error.Reason, RowNumber().Replace(
             error.Message, m => $"row {long.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture) + firstRow + 1}", 1), error);
+
+    /// <summary>Separate, so that the caller compiles without the optional Parquet package.</summary>
+    private static async Task<IRowSource> OpenParquetAsync(Stream file, ImportFields fields, IComputePool pool, CancellationToken ct) =>
+        await ParquetRows.OpenAsync(file, fields, pool, ct);
 
     [GeneratedRegex(@"\brow ([0-9]{1,9})\b")]
     private static partial Regex RowNumber();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Values;
@@ -35,8 +36,7 @@ internal static class FilterRows
             InFilter f => Find(f.Operand, CompareOperator.Equal, f.Values, find),
             LikeFilter { Pattern.Prefix: { Length: > 0 } prefix } f when IndexedValue.Of(f.Operand) is { } key =>
                 find(key, ValueRange.Prefix(prefix)),
-            SpatialFilter f when SpatialNode.KeyRanges(f) is { } ranges =>
-                UnionOf(ranges.Select(range => find(new IndexedValue(f.Operand.Field, []), range))),
+            SpatialFilter f => FindSpatial(f, find),
             ContainsFilter { Mode: ContainsMode.Any } f => Find(f.Operand, CompareOperator.Equal, f.Values, find),
             ContainsFilter { Values.Length: <= ConstantsMax } f =>
                 MostSelective(f.Values.Select(v => Find(f.Operand, CompareOperator.Equal, [v], find)), rows),
@@ -53,6 +53,12 @@ internal static class FilterRows
         return UnionOf(constants.Select(
             c => ValueRange.Of(op, isFloat32 ? RowOperand.RoundToFloat32(c) : c) is { } range ? find(key, range) : null));
     }
+
+    /// <summary>Separate, so that the caller compiles without the optional geometry package.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static FoundRows? FindSpatial(SpatialFilter filter, FindValues find) => SpatialNode.KeyRanges(filter) is { } ranges
+        ? UnionOf(ranges.Select(range => find(new IndexedValue(filter.Operand.Field, []), range)))
+        : null;
 
     private static FoundRows? MostSelective(IEnumerable<FoundRows?> parts, int rows) =>
         parts.OfType<FoundRows>().MinBy(f => f.CountOf(rows));

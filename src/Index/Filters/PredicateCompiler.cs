@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -23,7 +25,7 @@ internal static class PredicateCompiler
             DefaultValueNode.Wrap(field.Field, new TextNode(field.Field.Id, f.Pattern.IsMatch, isNegated)),
         LikeFilter f => new LikeRowNode(f.Operand, f.Pattern, isNegated),
         StartsWithFilter f => new StartsWithNode(f, isNegated),
-        SpatialFilter f => new SpatialNode(f, isNegated),
+        SpatialFilter f => CompileSpatial(f, isNegated),
         TextFilter f => DefaultValueNode.Wrap(f.Operand.Field, new WordsNode(f.Operand.Field.Id, f.Compile(), isNegated)),
         IsNullFilter { Operand: FieldOperand field } =>
             DefaultValueNode.Wrap(field.Field, new FieldNullNode(field.Field.Id, isNegated)),
@@ -32,6 +34,11 @@ internal static class PredicateCompiler
         ContainsFilter f => new ContainsNode(f.Operand, f.Mode, f.Values, isNegated),
         _ => throw new NotSupportedException(filter.GetType().Name),
     };
+
+    /// <summary>Separate, so that the caller compiles without the optional geometry package.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    [SuppressMessage("Performance", "CA1859", Justification = "The caller must not refer to SpatialNode.")]
+    private static PredicateNode CompileSpatial(SpatialFilter filter, bool isNegated) => new SpatialNode(filter, isNegated);
 
     private static PredicateNode CompileComparison(CompareFilter filter, bool isNegated)
     {
