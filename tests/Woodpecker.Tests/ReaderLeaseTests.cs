@@ -5,6 +5,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Woodpecker.Metadata;
+using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Tests;
 
@@ -190,6 +191,33 @@ public sealed class ReaderLeaseTests : IAsyncDisposable
         var left = await TestLog.ReadAsync(Start(watched, "reader", _readersTime), LogPosition.Beginning, writer.Confirmed);
         Assert.Equal(await TestLog.ReadAsync(owner, new LogPosition(5, 0), writer.Confirmed), left);
         Assert.NotEmpty(left);
+    }
+
+    [Fact]
+    public async Task New_reader_of_an_older_segment_waits_until_the_renewal_that_covers_it_is_stored()
+    {
+        var (watched, logs) = (new WatchedMeta(), new LocalLogs());
+        var (owner, _) = await OwnAsync(watched);
+        var metadata = new LogMetadata(watched, Options, _readersTime, "reader");
+        await using var leases = new ReaderLeases(metadata, logs, Options, _readersTime);
+        await leases.LeaseAsync(TestLog.Name, segment: 5, Never);
+        await using var reader = new LogReader(TestLog.Name, owner.Backend, metadata, logs, leases, Options, _readersTime);
+        logs.AddReader(TestLog.Name, reader);
+        var hadToWait = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var leasing = Task.CompletedTask;
+        watched.Stall(s_key, () =>
+        {
+            leasing = leases.LeaseAsync(TestLog.Name, reader.Segment, Never).AsTask();
+            hadToWait.SetResult(!leasing.IsCompleted);
+            return Task.CompletedTask;
+        });
+
+        leases.StartRenewing();
+        await _readersTime.DueWithinAsync(Lease / 3);
+        _readersTime.Advance(Lease / 3);
+
+        Assert.True(await hadToWait.Task.WaitAsync(TimeSpan.FromSeconds(30)));
+        await leasing.WaitAsync(TimeSpan.FromSeconds(30));
     }
 
     [Fact]

@@ -113,7 +113,7 @@ internal sealed class ReaderLeases : IAsyncDisposable
             toRelease.ForEach(log => _leased.Remove(log));
             foreach (var (log, segment) in toRenew.Where(r => _leased.ContainsKey(r.Log)))
             {
-                _leased[log] = segment;
+                _leased[log] = Math.Max(_leased[log], segment); // Older segments are not protected until the renewal is stored.
             }
         }
 
