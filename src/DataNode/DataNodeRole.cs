@@ -85,13 +85,13 @@ public sealed class DataNodeRole : IDisposable
         _metrics.ObserveChannels(leases.Count);
         var node = await _retry.RunAsync(
             "registration", token => _coordinator.RegisterAsync(NodeSession.DataNode, _options.Address, token), stop.Token);
-        var share = new DeleteShare(_files, _compute, _options.Compaction);
+        var trigger = new DeleteRatioTrigger(_files, _compute, _options.Compaction);
         var merger = new DeleteMerger(_context.Catalog, _files, _compute, _live, _gate, _retry, _log, _options);
         List<Task> running =
         [
-            new ChannelShare(node, leases, _coordinator, _context).RunAsync(stop.Token),
+            new ChannelSupervisor(node, leases, _coordinator, _context).RunAsync(stop.Token),
             new IndexWatcher(_context.Catalog, leases, _indexBuild, _retry, _context.Time, _log, _options).RunAsync(stop.Token),
-            new CompactionWatcher(_context.Catalog, leases, _compaction, merger, share, _gate, _retry, _context.Time, _log, _options)
+            new CompactionWatcher(_context.Catalog, leases, _compaction, merger, trigger, _gate, _retry, _context.Time, _log, _options)
                 .RunAsync(stop.Token),
             new FileRepair(_context.Catalog, leases, _context.Flusher, _context.DeleteFlusher, _log).RunAsync(stop.Token),
             new GarbageCollector(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options).RunAsync(stop.Token),

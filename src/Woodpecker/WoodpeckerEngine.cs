@@ -108,7 +108,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
                 await (_backend.HasLateWrites ? writer.Stopped.WaitAsync(ct) : Task.CompletedTask);
             }
 
-            await (_compaction?.LeaveAsync(log, ct) ?? Task.CompletedTask);
+            await (_compaction?.OnLogDeletingAsync(log, ct) ?? Task.CompletedTask);
             _gcScheduler.Forget(log);
             await _deletion.FinishAsync(log, ct);
             _logs.Forget(log);
@@ -179,7 +179,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             var writer = new LogWriter(log, term, _options, _admission, queue, guard, tail, _stations);
             writer.Start(commit);
             started = writer;
-            _compaction?.Opening(log);
+            _compaction?.OnLogOpening(log);
             _logs.RegisterWriter(log, writer, tail, last is null || _metadata.IsOwnSegment(last) ? null : _time.GetTimestamp());
             _epochWatch.Start();
             _compaction?.Schedule(log);

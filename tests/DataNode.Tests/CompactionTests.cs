@@ -64,7 +64,7 @@ public sealed partial class CompactionTests
         }
 
         using var files = new CountingObjectStore(world.Objects);
-        var share = new DeleteShare(files, world, new CompactionOptions());
+        var share = new DeleteRatioTrigger(files, world, new CompactionOptions());
         var record = world.View.Current.FindSegment(Collection, segment)!;
         var deletes = world.View.Current.DeleteFilesOf(shard).Values.OrderBy(f => f.From).ToList();
         Assert.Equal(20, deletes.Count);

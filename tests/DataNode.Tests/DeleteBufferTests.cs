@@ -21,7 +21,7 @@ public sealed class DeleteBufferTests
         };
         using var buffer = new DeleteBuffer(MemoryBudget.Unbounded.Charge());
         buffer.Add(message, body, 0);
-        var pending = buffer.Cut();
+        var pending = buffer.TakeBatch();
         Assert.Equal((new LogPosition(2, 4), new LogPosition(2, 6)), (pending.From, pending.Until));
     }
 }

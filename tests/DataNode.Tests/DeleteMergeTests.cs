@@ -195,7 +195,7 @@ public sealed class DeleteMergeTests
         }
 
         Assert.InRange(needed.Count, 20, 200);
-        Assert.Equal(needed.ToArray(), match.Needed());
+        Assert.Equal(needed.ToArray(), match.NeededIndexes());
 
         Column Keys(long[] numbers) => isText
             ? new StringColumn(FakeLog.Key, numbers.Select(n => $"key {n}").ToArray())

@@ -114,7 +114,8 @@ public sealed class FollowedSegmentTests
             return segment == 0 ? new Segment(writer, wish) : writer;
         }
 
-        public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct) => inner.FenceAsync(log, raised, ct);
+        public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord logRecord, CancellationToken ct) =>
+            inner.FenceAsync(log, logRecord, ct);
 
         public ValueTask<long> RecoverSegmentAsync(
             string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
@@ -128,8 +129,8 @@ public sealed class FollowedSegmentTests
 
         public ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct) => inner.DeleteSegmentAsync(log, segment, ct);
 
-        public ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct) =>
-            inner.MeasureSegmentAsync(log, segment, ct);
+        public ValueTask<long> GetSegmentSizeAsync(string log, long segment, CancellationToken ct) =>
+            inner.GetSegmentSizeAsync(log, segment, ct);
 
         public ValueTask<IReadOnlyList<long>> ListSegmentsAsync(string log, long below, CancellationToken ct) =>
             inner.ListSegmentsAsync(log, below, ct);
@@ -141,7 +142,7 @@ public sealed class FollowedSegmentTests
 
     private sealed class Segment(ISegmentWriter inner, Wish wish) : ISegmentWriter
     {
-        public Task? SuccessorWanted => wish.Look();
+        public Task? RolloverRequested => wish.Look();
 
         public ValueTask WriteAsync(IReadOnlyList<EncodedBlock> blocks, CancellationToken ct) => inner.WriteAsync(blocks, ct);
 

@@ -74,7 +74,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
             return;
         }
 
-        var batch = shard.Deletes.Cut();
+        var batch = shard.Deletes.TakeBatch();
         UploadsInFlight++;
         jobs.Start(async () =>
         {
@@ -159,7 +159,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         {
             try
             {
-                await context.Seals.RequestSealAsync(shard.Channel, shard.Collection, ct);
+                await context.SealRequester.RequestSealAsync(shard.Channel, shard.Collection, ct);
             }
             catch (MiniMilvusException e)
                 when (e.Kind is ErrorKind.Unavailable or ErrorKind.NotFound or ErrorKind.Conflict or ErrorKind.Fenced)

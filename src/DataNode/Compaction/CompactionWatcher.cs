@@ -27,7 +27,7 @@ internal sealed class CompactionWatcher(
     LeaseSet leases,
     CompactionJob job,
     DeleteMerger merger,
-    DeleteShare deleteShare,
+    DeleteRatioTrigger deleteTrigger,
     LoadGate gate,
     Retry retry,
     TimeProvider time,
@@ -149,7 +149,7 @@ internal sealed class CompactionWatcher(
             await gate.WaitAsync(ct);
             var snapshot = catalog.Current;
             (_lastPassAt, _lastPassRevision, _leaseAdded, _hasDeferredWork) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
-            deleteShare.Prune(snapshot);
+            deleteTrigger.Prune(snapshot);
             _dying.Prune(snapshot);
             _retention.Prune(snapshot);
             if (NextManualPlan(snapshot) is not null)
@@ -218,7 +218,7 @@ internal sealed class CompactionWatcher(
                 var recent = snapshot.DeleteFilesOf(channel).Values.Except(files).ToList();
                 _hasDeferredWork |= recent.Exists(f => segments.Exists(s => CompactionPlanner.Concerns(f, s)));
                 var toPurge = await FindPurgeCandidatesAsync(lease, segments, files, recent, ct);
-                toPurge.UnionWith(segments.Where(s => expiry.ShareOf(s) >= options.Compaction.DeletedShare).Select(s => s.Id));
+                toPurge.UnionWith(segments.Where(s => expiry.ExpiredFractionOf(s) >= options.Compaction.DeletedShare).Select(s => s.Id));
                 var ready = segments.Where(s =>
                     !_excluded.Contains(s.ManifestPath) && (toPurge.Contains(s.Id) || !_dying.Contains(s, recent)));
                 var now = horizon.Plus(_retention.PeriodOf(collection));
@@ -256,8 +256,8 @@ internal sealed class CompactionWatcher(
             {
                 try
                 {
-                    var shareMin = _dying.Contains(segment, recent) ? DyingSegments.PurgedShareMin : 0;
-                    if (await deleteShare.IsWorthCompactingAsync(segment, files, token, shareMin))
+                    var fractionMin = _dying.Contains(segment, recent) ? DyingSegments.PurgedFractionMin : 0;
+                    if (await deleteTrigger.IsWorthCompactingAsync(segment, files, token, fractionMin))
                     {
                         toPurge.Add(segment.Id);
                     }

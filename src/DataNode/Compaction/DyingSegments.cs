@@ -23,7 +23,7 @@ internal sealed class DyingSegments(TimeSpan retention, TimeProvider time)
     /// A dying segment is compacted only once this fraction of its rows can be purged. An earlier compaction would copy and index rows that
     /// are about to be purged too.
     /// </summary>
-    public const double PurgedShareMin = 0.9;
+    public const double PurgedFractionMin = 0.9;
 
     /// <summary>
     /// A segment of at least this size counts as dying when the deletes reach 1/6 of its row count. For a smaller segment, where less work

@@ -33,7 +33,7 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp 
     /// Estimates the expired share of a segment, assuming a constant insert rate. A compaction drops all expired rows, so a wrong estimate
     /// costs at most one rewrite.
     /// </summary>
-    public double ShareOf(SegmentRecord segment) =>
+    public double ExpiredFractionOf(SegmentRecord segment) =>
         Until < segment.MinTick ? 0
         : Until >= segment.MaxTick ? 1
         : (double)(Until.Value - segment.MinTick.Value) / (segment.MaxTick.Value - segment.MinTick.Value);

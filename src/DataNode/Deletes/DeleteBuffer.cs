@@ -54,7 +54,7 @@ internal sealed class DeleteBuffer(Reservation memory) : IDisposable
     }
 
     /// <summary>Moves the buffered deletes into a batch. Only one batch may be in flight.</summary>
-    public PendingDeletes Cut()
+    public PendingDeletes TakeBatch()
     {
         InFlight = new PendingDeletes(_buffered, Count, _from, _until, _maxTick, _resumeFrom);
         _buffered = [];

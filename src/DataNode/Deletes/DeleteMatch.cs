@@ -67,7 +67,7 @@ internal sealed class DeleteMatch
     }
 
     /// <summary>The batch indexes of the deletes to keep, ascending.</summary>
-    public int[] Needed() => [.. Enumerable.Range(0, _isNeeded.Length).Where(i => _isNeeded[i])];
+    public int[] NeededIndexes() => [.. Enumerable.Range(0, _isNeeded.Length).Where(i => _isNeeded[i])];
 
     private int FindFirstDelete(PrimaryKey key, PartitionId partition, ulong tick)
     {

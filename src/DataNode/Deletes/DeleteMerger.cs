@@ -152,7 +152,7 @@ internal sealed class DeleteMerger(
             }, ct);
         }
 
-        return await compute.RunAsync(() => batch.Take(match.Needed()), ct);
+        return await compute.RunAsync(() => batch.Take(match.NeededIndexes()), ct);
     }
 
     /// <summary>Reads a delete file. Damage is reported immediately, while the log may still have the data for a repair.</summary>

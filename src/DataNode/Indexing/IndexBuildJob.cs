@@ -25,7 +25,7 @@ namespace MiniMilvus.DataNode.Indexing;
 
 /// <summary>
 /// Station 18: builds an index of a flushed segment on the compute pool, writes it as a checksummed file, and commits it. A
-/// graph build reuses an existing graph of the same rows where possible (<see cref="EarlierLinks"/>).
+/// graph build reuses an existing graph of the same rows where possible (<see cref="ReusableGraphFinder"/>).
 /// </summary>
 internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute,
     LiveAttempts live, MemoryBudget memory, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log,
@@ -109,8 +109,8 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
                 ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
                 : default;
-            var earlier = new EarlierLinks(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
-            build = build with { Vectors = source, FindLinksAsync = canMerge => earlier.FindAsync(missing.Segment, source, canMerge, ct) };
+            var finder = new ReusableGraphFinder(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
+            build = build with { Vectors = source, FindLinksAsync = canMerge => finder.FindAsync(missing.Segment, source, canMerge, ct) };
             return (await missing.Format.BuildAsync(build, ct), cold);
         }
     }

@@ -30,8 +30,8 @@ internal interface ILogBackend : IAsyncDisposable
     DiskHeadroom Headroom { get; }
 
     /// <summary>Fences older writers: once this returns, their epoch checks fail (W3).</summary>
-    /// <param name="raised">The log's metadata record, with the new epoch.</param>
-    ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct);
+    /// <param name="logRecord">The log's metadata record, with the new epoch.</param>
+    ValueTask<IEpochGuard> FenceAsync(string log, LogRecord logRecord, CancellationToken ct);
 
     /// <summary>Creates the compactor; null if compaction is unnecessary or disabled.</summary>
     Func<CompactionMetrics, ISegmentSealer>? Sealer => null;
@@ -61,7 +61,7 @@ internal interface ILogBackend : IAsyncDisposable
     ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct);
 
     /// <summary>Returns the segment's stored size in bytes, or 0 if it does not exist.</summary>
-    ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct);
+    ValueTask<long> GetSegmentSizeAsync(string log, long segment, CancellationToken ct);
 
     /// <summary>
     /// Lists the stored segments with numbers less than <paramref name="below"/> in ascending order, including those without metadata.

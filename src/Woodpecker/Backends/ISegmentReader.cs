@@ -27,5 +27,5 @@ internal interface ISegmentReader : IAsyncDisposable
     /// Helps to decide whether a missing block was lost: returns the highest confirmed position recorded in the blocks after it, or
     /// Beginning if there are none. Returns null if the backend cannot tell a lost block from one that is not visible yet.
     /// </summary>
-    ValueTask<LogPosition?> FindConfirmedBehindAsync(CancellationToken ct) => new((LogPosition?)null);
+    ValueTask<LogPosition?> FindConfirmedAfterGapAsync(CancellationToken ct) => new((LogPosition?)null);
 }

@@ -9,7 +9,7 @@ internal interface ISegmentWriter : IAsyncDisposable
     /// Completes when the backend requests a rollover to a new segment, for example to replace a lost replica. Null if the backend never
     /// requests one.
     /// </summary>
-    Task? SuccessorWanted => null;
+    Task? RolloverRequested => null;
 
     /// <summary>Appends blocks in call order. Their buffers must stay unchanged until the call completes.</summary>
     ValueTask WriteAsync(IReadOnlyList<EncodedBlock> blocks, CancellationToken ct);

@@ -26,7 +26,7 @@ internal sealed class EncodedBlock
     public long Bytes => BlockHeader.Bytes + Header.PayloadBytes;
 
     /// <summary>Whether header and payload are contiguous.</summary>
-    public bool IsOnePiece => Payload.Count == 1;
+    public bool IsContiguous => Payload.Count == 1;
 
     public static EncodedBlock Encode(
         IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, LogPosition first, long epoch, LogPosition confirmed)
@@ -107,7 +107,7 @@ internal sealed class EncodedBlock
     /// <summary>Transfers the payload to the caller, copying it only if it is not contiguous.</summary>
     public ReadOnlyMemory<byte> TakePayload()
     {
-        if (IsOnePiece)
+        if (IsContiguous)
         {
             _buffer = null;
             return Payload[0];

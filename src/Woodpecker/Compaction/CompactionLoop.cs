@@ -71,7 +71,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
     /// Call this while opening a log, before its new writer becomes visible to compaction. Clears the log's corruption reports, so that the
     /// affected segments are retried.
     /// </summary>
-    public void Opening(string log)
+    public void OnLogOpening(string log)
     {
         lock (_lock)
         {
@@ -105,7 +105,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
     /// Call this when deleting a log, after its writer has stopped. If the log is being compacted, waits until that compaction has ended
     /// and discarded its output.
     /// </summary>
-    public Task LeaveAsync(string log, CancellationToken ct)
+    public Task OnLogDeletingAsync(string log, CancellationToken ct)
     {
         lock (_lock)
         {
@@ -173,7 +173,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
             {
                 _schedule.PlanSweep(log, segment);
             }
-            else if (segment.State == LogSegmentState.Completed && _sealer.Seals(segment) && !IsKnownDamaged(log, segment.Number))
+            else if (segment.State == LogSegmentState.Completed && _sealer.ShouldSeal(segment) && !IsKnownDamaged(log, segment.Number))
             {
                 try
                 {
@@ -258,7 +258,7 @@ internal sealed class CompactionLoop : IAsyncDisposable
             return; // Already swept, or left to the next owner or the garbage collector.
         }
 
-        if (_logs.IsReadInBlocks(log, segment))
+        if (_logs.AreOriginalBlocksInUse(log, segment))
         {
             _schedule.Reschedule(sweep);
             return;

@@ -7,7 +7,7 @@ namespace MiniMilvus.Woodpecker.Compaction;
 internal interface ISegmentSealer
 {
     /// <summary>Whether a completed segment should be compacted.</summary>
-    bool Seals(LogSegmentRecord segment) => true;
+    bool ShouldSeal(LogSegmentRecord segment) => true;
 
     /// <summary>
     /// Durably writes a compacted (sealed) copy of the whole segment under a unique name. The copy's index is written last (W7).

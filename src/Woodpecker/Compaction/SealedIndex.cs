@@ -8,10 +8,11 @@ namespace MiniMilvus.Woodpecker.Compaction;
 
 /// <summary>
 /// The location of a merged block. A sealed segment is stored as several objects, called parts. <paramref name="Offset"/> is relative to
-/// the block's part. <paramref name="Place"/> is the offset from the start of the first part, as if all parts were concatenated; it is an
-/// input to the checksum of the block's header.
+/// the block's part. <paramref name="LogicalOffset"/> is the offset from the start of the first part, as if all parts were concatenated;
+/// it is an input to the checksum of the block's header.
 /// </summary>
-internal readonly record struct SealedBlock(long FirstEntry, long EndEntry, int Part, int Offset, int Bytes, uint PayloadCrc, long Place);
+internal readonly record struct SealedBlock(
+    long FirstEntry, long EndEntry, int Part, int Offset, int Bytes, uint PayloadCrc, long LogicalOffset);
 
 /// <summary>
 /// The block index and footer of a sealed segment (docs/formats/log-sealed.md), stored as a separate object and written last (W7). An empty
@@ -100,7 +101,7 @@ internal sealed class SealedIndex
             $"{bytes.Length} bytes");
         var entries = BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]);
         var blocks = new SealedBlock[count];
-        var (place, part, offset) = (0L, 0, 0);
+        var (logicalOffset, part, offset) = (0L, 0, 0);
         for (var i = 0; i < count; i++)
         {
             var from = bytes[(HeaderBytes + (i * IndexEntryBytes))..];
@@ -114,8 +115,8 @@ internal sealed class SealedIndex
                 isContiguous && size > BlockHeader.Bytes && size <= int.MaxValue - next.Offset && first < end && (i > 0 || first == 0),
                 where, $"block {i} to follow the one before it", $"entries {first} to {end} in {size} bytes at {next}");
             blocks[i] = new SealedBlock(
-                first, end, next.Part, next.Offset, size, BinaryPrimitives.ReadUInt32LittleEndian(from[20..]), place);
-            (place, part, offset) = (place + size, next.Part, next.Offset + size);
+                first, end, next.Part, next.Offset, size, BinaryPrimitives.ReadUInt32LittleEndian(from[20..]), logicalOffset);
+            (logicalOffset, part, offset) = (logicalOffset + size, next.Part, next.Offset + size);
         }
 
         var index = new SealedIndex(

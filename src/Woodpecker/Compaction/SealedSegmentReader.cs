@@ -91,7 +91,7 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
         }
 
         bytes = bytes.Slice(offset, expected.Bytes);
-        return BlockHeader.TryRead(bytes.Span, log, expected.Place, out var header) && header.Type == BlockType.Data
+        return BlockHeader.TryRead(bytes.Span, log, expected.LogicalOffset, out var header) && header.Type == BlockType.Data
             && header.Segment == index.Segment
             && header.FirstEntry == expected.FirstEntry && header.EndEntry == expected.EndEntry && header.PayloadCrc == expected.PayloadCrc
             ? DecodedBlock.TryDecode(header, bytes[BlockHeader.Bytes..])

@@ -72,7 +72,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         var marked = await MarkAsync(log, truncated, segments, ct);
         if (scansForOrphans && await FindOrphanAsync(log, truncated, segments, ct) is { } orphan)
         {
-            var orphanBytes = await backend.MeasureSegmentAsync(log, orphan, ct);
+            var orphanBytes = await backend.GetSegmentSizeAsync(log, orphan, ct);
             await backend.DeleteSegmentAsync(log, orphan, ct);
             return new(await ListRetainedAsync(log, marked, cachedSizes, ct), TimeSpan.Zero, null, orphanBytes, IsOrphan: true);
         }
@@ -86,7 +86,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         // Check the readers only after reading the truncation point. A reader that registers too late for this check sees the same
         // truncation point or a later one, so it does not need the segment.
         var oldest = marked[0];
-        var dueIn = options.RetentionTime - _ages.OfOldest(log, marked);
+        var dueIn = options.RetentionTime - _ages.AgeOfOldest(log, marked);
         if (dueIn > TimeSpan.Zero || await oldestReader(log, ct) <= oldest.Number)
         {
             return new(
@@ -96,7 +96,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
 
         var bytes = cachedSizes.TryGetValue(oldest.Number, out var measured)
             ? measured
-            : await backend.MeasureSegmentAsync(log, oldest.Number, ct);
+            : await backend.GetSegmentSizeAsync(log, oldest.Number, ct);
         await backend.DeleteSegmentAsync(log, oldest.Number, ct);
         await metadata.RemoveTruncatedAsync(log, oldest.Number, ct);
         return new(await ListRetainedAsync(log, marked.RemoveAt(0), cachedSizes, ct), TimeSpan.Zero, oldest.Number, bytes, false);
@@ -124,7 +124,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
                 new(segment.Number, segment.TruncatedAt!.Value,
                     cachedSizes.TryGetValue(segment.Number, out var bytes)
                         ? bytes
-                        : await backend.MeasureSegmentAsync(log, segment.Number, ct)));
+                        : await backend.GetSegmentSizeAsync(log, segment.Number, ct)));
         }
 
         return retained;

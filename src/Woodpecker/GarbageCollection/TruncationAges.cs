@@ -13,7 +13,7 @@ internal sealed class TruncationAges(TimeProvider time)
 
     /// <summary>The time since the lowest-numbered segment was truncated.</summary>
     /// <param name="marked">All truncated segments of the log. Any others are dropped from the cache.</param>
-    public TimeSpan OfOldest(string log, IReadOnlyCollection<LogSegmentRecord> marked)
+    public TimeSpan AgeOfOldest(string log, IReadOnlyCollection<LogSegmentRecord> marked)
     {
         lock (_lock)
         {

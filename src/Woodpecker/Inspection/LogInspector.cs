@@ -15,12 +15,13 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// </summary>
 public sealed class LogInspector
 {
-    private readonly ILogPlace _storage;
+    private readonly IInspectionSource _storage;
     private readonly Func<CancellationToken, ValueTask<MetaRange?>> _readMetadata;
     private readonly Func<MetaRange, string, LogPosition> _getConsumedPosition;
 
     private LogInspector(
-        ILogPlace storage, Func<CancellationToken, ValueTask<MetaRange?>> metadata, Func<MetaRange, string, LogPosition>? consumed) =>
+        IInspectionSource storage, Func<CancellationToken, ValueTask<MetaRange?>> metadata,
+        Func<MetaRange, string, LogPosition>? consumed) =>
         (_storage, _readMetadata, _getConsumedPosition) = (storage, metadata, consumed ?? (static (_, _) => LogPosition.Beginning));
 
     /// <param name="disk">The data folder. Logs are read from its <c>logs</c> subfolder.</param>
@@ -28,7 +29,7 @@ public sealed class LogInspector
     /// <param name="consumed">Returns the consumers' position (exclusive) in that snapshot. Consumed entries count as confirmed.</param>
     public LogInspector(
         IDisk disk, Func<CancellationToken, ValueTask<MetaRange?>> metadata, Func<MetaRange, string, LogPosition>? consumed = null)
-        : this(new LocalPlace(disk), metadata, consumed)
+        : this(new LocalInspectionSource(disk), metadata, consumed)
     {
     }
 
@@ -39,7 +40,7 @@ public sealed class LogInspector
     public LogInspector(
         IObjectStore objects, Func<CancellationToken, ValueTask<MetaRange?>> metadata, WoodpeckerOptions options, TimeProvider time,
         Func<MetaRange, string, LogPosition>? consumed = null)
-        : this(new ObjectPlace(objects, options, time), metadata, consumed)
+        : this(new ObjectInspectionSource(objects, options, time), metadata, consumed)
     {
     }
 
@@ -53,7 +54,7 @@ public sealed class LogInspector
         IDisk? disk, IObjectStore objects, ILogStores stores, Func<CancellationToken, ValueTask<MetaRange?>> metadata,
         WoodpeckerOptions options, TimeProvider time,
         Func<MetaRange, string, LogPosition>? consumed = null)
-        : this(CreateReplicatedPlace(disk, new ObjectPlace(objects, options, time), stores, options, time), metadata, consumed)
+        : this(CreateReplicatedSource(disk, new ObjectInspectionSource(objects, options, time), stores, options, time), metadata, consumed)
     {
     }
 
@@ -138,9 +139,9 @@ public sealed class LogInspector
         }
     }
 
-    private static ReplicatedPlace CreateReplicatedPlace(
-        IDisk? disk, ObjectPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) =>
-        new(disk is null ? objects : new LocalPlace(disk), objects, stores, options, time);
+    private static ReplicatedInspectionSource CreateReplicatedSource(
+        IDisk? disk, ObjectInspectionSource objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) =>
+        new(disk is null ? objects : new LocalInspectionSource(disk), objects, stores, options, time);
 
     private async ValueTask<IReadOnlyList<string>> ListAsync(MetaRange? snapshot, CancellationToken ct)
     {

@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// footer were written by a fenced writer and were never acknowledged.
 /// </summary>
 internal sealed class ObjectSegmentScan(
-    ObjectPlace storage, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
+    ObjectInspectionSource storage, string log, long segment, ScanRequest request, SegmentObjects blocks) : ISegmentScan
 {
     /// <summary>The maximum number of concurrent requests.</summary>
     private const int PrefetchesMax = 8;

@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// damage.
 /// </summary>
 internal sealed class SealedSegmentScan(
-    ObjectPlace storage, string log, SealedIndex index, string copyName, ReadOnlyMemory<byte> indexBytes,
+    ObjectInspectionSource storage, string log, SealedIndex index, string copyName, ReadOnlyMemory<byte> indexBytes,
     ScanRequest request, IReadOnlyDictionary<int, long> partSizes) : ISegmentScan
 {
     /// <summary>The maximum number of concurrent requests.</summary>
@@ -68,7 +68,7 @@ internal sealed class SealedSegmentScan(
             return Describe(number, $"expected a part of {expected.Offset + expected.Bytes} bytes, found {size}", default, found, null);
         }
 
-        if (!BlockHeader.TryRead(found.Span, log, expected.Place, out var header))
+        if (!BlockHeader.TryRead(found.Span, log, expected.LogicalOffset, out var header))
         {
             return Describe(number, $"expected a valid header, found {Math.Min(found.Length, BlockHeader.Bytes)} invalid bytes",
                 default, found, null);

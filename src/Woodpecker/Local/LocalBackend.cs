@@ -27,11 +27,11 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
 
     public DiskHeadroom Headroom => _space.Headroom;
 
-    public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct) =>
+    public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord logRecord, CancellationToken ct) =>
         WrapIoAsync<IEpochGuard>($"fence of log '{log}'", async () =>
         {
             await disk.CreateFolderAsync(LocalPaths.Folder(log), ct);
-            return await EpochFile.WriteAsync(disk, metadata, log, raised.First, new Term(raised.Epoch), ct);
+            return await EpochFile.WriteAsync(disk, metadata, log, logRecord.First, new Term(logRecord.Epoch), ct);
         });
 
     public ValueTask<long> RecoverSegmentAsync(string log, LogSegmentRecord segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
@@ -75,7 +75,7 @@ internal sealed class LocalBackend(IDisk disk, LogMetadata metadata, WoodpeckerO
             return true;
         });
 
-    public ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct) =>
+    public ValueTask<long> GetSegmentSizeAsync(string log, long segment, CancellationToken ct) =>
         WrapIoAsync($"inspection of log segment {log}/{segment}", async () =>
         {
             try

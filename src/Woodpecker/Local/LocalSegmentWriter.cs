@@ -95,7 +95,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
 
             parts.Add(part);
             parts.AddRange(block.Payload.Skip(1));
-            mergeable = block.IsOnePiece ? part : default;
+            mergeable = block.IsContiguous ? part : default;
             _offset += block.Bytes;
         }
 

@@ -22,7 +22,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     private readonly DiskSpaceGuard _space = new(disk, options, time);
 
     /// <summary>Why writes are rejected, or null if there is enough free space.</summary>
-    public string? Refusal => _space.Headroom.Refusal;
+    public string? Refusal => _space.Headroom.Rejection;
 
     /// <inheritdoc/>
     public async ValueTask CreateAsync(ReplicaId replica, long epoch, CancellationToken ct) => await WithReplicaAsync(replica, async r =>
@@ -96,7 +96,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
         await disk.CreateFolderAsync(folder, ct);
         if (await GetFloorAsync(log, ct) < segment)
         {
-            await EpochMark.WriteAsync(disk, folder, ReplicaPaths.Floor(log), segment, CancellationToken.None);
+            await MarkerFile.WriteAsync(disk, folder, ReplicaPaths.Floor(log), segment, CancellationToken.None);
             _floors[log] = segment;
         }
 
@@ -171,7 +171,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     {
         using var gateLock = await _openGate.EnterAsync(ct);
         var folder = ReplicaPaths.Folder(replica.Log);
-        await EpochMark.WriteAsync(disk, folder, ReplicaPaths.Fence(replica), long.MaxValue, CancellationToken.None);
+        await MarkerFile.WriteAsync(disk, folder, ReplicaPaths.Fence(replica), long.MaxValue, CancellationToken.None);
         await disk.DeleteFileAsync(ReplicaPaths.Segment(replica), CancellationToken.None);
         await disk.FlushDirectoryAsync(folder, CancellationToken.None);
         return true;
@@ -227,7 +227,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     }
 
     private async ValueTask<long> GetFloorAsync(string log, CancellationToken ct) =>
-        _floors.TryGetValue(log, out var floor) ? floor : _floors[log] = await EpochMark.ReadAsync(disk, ReplicaPaths.Floor(log), ct);
+        _floors.TryGetValue(log, out var floor) ? floor : _floors[log] = await MarkerFile.ReadAsync(disk, ReplicaPaths.Floor(log), ct);
 
     private static async ValueTask<T> TranslateErrorsAsync<T>(string operation, Func<ValueTask<T>> call)
     {

@@ -40,7 +40,7 @@ internal sealed class Replica : IAsyncDisposable
     public static async ValueTask<Replica> OpenAsync(
         IDisk disk, ReplicaId id, WoodpeckerOptions options, FlushScheduler flushes, TimeProvider time, CancellationToken ct)
     {
-        var fence = await EpochMark.ReadAsync(disk, ReplicaPaths.Fence(id), ct);
+        var fence = await MarkerFile.ReadAsync(disk, ReplicaPaths.Fence(id), ct);
         var recovered = fence == long.MaxValue ? default : await ReplicaRecovery.RecoverAsync(disk, id, options, ct);
         return new(disk, id, new ReplicaFile(disk, id, options, flushes), options.StoreTimeMax, time, fence, recovered);
     }
@@ -113,7 +113,7 @@ internal sealed class Replica : IAsyncDisposable
         RaiseFence(epoch);
         if (epoch > _fenceOnDisk) // Also true if an earlier attempt failed to persist the fence (W3).
         {
-            await EpochMark.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), epoch, CancellationToken.None);
+            await MarkerFile.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), epoch, CancellationToken.None);
             _fenceOnDisk = epoch;
         }
 
@@ -192,7 +192,7 @@ internal sealed class Replica : IAsyncDisposable
             _entryCount = 0;
         }
 
-        await EpochMark.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), long.MaxValue, CancellationToken.None);
+        await MarkerFile.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), long.MaxValue, CancellationToken.None);
         await _file.DeleteAsync();
     }
 

@@ -50,9 +50,9 @@ internal sealed class ObjectBackend : ILogBackend
 
     public DiskHeadroom Headroom => default;
 
-    public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct)
+    public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord logRecord, CancellationToken ct)
     {
-        var epoch = new Term(raised.Epoch);
+        var epoch = new Term(logRecord.Epoch);
         return _lockFence?.FenceAsync(log, epoch, ct) ?? new(new OwnerGuard(_metadata, log, epoch));
     }
 
@@ -113,7 +113,7 @@ internal sealed class ObjectBackend : ILogBackend
     private async ValueTask<LogPosition?> DetectLossAsync(ObjectSegmentReader reader, string log, LogPosition end, CancellationToken ct)
     {
         var truncated = (await _metadata.GetLogAsync(log, ct)).Record.TruncatedUntil;
-        var afterGap = await reader.FindConfirmedBehindAsync(ct) ?? LogPosition.Beginning;
+        var afterGap = await reader.FindConfirmedAfterGapAsync(ct) ?? LogPosition.Beginning;
         var confirmed = truncated.Segment == end.Segment && truncated > afterGap ? truncated : afterGap;
         return confirmed > end ? confirmed : null;
     }
@@ -162,7 +162,7 @@ internal sealed class ObjectBackend : ILogBackend
     public ValueTask DeleteSegmentAsync(string log, long segment, CancellationToken ct) =>
         _objects.DeleteAllAsync(LogObjectKeys.Segment(log, segment), ct);
 
-    public async ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct)
+    public async ValueTask<long> GetSegmentSizeAsync(string log, long segment, CancellationToken ct)
     {
         var bytes = 0L;
         await foreach (var info in _store.ListAsync(LogObjectKeys.Segment(log, segment), ct))

@@ -101,7 +101,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     /// Returns the highest confirmed position recorded in the blocks after the current one. Confirmed positions only increase, so it is
     /// enough to read the last valid header.
     /// </summary>
-    public async ValueTask<LogPosition?> FindConfirmedBehindAsync(CancellationToken ct)
+    public async ValueTask<LogPosition?> FindConfirmedAfterGapAsync(CancellationToken ct)
     {
         foreach (var number in (await _objects.ListNumbersAsync(_keys.Log, _keys.Segment, ct)).Where(n => n > BlockNumber)
             .OrderDescending())

@@ -49,10 +49,10 @@ internal sealed class QuorumBackend(
 
     public bool HasLateWrites => unreplicated.HasLateWrites;
 
-    public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord raised, CancellationToken ct) =>
+    public ValueTask<IEpochGuard> FenceAsync(string log, LogRecord logRecord, CancellationToken ct) =>
         options.IsReplicated
-            ? new(new ReplicatedEpochGuard(token => unreplicated.FenceAsync(log, raised, token)))
-            : unreplicated.FenceAsync(log, raised, ct);
+            ? new(new ReplicatedEpochGuard(token => unreplicated.FenceAsync(log, logRecord, token)))
+            : unreplicated.FenceAsync(log, logRecord, ct);
 
     public async ValueTask<string?> PlaceSegmentAsync(string log, long segment, CancellationToken ct)
     {
@@ -71,7 +71,7 @@ internal sealed class QuorumBackend(
     {
         if (segment.Replicas is null)
         {
-            guard = guard is ReplicatedEpochGuard stores ? await stores.FenceUnreplicatedAsync(ct) : guard;
+            guard = guard is ReplicatedEpochGuard replicatedGuard ? await replicatedGuard.FenceUnreplicatedAsync(ct) : guard;
             return await unreplicated.RecoverSegmentAsync(log, segment, epoch, guard, ct);
         }
 
@@ -129,12 +129,12 @@ internal sealed class QuorumBackend(
     }
 
     /// <summary>Returns the segment's stored size across all backends, counting only the longest reachable replica.</summary>
-    public async ValueTask<long> MeasureSegmentAsync(string log, long segment, CancellationToken ct)
+    public async ValueTask<long> GetSegmentSizeAsync(string log, long segment, CancellationToken ct)
     {
         var lengths = new ConcurrentBag<long>();
         await BroadcastAsync(log, segment, async (store, id, token) => lengths.Add((await store.ReadAsync(id, 0, 0, token)).End), ct);
-        return lengths.Append(0).Max() + await sealedCopies.MeasureSegmentAsync(log, segment, ct)
-            + (unreplicated == sealedCopies ? 0 : await unreplicated.MeasureSegmentAsync(log, segment, ct));
+        return lengths.Append(0).Max() + await sealedCopies.GetSegmentSizeAsync(log, segment, ct)
+            + (unreplicated == sealedCopies ? 0 : await unreplicated.GetSegmentSizeAsync(log, segment, ct));
     }
 
     public async ValueTask<IReadOnlyList<long>> ListSegmentsAsync(string log, long below, CancellationToken ct)

@@ -10,7 +10,7 @@ internal sealed class QuorumSealer(
     ISegmentSealer replicated, ISegmentSealer? unreplicated,
     Func<string, long, CancellationToken, ValueTask> deleteReplicas) : ISegmentSealer
 {
-    public bool Seals(LogSegmentRecord segment) => segment.Replicas is not null || unreplicated is not null;
+    public bool ShouldSeal(LogSegmentRecord segment) => segment.Replicas is not null || unreplicated is not null;
 
     public ValueTask WriteAsync(string log, LogSegmentRecord completed, Term epoch, string name, bool isPaced, CancellationToken ct) =>
         (completed.Replicas is null ? unreplicated! : replicated).WriteAsync(log, completed, epoch, name, isPaced, ct);

@@ -19,21 +19,21 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
     private readonly ReplicaSet _set;
     private readonly ReplicaId _id;
     private readonly QuorumAcks _acks;
-    private readonly ReplicaLane[] _lanes;
-    private readonly SuccessorWatch _rolloverWatch;
+    private readonly ReplicaSender[] _senders;
+    private readonly RolloverWatch _rolloverWatch;
     private readonly List<string> _exclusionReasons = [];
     private long _offset = SegmentHeader.Bytes;
     private MiniMilvusException? _fencedError;
 
     private QuorumSegmentWriter(ReplicaSet set, ReplicaId id, Term epoch, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
     {
-        (_set, _id, _acks, _rolloverWatch) = (set, id, new QuorumAcks(set.Size), new SuccessorWatch(set, id, health, options, time));
-        _lanes = [.. set.Stores.Select((store, i) => new ReplicaLane(
+        (_set, _id, _acks, _rolloverWatch) = (set, id, new QuorumAcks(set.Size), new RolloverWatch(set, id, health, options, time));
+        _senders = [.. set.Stores.Select((store, i) => new ReplicaSender(
             store, id, epoch.Value, health, options, () => LagOf(i), end => SetDurable(i, end), error => MarkExcluded(i, error)))];
     }
 
     /// <inheritdoc/>
-    public Task SuccessorWanted => _rolloverWatch.RolloverRequested;
+    public Task RolloverRequested => _rolloverWatch.RolloverRequested;
 
     public static async ValueTask<QuorumSegmentWriter> CreateAsync(
         ReplicaSet set, ReplicaId id, Term epoch, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
@@ -42,7 +42,7 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
         try
         {
             await Replies.WaitForQuorumAsync(
-                [.. writer._lanes.Select(lane => lane.OpenAsync())], set.Size.Acks, $"create of log segment {id}");
+                [.. writer._senders.Select(sender => sender.OpenAsync())], set.Size.Acks, $"create of log segment {id}");
             writer._rolloverWatch.Start();
             return writer;
         }
@@ -57,11 +57,11 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
     {
         for (var next = 0; next < blocks.Count;)
         {
-            var message = ReplicaMessage.Take(blocks, ref next, _id.Log, _offset, _lanes.Length);
+            var message = ReplicaMessage.Take(blocks, ref next, _id.Log, _offset, _senders.Length);
             _offset = message.End;
-            foreach (var lane in _lanes)
+            foreach (var sender in _senders)
             {
-                lane.Send(message);
+                sender.Send(message);
             }
         }
 
@@ -101,7 +101,7 @@ internal sealed class QuorumSegmentWriter : ISegmentWriter
     {
         var bytes = new byte[BlockHeader.Bytes];
         footer.WriteTo(bytes, _id.Log, _offset);
-        var finished = _lanes.Select(lane => lane.FinishAsync(_offset, bytes)).ToList();
+        var finished = _senders.Select(sender => sender.FinishAsync(_offset, bytes)).ToList();
         await Replies.WaitForQuorumAsync(finished, _set.Size.Acks, $"end of log segment {_id}");
     }
 

@@ -32,7 +32,7 @@ internal sealed class ReplicaMessage
     /// <param name="offset">The file offset of the first block.</param>
     /// <param name="replicas">The number of replicas. The buffer is reused after <see cref="Release"/> has been called for each.</param>
     public static ReplicaMessage Take(IReadOnlyList<EncodedBlock> blocks, ref int next, string log, long offset, int replicas) =>
-        blocks[next].IsOnePiece ? TakeInPlace(blocks, ref next, log, offset, replicas) : Copy(blocks, ref next, log, offset, replicas);
+        blocks[next].IsContiguous ? TakeInPlace(blocks, ref next, log, offset, replicas) : Copy(blocks, ref next, log, offset, replicas);
 
     /// <summary>
     /// Releases one replica's reference to the buffer. Call only after that replica has flushed the message and no attempt to send it is
@@ -44,7 +44,7 @@ internal sealed class ReplicaMessage
     {
         var buffer = blocks[next].Hold(replicas);
         var combined = blocks[next++].WriteHeader(log, offset);
-        while (next < blocks.Count && blocks[next].IsOnePiece)
+        while (next < blocks.Count && blocks[next].IsContiguous)
         {
             var nextBytes = blocks[next].WriteHeader(log, offset + combined.Count);
             if (nextBytes.Array != combined.Array || nextBytes.Offset != combined.Offset + combined.Count)
@@ -66,7 +66,7 @@ internal sealed class ReplicaMessage
         {
             length += blocks[next++].Bytes;
         }
-        while (next < blocks.Count && !blocks[next].IsOnePiece && length + blocks[next].Bytes <= BlockBuffer.BytesMax);
+        while (next < blocks.Count && !blocks[next].IsContiguous && length + blocks[next].Bytes <= BlockBuffer.BytesMax);
 
         BlockBuffer? buffer = null;
         var bytes = BlockBuffer.Take(ref buffer, checked((int)length), 0);

@@ -87,7 +87,7 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
                 continue; // A failure is not evidence of absence.
             }
 
-            if (UnionRead.Decide(set.Size, emptyReplies) == UnionAnswer.NoData)
+            if (UnionRead.Decide(set.Size, emptyReplies) == UnionReadOutcome.NoData)
             {
                 return 0; // The remaining replies cannot change the result.
             }

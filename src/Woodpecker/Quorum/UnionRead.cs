@@ -1,6 +1,6 @@
 namespace MiniMilvus.Woodpecker.Quorum;
 
-internal enum UnionAnswer
+internal enum UnionReadOutcome
 {
     /// <summary>Too few replicas replied. One that did not reply may hold an acked entry at the offset.</summary>
     TryAgain,
@@ -16,6 +16,6 @@ internal enum UnionAnswer
 internal static class UnionRead
 {
     /// <param name="emptyReplies">The number of replicas that reported no data at the offset.</param>
-    public static UnionAnswer Decide(QuorumSize size, int emptyReplies) =>
-        emptyReplies >= size.FenceReplies ? UnionAnswer.NoData : UnionAnswer.TryAgain;
+    public static UnionReadOutcome Decide(QuorumSize size, int emptyReplies) =>
+        emptyReplies >= size.FenceReplies ? UnionReadOutcome.NoData : UnionReadOutcome.TryAgain;
 }

@@ -105,7 +105,7 @@ internal sealed class LocalLogs
     public bool IsSealed(string log, long segment) => _logs.TryGetValue(log, out var state) && state.Sealed.ContainsKey(segment);
 
     /// <summary>Whether a local reader is using, or may be about to open, the segment's original blocks.</summary>
-    public bool IsReadInBlocks(string log, long segment) =>
+    public bool AreOriginalBlocksInUse(string log, long segment) =>
         StateOf(log).Readers.Keys.Any(r => r.Segment == segment && r.SealedSegment != segment);
 
     /// <summary>Waits until the timeout expires or this process opens a writer for any log.</summary>

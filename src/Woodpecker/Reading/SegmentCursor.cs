@@ -143,7 +143,7 @@ internal sealed class SegmentCursor(string log, LogSegmentRecord record, ISegmen
     /// </summary>
     private async ValueTask RequireNotLostAsync(LogPosition position, LogPosition trusted, CancellationToken ct)
     {
-        if (!int.IsPow2(++_emptyPolls) || await reader.FindConfirmedBehindAsync(ct) is not { } confirmedEnd)
+        if (!int.IsPow2(++_emptyPolls) || await reader.FindConfirmedAfterGapAsync(ct) is not { } confirmedEnd)
         {
             return;
         }

@@ -72,7 +72,7 @@ internal sealed class GroupCommit(
             while (true)
             {
                 var changed = queue.Changed;
-                var rolloverRequest = _segment.SuccessorWanted;
+                var rolloverRequest = _segment.RolloverRequested;
                 var needsRollover = rolloverRequest is { IsCompleted: true };
                 if (needsRollover)
                 {

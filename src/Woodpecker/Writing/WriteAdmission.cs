@@ -53,7 +53,7 @@ internal sealed class WriteAdmission : IDisposable
     public double CheckDiskPressure(string log)
     {
         var headroom = _backend.Headroom;
-        if (headroom.Refusal is { } reason)
+        if (headroom.Rejection is { } reason)
         {
             _metrics.RecordRejected("disk");
             throw MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"log '{log}': {reason}");

@@ -88,8 +88,8 @@ public sealed class FenceDecisionTests
     [Fact]
     public void Absence_needs_enough_replies()
     {
-        Assert.Equal(UnionAnswer.TryAgain, UnionRead.Decide(s_twoOfThree, 1));
-        Assert.Equal(UnionAnswer.NoData, UnionRead.Decide(s_twoOfThree, 2));
+        Assert.Equal(UnionReadOutcome.TryAgain, UnionRead.Decide(s_twoOfThree, 1));
+        Assert.Equal(UnionReadOutcome.NoData, UnionRead.Decide(s_twoOfThree, 2));
     }
 
     private static IEnumerable<long[]> Vectors(int length, int values)

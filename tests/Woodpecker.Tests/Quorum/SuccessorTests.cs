@@ -30,11 +30,11 @@ public sealed class SuccessorTests
         await using var writer = await CreateAsync(Health(), new WoodpeckerOptions { Zones = zones });
         await PassAsync(TimeSpan.FromMinutes(10));
         Assert.Equal(96, _stores.Looks); // every second up to 60 s, at 62, 66 and 74 s, and then every 16 s
-        Assert.False(writer.SuccessorWanted.IsCompleted);
+        Assert.False(writer.RolloverRequested.IsCompleted);
 
         _stores["c"] = new("here");
-        await PassAsync(2 * s_looks, writer.SuccessorWanted);
-        Assert.True(writer.SuccessorWanted.IsCompleted);
+        await PassAsync(2 * s_looks, writer.RolloverRequested);
+        Assert.True(writer.RolloverRequested.IsCompleted);
     }
 
     [Theory]
@@ -45,11 +45,11 @@ public sealed class SuccessorTests
         await using var writer = await CreateAsync(Health());
         _stores["c"] = new("here", IsUp: false, isGone ? MiniMilvusException.Unavailable("it is gone") : null);
         await PassAsync(TimeSpan.FromMinutes(10));
-        Assert.False(writer.SuccessorWanted.IsCompleted);
+        Assert.False(writer.RolloverRequested.IsCompleted);
 
         _stores["d"] = new("here");
-        await PassAsync(2 * s_looks, writer.SuccessorWanted);
-        Assert.True(writer.SuccessorWanted.IsCompleted);
+        await PassAsync(2 * s_looks, writer.RolloverRequested);
+        Assert.True(writer.RolloverRequested.IsCompleted);
     }
 
     /// <summary>Who begins a segment with it loses it again, and so on every half minute.</summary>
@@ -60,7 +60,7 @@ public sealed class SuccessorTests
         await using var writer = await CreateAsync(Health());
         _stores["c"] = new("here", IsUp: true, MiniMilvusException.Unavailable("no route to it"));
         await PassAsync(TimeSpan.FromMinutes(10));
-        Assert.False(writer.SuccessorWanted.IsCompleted);
+        Assert.False(writer.RolloverRequested.IsCompleted);
     }
 
     /// <summary>Its writer would fail, and with it the searches that an idle log serves.</summary>
@@ -71,11 +71,11 @@ public sealed class SuccessorTests
         (_stores["d"], _stores["e"]) = (new("here"), new("here"));
         _stores["b"] = _stores["c"] = new("here", IsUp: false, MiniMilvusException.Unavailable("it is gone"));
         await PassAsync(TimeSpan.FromMinutes(1));
-        Assert.False(writer.SuccessorWanted.IsCompleted);
+        Assert.False(writer.RolloverRequested.IsCompleted);
 
         _stores["b"] = new("here");
-        await PassAsync(TimeSpan.FromMinutes(1), writer.SuccessorWanted); // for a while it counts as silent
-        Assert.True(writer.SuccessorWanted.IsCompleted);
+        await PassAsync(TimeSpan.FromMinutes(1), writer.RolloverRequested); // for a while it counts as silent
+        Assert.True(writer.RolloverRequested.IsCompleted);
     }
 
     [Fact]

@@ -18,7 +18,7 @@ namespace MiniMilvus.DataNode.Indexing;
 /// Finds existing HNSW links (graph edges) that an index build can reuse. They come from the graph built while the segment was growing or,
 /// for a compaction output, from the graphs of its inputs. Reuse is only an optimization, so an unreadable graph is logged and skipped.
 /// </summary>
-internal sealed class EarlierLinks(
+internal sealed class ReusableGraphFinder(
     CatalogView catalog, IObjectStore objects, IGrowingGraphs growing, IComputePool compute, ILogger log, IndexRecord index,
     HnswOptions buildOptions)
 {

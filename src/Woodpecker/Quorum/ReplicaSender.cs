@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.Quorum;
 /// <param name="getLag">Returns the number of bytes by which the replica lags behind the segment's acked position.</param>
 /// <param name="onDurable">Called with the replica's durable offset.</param>
 /// <param name="onExcluded">Called once, with the reason, when the replica is excluded.</param>
-internal sealed class ReplicaLane(
+internal sealed class ReplicaSender(
     string store, ReplicaId replica, long epoch, StoreHealth health, WoodpeckerOptions options,
     Func<long> getLag, Action<long> onDurable, Action<Exception> onExcluded)
 {

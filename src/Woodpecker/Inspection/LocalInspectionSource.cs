@@ -5,7 +5,7 @@ using MiniMilvus.Woodpecker.Local;
 namespace MiniMilvus.Woodpecker.Inspection;
 
 /// <summary>Inspects logs in a folder. Each log has one file per segment, and an epoch file that fences outdated writers.</summary>
-internal sealed class LocalPlace(IDisk disk) : ILogPlace
+internal sealed class LocalInspectionSource(IDisk disk) : IInspectionSource
 {
     private readonly ReadOnlyDisk _disk = new(disk);
 

@@ -9,7 +9,7 @@ namespace MiniMilvus.Woodpecker.LogStore;
 /// Stores one number in a file that is replaced atomically. The number is either the epoch at which a replica is fenced, or the segment
 /// number below which a log's replicas have been deleted.
 /// </summary>
-internal static class EpochMark
+internal static class MarkerFile
 {
     /// <summary>Returns 0 if the file does not exist. Throws Corrupted if it is invalid, because no default is safe.</summary>
     public static async ValueTask<long> ReadAsync(IDisk disk, string path, CancellationToken ct)

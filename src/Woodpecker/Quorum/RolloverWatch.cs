@@ -10,7 +10,7 @@ namespace MiniMilvus.Woodpecker.Quorum;
 /// enough live stores exist for a full replica set. An idle segment has no writes that could reveal a failure, so this class also polls the
 /// store list at a long interval. All logs of the process share that cached list.
 /// </summary>
-internal sealed class SuccessorWatch : IAsyncDisposable
+internal sealed class RolloverWatch : IAsyncDisposable
 {
     private const int PollIntervalFactorMax = 16;
     private const int PollsBeforeBackoff = 60;
@@ -24,7 +24,7 @@ internal sealed class SuccessorWatch : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly BackgroundTask _polling;
 
-    public SuccessorWatch(ReplicaSet set, ReplicaId id, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
+    public RolloverWatch(ReplicaSet set, ReplicaId id, StoreHealth health, WoodpeckerOptions options, TimeProvider time)
     {
         (_set, _id, _health, _options, _time) = (set, id, health, options, time);
         _polling = new BackgroundTask(PollAsync);

@@ -13,7 +13,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Inspects logs in an object store. A segment is stored as one object per block until compaction rewrites it as a sealed copy. There is no
 /// epoch file: a new writer fences the old one by occupying its next block number or by taking a metadata lock.
 /// </summary>
-internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options, TimeProvider time) : ILogPlace
+internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptions options, TimeProvider time) : IInspectionSource
 {
     private readonly ReadOnlyObjectStore _store = new(store);
     private readonly BlockObjects _objects = new(new ReadOnlyObjectStore(store), options, time);
@@ -106,9 +106,9 @@ internal sealed class ObjectPlace(IObjectStore store, WoodpeckerOptions options,
     public ValueTask<ReadOnlyMemory<byte>?> GetRangeAsync(string key, long offset, int bytes, CancellationToken ct) =>
         _objects.GetRangeAsync(key, offset, bytes, ct);
 
-    private async ValueTask<SealedForms> ListObjectsAsync(string log, long segment, CancellationToken ct)
+    private async ValueTask<SegmentListing> ListObjectsAsync(string log, long segment, CancellationToken ct)
     {
-        var listing = new SealedForms(log, segment);
+        var listing = new SegmentListing(log, segment);
         await foreach (var info in _store.ListAsync(LogObjectKeys.Segment(log, segment), ct))
         {
             listing.Add(info.Key, info.Bytes);

@@ -9,8 +9,9 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// Inspects the logs of a deployment with log stores. Recent segments are on the log stores and sealed ones in the object store. Segments
 /// written while replication was off stay in their original folder or bucket, <paramref name="unreplicated"/>.
 /// </summary>
-internal sealed class ReplicatedPlace(
-    ILogPlace unreplicated, ILogPlace objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time) : ILogPlace
+internal sealed class ReplicatedInspectionSource(
+    IInspectionSource unreplicated, IInspectionSource objects, ILogStores stores, WoodpeckerOptions options, TimeProvider time)
+    : IInspectionSource
 {
     private readonly StoreHealth _health = new(stores, options, time);
 

@@ -5,7 +5,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// <summary>
 /// Read-only access to log storage (a folder or a bucket) for inspection. Methods throw Unavailable if the storage fails.
 /// </summary>
-internal interface ILogPlace
+internal interface IInspectionSource
 {
     /// <summary>How error messages refer to the stored data of a segment: "a file" or "objects".</summary>
     string SegmentStorageName { get; }

@@ -13,16 +13,16 @@ namespace MiniMilvus.DataNode.Compaction;
 /// threshold and the number of deletes has grown by at least 50%. The second condition avoids constant rescans when upserts of new keys
 /// produce many deletes that match no row.
 /// </summary>
-internal sealed class DeleteShare(IObjectStore objects, IComputePool compute, CompactionOptions options)
+internal sealed class DeleteRatioTrigger(IObjectStore objects, IComputePool compute, CompactionOptions options)
 {
     private readonly Dictionary<SegmentId, Measurement> _measured = [];
 
     /// <param name="files">The shard's delete files that are older than the retention period, in log order.</param>
-    /// <param name="shareMin">The required fraction of deleted rows, if it is higher than the configured one.</param>
+    /// <param name="fractionMin">The required fraction of deleted rows, if it is higher than the configured one.</param>
     public async ValueTask<bool> IsWorthCompactingAsync(
-        SegmentRecord segment, IReadOnlyList<DeleteFileRecord> files, CancellationToken ct, double shareMin = 0)
+        SegmentRecord segment, IReadOnlyList<DeleteFileRecord> files, CancellationToken ct, double fractionMin = 0)
     {
-        var threshold = Math.Max(1, (int)Math.Ceiling(Math.Max(options.DeletedShare, shareMin) * segment.Rows));
+        var threshold = Math.Max(1, (int)Math.Ceiling(Math.Max(options.DeletedShare, fractionMin) * segment.Rows));
         var applicable = files.Where(f => CompactionPlanner.Concerns(f, segment)).ToList();
         var previous = _measured.GetValueOrDefault(segment.Id);
         var newDeletes = applicable.Where(f => f.Until > previous.Until).Sum(f => f.Deletes);

@@ -10,7 +10,7 @@ namespace MiniMilvus.DataNode.Channels;
 /// Runs the pchannels assigned to this data node, acquiring and releasing them as nodes join and leave
 /// (<see cref="CatalogSnapshot.DataNodeOf"/>). Each channel starts and stops independently of the others.
 /// </summary>
-internal sealed class ChannelShare(long node, LeaseSet leases, ICoordinator coordinator, NodeContext context)
+internal sealed class ChannelSupervisor(long node, LeaseSet leases, ICoordinator coordinator, NodeContext context)
 {
     private readonly Dictionary<PChannel, RunningChannel> _running = [];
 

@@ -9,7 +9,7 @@ namespace MiniMilvus.Woodpecker.Inspection;
 /// A listing of one segment's objects: its original blocks, and the sealed copies that compaction wrote. A sealed copy consists of numbered
 /// parts and an index. A copy without an index is incomplete and is ignored.
 /// </summary>
-internal sealed class SealedForms(string log, long segment)
+internal sealed class SegmentListing(string log, long segment)
 {
     private readonly SortedDictionary<string, Dictionary<int, long>> _partSizesByCopy = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _copiesWithIndex = new(StringComparer.Ordinal);
@@ -46,7 +46,7 @@ internal sealed class SealedForms(string log, long segment)
     /// the same entries.
     /// </summary>
     public async ValueTask<(string Name, SealedIndex Index, ReadOnlyMemory<byte> Bytes)?> FindCompleteCopyAsync(
-        ObjectPlace storage, CancellationToken ct)
+        ObjectInspectionSource storage, CancellationToken ct)
     {
         foreach (var name in _copiesWithIndex)
         {
