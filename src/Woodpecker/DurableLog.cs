@@ -101,7 +101,9 @@ public sealed class DurableLog : IAsyncDisposable
     /// The inclusive start; by default, the oldest retained entry. To resume after an entry, pass its <see cref="LogPosition.Next"/>.
     /// </param>
     /// <param name="ct">Cancels the enumeration.</param>
-    /// <exception cref="MiniMilvusException">NotFound: the start has been truncated. Corrupted: an entry is damaged.</exception>
+    /// <exception cref="MiniMilvusException">
+    /// NotFound (reason Truncated): the start has been truncated. Corrupted: an entry is damaged.
+    /// </exception>
     public IAsyncEnumerable<LogEntry> ReplayAsync(LogPosition from = default, CancellationToken ct = default) =>
         new NoSyncContextEnumerable(ReadAsync(from, until: null, ct));
 

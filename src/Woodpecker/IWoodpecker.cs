@@ -5,7 +5,7 @@ namespace MiniMilvus.Woodpecker;
 // Six entries of one log. The writer of term 1 has crashed, and the writer of term 2 is active (a position is segment/entry):
 //
 //   position  term  state                        a reader gets
-//   0/0       1     acked, then truncated        Truncated
+//   0/0       1     acked, then truncated        NotFound (reason Truncated)
 //   0/1       1     acked                        the entry
 //   0/2       1     acked; segment 0 ends here   the entry
 //   1/0       2     acked                        the entry
@@ -59,12 +59,13 @@ public interface IWoodpecker : IAsyncDisposable
     /// Returns the confirmed entries in [<paramref name="from"/>, <paramref name="until"/>) in order, once each, waiting for new ones as
     /// needed. A writer in this process wakes the reader on each ack. <see cref="LogPosition.Beginning"/> starts at the earliest retained
     /// entry. <see cref="LogPosition.Max"/> starts with the entries confirmed after the read begins; a reader in another process may also
-    /// get the entries of the preceding flush. Throws NotFound for any other start below the truncation point, and Corrupted if confirmed
-    /// data is damaged (W16).
+    /// get the entries of the preceding flush. Throws NotFound (reason Truncated) for any other start below the truncation point, and
+    /// Corrupted if confirmed data is damaged (W16).
     /// </summary>
     /// <remarks>
-    /// To recover state, call <see cref="OpenWriterAsync"/> first and read until <see cref="ILogWriter.Confirmed"/>, or use
-    /// <see cref="DurableLog"/>. A crashed writer's last acknowledged entries are not confirmed until the next writer recovers them.
+    /// After a writer crashes, readers may not see its last acked entries until the next writer opens the log and confirms them. To rebuild
+    /// application state from the log, therefore, call <see cref="OpenWriterAsync"/> first and then read up to
+    /// <see cref="ILogWriter.Confirmed"/>, or use <see cref="DurableLog"/>.
     /// </remarks>
     IAsyncEnumerable<LogEntry> ReadAsync(string log, LogPosition from, LogPosition until, CancellationToken ct);
 

@@ -96,8 +96,8 @@ internal sealed class ChannelSupervisor(long node, LeaseSet leases, ICoordinator
     }
 
     /// <summary>
-    /// Stops the channel and ignores its error. After a handover, the next owner will hit the same error. In all other cases, this data
-    /// node is already shutting down.
+    /// Cancels the channel's worker and waits for it to exit, ignoring any exception. This is safe for both callers: either the channel is
+    /// moving to another data node, which will hit any persistent error itself, or this data node is already shutting down.
     /// </summary>
     private static async Task StopChannelAsync(RunningChannel running)
     {

@@ -19,8 +19,9 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.DataNode.Compaction;
 
 /// <summary>
-/// Station 22: merges several segments into one. It records its intent in the catalog, writes the column files and the manifest, and then
-/// replaces the inputs with the output in one transaction (S8, S9). An interrupted attempt is garbage collected.
+/// Station 22: merges several segments into one. It registers the output segment in the catalog in the Compacting state (the "intent"
+/// record), writes the column files and the manifest, and then replaces the inputs with the output in one transaction (S8, S9). An
+/// interrupted attempt is garbage collected.
 /// </summary>
 /// <remarks>
 /// Rows deleted before the retention period are purged. The output's record stores the log position up to which deletes have been applied.

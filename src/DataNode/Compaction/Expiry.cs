@@ -30,8 +30,8 @@ internal readonly record struct Expiry(Timestamp Until, TimeSpan Ttl, Timestamp 
     }
 
     /// <summary>
-    /// Estimates the expired share of a segment, assuming a constant insert rate. A compaction drops all expired rows, so a wrong estimate
-    /// costs at most one rewrite.
+    /// Estimates the expired fraction of a segment, assuming a constant insert rate. A compaction drops all expired rows, so a wrong
+    /// estimate costs at most one rewrite.
     /// </summary>
     public double ExpiredFractionOf(SegmentRecord segment) =>
         Until < segment.MinTick ? 0

@@ -60,7 +60,9 @@ internal sealed class GarbageCollector(
         }
     }
 
-    /// <summary>Waits for the collection interval, which is shorter while files of replaced segments accumulate.</summary>
+    /// <summary>
+    /// Waits until the next garbage collection pass is due. The interval is shorter while files of replaced segments accumulate.
+    /// </summary>
     private async Task WaitAsync(CancellationToken ct)
     {
         var startedAt = time.GetTimestamp();
@@ -123,8 +125,9 @@ internal sealed class GarbageCollector(
             }
         }
 
-        // Dropping a collection misses any files that this node uploads during the drop, so remove them here. Check only collections that
-        // this node wrote to: if the catalog ever lost its records, checking all collections would destroy their files too.
+        // An upload by this node can finish after the files of a dropped collection were deleted. Delete such leftover files here, but only
+        // for collections that this node wrote to. Otherwise, if the catalog ever lost its records, every collection would appear to be
+        // dropped and its files would be deleted.
         foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null))
         {
             // Unregister before deleting, so that a concurrent write registers the collection again for the next pass.
@@ -194,8 +197,8 @@ internal sealed class GarbageCollector(
             && collection.Indexes.Any(i => MissingIndex.IsMissing(collection.Schema, segment, i))));
 
     /// <summary>
-    /// Removes obsolete records: intents of failed compactions, compacted segments whose files are gone, delete files that no segment
-    /// needs, and dropped indexes.
+    /// Removes obsolete catalog records: output segments that failed compactions left in the Compacting state, compacted segments whose
+    /// files are gone, delete files that no longer apply to any segment, and dropped indexes.
     /// </summary>
     private static async Task RemoveObsoleteRecordsAsync(
         ChannelLease lease,
@@ -243,7 +246,8 @@ internal sealed class GarbageCollector(
 
         var live = segments.Where(s => s.State == SegmentState.Flushed && !orphans.Contains(s.Id)).ToList();
         var checkpoint = snapshot.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
-        // Every row below the checkpoint is in a flushed segment, so only these segments can still need a delete (S7).
+        // A delete affects only earlier rows, and every row below the checkpoint is in a flushed segment. A delete file that ends at or
+        // before the checkpoint can therefore be discarded once it no longer applies to any flushed segment (S7).
         var applied = snapshot.DeleteFilesOf(channel).Values
             .Where(f => f.Until <= checkpoint && !live.Exists(s => CompactionPlanner.Concerns(f, s)))
             .Select(f => f.Id).ToImmutableArray();

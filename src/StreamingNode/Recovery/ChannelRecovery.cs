@@ -49,8 +49,8 @@ internal sealed class ChannelRecovery(
     public (long Entries, long Bytes) Replayed { get; private set; }
 
     /// <summary>
-    /// Replays the log up to <paramref name="until"/> (exclusive) and fills the tail buffer. A later call resumes, and throws NotFound if
-    /// the log has been truncated past the resume position.
+    /// Replays the log up to <paramref name="until"/> (exclusive) and fills the tail buffer. A later call resumes, and throws NotFound
+    /// (reason Truncated) if the log has been truncated past the resume position.
     /// </summary>
     public async Task<TailBuffer> ReplayAsync(IWoodpecker woodpecker, LogPosition until, CancellationToken ct)
     {

@@ -80,7 +80,8 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
         {
-            // Mark the receipts as lost. Requests that may duplicate them fail with an unknown outcome until the idempotency window ends.
+            // The file is corrupt, so treat all receipts up to its tick as lost. Without them, the node cannot tell a retry from a new
+            // request. A request whose idempotency key may have been in the file therefore fails with OutcomeUnknown.
             return new ReceiptFile(Timestamp.Zero, Timestamp.Zero, LostUntil: until, []);
         }
     }

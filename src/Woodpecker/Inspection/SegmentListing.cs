@@ -66,7 +66,8 @@ internal sealed class SegmentListing(string log, long segment)
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
-                continue; // A corrupt copy counts as damage only if the metadata names it.
+                // Try the next copy. A corrupt index is reported as damage only for the copy that the segment's metadata record refers to.
+                continue;
             }
         }
 

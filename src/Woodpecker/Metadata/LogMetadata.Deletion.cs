@@ -31,8 +31,9 @@ internal sealed partial class LogMetadata
         {
             while (await FindLogAsync(log, ct) is { Record: { Deleted: true } record, ModRevision: var revision })
             {
-                // Read the segments before the counter. A concurrent deletion raises the counter before it removes segment records, so the
-                // counter covers any record that is missing from this list.
+                // List the segment records before reading the segment number counter. Another process that is deleting this log raises the
+                // counter first and removes the records afterwards. If a record is already missing from the list, the counter is therefore
+                // already above that segment's number.
                 var segments = await ListSegmentsAsync(log, ct);
                 var counter = await ReadSegmentCounterAsync(ct);
                 var end = Math.Max(

@@ -146,8 +146,8 @@ internal sealed class QuorumBackend(
     }
 
     /// <summary>
-    /// Deletes the log from all backends. For each active segment, enough stores must confirm the deletion that its writer can no longer
-    /// reach an ack quorum.
+    /// Deletes the log from all backends. A writer may still be appending to an active segment, so enough log stores must delete their
+    /// replicas of that segment to leave fewer than an ack quorum. The writer then cannot get any further append acked.
     /// </summary>
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct)
     {

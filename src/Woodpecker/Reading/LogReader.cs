@@ -14,8 +14,8 @@ namespace MiniMilvus.Woodpecker.Reading;
 
 /// <summary>
 /// One sequential scan of a log, starting at or above the truncation point. If the truncation point later moves past the reader, the scan
-/// continues, because garbage collection retains the segments that it still needs (W12). The scan fails with a Truncated error only if the
-/// data has been deleted.
+/// continues, because garbage collection retains the segments that it still needs (W12). The scan fails with NotFound (reason Truncated)
+/// only if the data has been deleted.
 /// </summary>
 /// <remarks>
 /// At the tail of a writer in this process, blocks come from memory and each ack wakes the reader. Otherwise they come from the backend. If

@@ -5,8 +5,9 @@ using MiniMilvus.Core.Time;
 namespace MiniMilvus.Core.Catalog;
 
 /// <summary>
-/// A data segment. Growing → Flushed by compare-and-set, exactly once (station 17). A compaction's output goes Compacting → Flushed (or
-/// Dropped, when no row is left) in the transaction in which its inputs go Flushed → Compacted.
+/// The catalog record of a data segment. A flush changes its state from Growing to Flushed exactly once, by compare-and-set (station 17). A
+/// compaction commits in one transaction: its inputs change from Flushed to Compacted, and its output changes from Compacting to Flushed,
+/// or to Dropped if no rows remain.
 /// </summary>
 public sealed record SegmentRecord
 {
@@ -19,48 +20,56 @@ public sealed record SegmentRecord
     public long Bytes { get; init; }
     /// <summary>The object-store key of the manifest; set when flushed.</summary>
     public string ManifestPath { get; init => field = value ?? ""; } = "";
-    /// <summary>Somebody found these files missing or damaged: they are to be written again from the log.</summary>
+    /// <summary>Whether the segment's files were reported missing or corrupt and must be rebuilt from the log.</summary>
     public bool IsDamaged { get; init; }
-    /// <summary>Where its CreateSegment message lies.</summary>
+    /// <summary>The log position of the segment's CreateSegment message.</summary>
     public LogPosition Start { get; init; }
-    /// <summary>Where its Flush message lies; until the log below it is truncated, replay must skip the segment's rows (S5).</summary>
+    /// <summary>
+    /// The log position of the segment's Flush message. Until the log is truncated up to this position, a replay still encounters the
+    /// segment's rows and must skip them (S5).
+    /// </summary>
     public LogPosition End { get; init; }
     public Timestamp MinTick { get; init; }
     public Timestamp MaxTick { get; init; }
-    /// <summary>Around all keys that the segment has, or would have if its files were made again; null where they are not known.</summary>
+    /// <summary>
+    /// A range that contains all primary keys of the segment, including any that rebuilding its files would restore. Null if unknown.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public KeyRange? Keys { get; init; }
     public int SchemaVersion { get; init; } = 1;
     public ImmutableArray<SegmentIndexRecord> Indexes { get; init => field = value.IsDefault ? [] : value; } = [];
-    /// <summary>Of a compaction's output: the segments whose rows it has.</summary>
+    /// <summary>The input segments, if this segment is the output of a compaction.</summary>
     public ImmutableArray<SegmentId> CompactedFrom { get; init => field = value.IsDefault ? [] : value; } = [];
-    /// <summary>Of a Compacted segment: the one that has its rows.</summary>
+    /// <summary>The output segment that replaced this one, if this segment is Compacted.</summary>
     public SegmentId CompactedTo { get; init; }
-    /// <summary>When it became Compacted, in the time of the oracle.</summary>
+    /// <summary>When the segment became Compacted, according to the timestamp oracle.</summary>
     public Timestamp CompactedAt { get; init; }
     /// <summary>
-    /// Every delete of the vchannel below this position is applied in the files themselves; later ones are applied to them (S8).
+    /// The segment's files already reflect all deletes of the vchannel below this log position. Readers must apply later deletes themselves
+    /// (S8).
     /// </summary>
     public LogPosition DeletesUntil { get; init; }
     /// <summary>
-    /// The latest tick of a delete, or of the end of a life, whose row is no longer in the files, or of the end of an import whose rows are
-    /// among them: no read below it may use them (Q7, S12). For a segment that was dropped with its partition, the time of that drop (F5).
+    /// The earliest timestamp at which the segment's files may be read. An earlier read would miss deleted or expired rows that have been
+    /// purged from the files (Q7), or see imported rows before their import completed (S12). For a segment that was dropped with its
+    /// partition, this is the time of the drop (F5).
     /// </summary>
     public Timestamp PurgedUntil { get; init; }
     /// <summary>
-    /// Of a compaction's output: it may lack rows committed at or below this, which had outlived the collection's time to live.
+    /// If this segment is the output of a compaction, rows committed at or before this timestamp may have been removed because their time
+    /// to live (TTL) had expired.
     /// </summary>
     public Timestamp ExpiredUntil { get; init; }
 
-    /// <summary>Null unless another collection wrote the segment's files.</summary>
+    /// <summary>Set if the segment shares files that another collection wrote; otherwise null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Inheritance? Inherited { get; init; }
 
-    /// <summary>The segment id that the files contain.</summary>
+    /// <summary>The segment id stored in the files. For an inherited segment, this is the id of the original segment.</summary>
     [JsonIgnore]
     public SegmentId StoredId => Inherited is null ? Id : new SegmentId(Inherited.Id);
 
-    /// <summary>Rows above this timestamp are in the files but do not belong to the segment (F1).</summary>
+    /// <summary>Rows committed after this timestamp do not belong to the segment, even if its inherited files contain them (F1).</summary>
     [JsonIgnore]
     public Timestamp RowsUntil => Inherited?.Until ?? Timestamp.Max;
 }
