@@ -56,7 +56,7 @@ public abstract class VectorIndex
     /// <param name="count">Rows in the index.</param>
     /// <param name="limit">The exclusive row limit.</param>
     /// <param name="allowed">Rows below the limit that pass the filter.</param>
-    private protected int Wanted(
+    private protected int CheckSearch(
         ReadOnlySpan<float> query, in IndexSearch search, int count, Span<Neighbor> results, out int limit, out int allowed)
     {
         limit = Math.Clamp(search.RowLimit, 0, count);

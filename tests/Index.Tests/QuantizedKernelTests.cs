@@ -102,10 +102,10 @@ public sealed unsafe class QuantizedKernelTests
 
     private static byte[] Node(Random random, int padded)
     {
-        var node = new byte[padded + NodeNumbers.Bytes];
+        var node = new byte[padded + NodeMetadata.Bytes];
         for (int i = 0; i < padded; i++) node[i] = (byte)random.Next(1, 256);
-        fixed (byte* at = node) *(NodeNumbers*)(at + padded) =
-            new NodeNumbers { Scale = 0.001f + (random.NextSingle() / 100), Weight = random.Next(2) };
+        fixed (byte* at = node) *(NodeMetadata*)(at + padded) =
+            new NodeMetadata { Scale = 0.001f + (random.NextSingle() / 100), Weight = random.Next(2) };
         return node;
     }
 }

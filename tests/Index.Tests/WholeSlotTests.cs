@@ -74,7 +74,7 @@ public sealed unsafe class WholeSlotTests
             source, layout, RowStatistics.Of(source, source.Count), equal, null, isGrowing: true);
         LinkingSteps.Run(graph, seen, _ => { }, default);
         QuantizedSnapshot shown = graph.CreateSnapshot(seen);
-        FieldInfo field = typeof(GraphAssembly<ScalarKernels>).GetField("_twins", BindingFlags.NonPublic | BindingFlags.Instance)!;
+        FieldInfo field = typeof(GraphAssembly<ScalarKernels>).GetField("_nextDuplicate", BindingFlags.NonPublic | BindingFlags.Instance)!;
         int* twins = (int*)Pointer.Unbox(field.GetValue(graph)!);
         (twins[0], twins[copy]) = (copy, 1);
         var others = new BitSet(seen, value: true);

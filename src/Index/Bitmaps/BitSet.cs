@@ -161,10 +161,10 @@ public sealed class BitSet
     public Enumerator GetEnumerator() => new(_words);
 
     /// <summary>Returns word number <paramref name="index"/>, keeping only the bits of rows first..end−1.</summary>
-    internal ulong WordWithin(int index, int first, int end) => _words[index] & Within(index, first, end);
+    internal ulong WordWithin(int index, int first, int end) => _words[index] & RangeMask(index, first, end);
 
     /// <summary>Returns a mask of the bits in word number <paramref name="index"/> that belong to rows first..end−1.</summary>
-    internal static ulong Within(int index, int first, int end)
+    internal static ulong RangeMask(int index, int first, int end)
     {
         ulong word = ulong.MaxValue;
         int start = index << 6;

@@ -46,7 +46,7 @@ public static class ColdIndexBuilder
         int lists = Math.Clamp((int)(ListsPerSqrtRows * Math.Sqrt(rows.Length)), 1, ColdLayout.ListsMax);
         ContiguousVectors sample = await pool.RunAsync(() => Sample(source, rows, Math.Min(rows.Length, lists * SampleRowsPerList)), ct);
         float[] centroids = await KMeans.TrainAsync(sample, lists, Seed, pool, workers, ct);
-        var nearest = new NearestCentre(source, source.Count);
+        var nearest = new CentroidAssigner(source, source.Count);
         await nearest.FindAsync(centroids, pool, workers, ct);
         return await pool.RunAsync(GroupRowsByCentroid, ct);
 

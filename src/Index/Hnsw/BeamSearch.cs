@@ -12,16 +12,16 @@ internal interface IGraphLevel
     bool HasDuplicates { get; }
 
     /// <summary>The distance from the query to a node.</summary>
-    float One(int node);
+    float DistanceTo(int node);
 
     /// <summary>The distances from the query to four nodes.</summary>
-    Vector128<float> Four(int a, int b, int c, int d);
+    Vector128<float> DistancesTo(int a, int b, int c, int d);
 
     /// <summary>
     /// Writes the unvisited neighbors of a node to <see cref="HnswScratch.Pending"/> and returns their count. Also marks them as visited
     /// and prefetches their vectors.
     /// </summary>
-    int Collect(int node);
+    int CollectUnvisited(int node);
 
     void PrefetchLinks(int node);
 
@@ -82,14 +82,14 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
             }
 
             scratch.Beam[next++] = key | OrderedKey.Mark;
-            int count = _graph.Collect(OrderedKey.Row(key));
+            int count = _graph.CollectUnvisited(OrderedKey.Row(key));
             hops++;
             distances += count;
             int i = 0;
             ulong worst = scratch.BeamCount == ef ? scratch.Beam[ef - 1] : ulong.MaxValue;
             for (; i + 4 <= count; i += 4)
             {
-                Vector128<float> fourDistances = _graph.Four(pending[i], pending[i + 1], pending[i + 2], pending[i + 3]);
+                Vector128<float> fourDistances = _graph.DistancesTo(pending[i], pending[i + 1], pending[i + 2], pending[i + 3]);
                 for (int lane = 0; lane < 4; lane++)
                 {
                     ulong found = OrderedKey.Pack(fourDistances.GetElement(lane), pending[i + lane]);
@@ -99,7 +99,7 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
 
             for (; i < count; i++)
             {
-                ulong found = OrderedKey.Pack(_graph.One(pending[i]), pending[i]);
+                ulong found = OrderedKey.Pack(_graph.DistanceTo(pending[i]), pending[i]);
                 if (found < worst) AddToBeam(found, ref next, ref worst);
             }
         }
@@ -124,13 +124,13 @@ internal ref struct BeamSearch<TLevel>(TLevel graph, int ef, HnswScratch scratch
         {
             if (scratch.BeamCount == ef && key > scratch.Beam[ef - 1]) break;
             if (budget < 0) return false;
-            int count = _graph.Collect(current);
+            int count = _graph.CollectUnvisited(current);
             stats.Hops++;
             stats.DistanceComputations += count;
             budget -= count;
             for (int i = 0; i < count; i++)
             {
-                ulong found = OrderedKey.Pack(_graph.One(pending[i]), pending[i]);
+                ulong found = OrderedKey.Pack(_graph.DistanceTo(pending[i]), pending[i]);
                 if (scratch.BeamCount < ef || found <= scratch.Beam[ef - 1]) Visit(found, filter);
             }
         }

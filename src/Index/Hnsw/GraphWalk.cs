@@ -15,7 +15,7 @@ internal static class GraphWalk
     /// <summary>Greedy descent on one upper level: moves to the best neighbor until none is better.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static ulong Descend<TRows, TMetric>(
-        in Measure<TRows, TMetric> measure, GraphLinks links, int level, int limit, ulong best, ref SearchStats stats)
+        in Scorer<TRows, TMetric> scorer, GraphLinks links, int level, int limit, ulong best, ref SearchStats stats)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -30,7 +30,7 @@ internal static class GraphWalk
                 if (row < 0) break;
                 if (row >= limit) continue;
                 stats.DistanceComputations++;
-                best = Math.Min(best, OrderedKey.Pack(measure.ToRow(row), row));
+                best = Math.Min(best, OrderedKey.Pack(scorer.ToRow(row), row));
             }
 
             if (best == previousBest) return best;
@@ -43,11 +43,11 @@ internal static class GraphWalk
 /// <c>limit</c> are ignored.
 /// </summary>
 internal readonly ref struct GrowingLevel<TRows, TMetric>(
-    Measure<TRows, TMetric> measure, GraphLinks links, int level, int limit, HnswScratch scratch) : IGraphLevel
+    Scorer<TRows, TMetric> scorer, GraphLinks links, int level, int limit, HnswScratch scratch) : IGraphLevel
     where TRows : struct, IRowView, allows ref struct
     where TMetric : struct, IMetric
 {
-    private readonly Measure<TRows, TMetric> _measure = measure;
+    private readonly Scorer<TRows, TMetric> _scorer = scorer;
 
     public bool HasDuplicates => links.DuplicateCount > 0;
 
@@ -56,15 +56,15 @@ internal readonly ref struct GrowingLevel<TRows, TMetric>(
     public int RowOf(int node) => node;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float One(int node) => _measure.ToRow(node);
+    public float DistanceTo(int node) => _scorer.ToRow(node);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> Four(int a, int b, int c, int d) => _measure.ToRows(a, b, c, d);
+    public Vector128<float> DistancesTo(int a, int b, int c, int d) => _scorer.ToRows(a, b, c, d);
 
     public void PrefetchLinks(int node) => links.Prefetch(node);
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public int Collect(int node)
+    public int CollectUnvisited(int node)
     {
         int count = 0;
         int[] pending = scratch.Pending;
@@ -75,7 +75,7 @@ internal readonly ref struct GrowingLevel<TRows, TMetric>(
             if (neighbor < 0) break;
             if (neighbor >= limit || !scratch.TryMark(neighbor)) continue;
             pending[count++] = neighbor;
-            _measure.Prefetch(neighbor);
+            _scorer.Prefetch(neighbor);
         }
 
         return count;

@@ -23,7 +23,7 @@ internal sealed class HnswBatch
     private const int TargetBits = 31;
     private readonly HnswLinker[] _linkers;
     private readonly GraphLinks _links;
-    private readonly WriterNotes _writerState;
+    private readonly WriterState _writerState;
     private readonly Dictionary<int, int> _firstByHash = [];
     private readonly List<ulong> _reverseLinks = []; // Each packs (level, target row, index of the new row in the batch).
     private readonly List<int> _groupStarts = []; // Where each (level, target row) group starts in the sorted _reverseLinks.
@@ -37,7 +37,7 @@ internal sealed class HnswBatch
     /// <param name="writerState">
     /// Shared by the workers. A row's entry is written only by the worker that updates that row's neighbor list.
     /// </param>
-    public HnswBatch(GraphLinks links, int efConstruction, WriterNotes writerState, int workers)
+    public HnswBatch(GraphLinks links, int efConstruction, WriterState writerState, int workers)
     {
         (_links, _efConstruction, _writerState) = (links, efConstruction, writerState);
         _linkers = [.. Enumerable.Range(0, workers).Select(_ => new HnswLinker(links, efConstruction, writerState))];
@@ -144,15 +144,15 @@ internal sealed class HnswBatch
         using BatchedRows rows = source.View();
         return graph.TryGetContiguous(out ReadOnlySpan<float> values)
             ? Run(
-                new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), source.InverseNorms, in query[0], dimension),
+                new Scorer<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), source.InverseNorms, in query[0], dimension),
                 source, query, step, _linkers[worker], ct)
             : Run(
-                new Measure<BatchedRows, TMetric>(rows, source.InverseNorms, in query[0], dimension),
+                new Scorer<BatchedRows, TMetric>(rows, source.InverseNorms, in query[0], dimension),
                 source, query, step, _linkers[worker], ct);
     }
 
     private int Run<TRows, TMetric>(
-        in Measure<TRows, TMetric> measure, VectorSource source, float[] query, HnswBatchStep step, HnswLinker linker, CancellationToken ct)
+        in Scorer<TRows, TMetric> scorer, VectorSource source, float[] query, HnswBatchStep step, HnswLinker linker, CancellationToken ct)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -162,42 +162,42 @@ internal sealed class HnswBatch
             ct.ThrowIfCancellationRequested();
             if (step == HnswBatchStep.LinkTo)
             {
-                LinkTo(measure, i, linker);
+                LinkTo(scorer, i, linker);
                 continue;
             }
 
             source.Space.Prepare(source.Row(_from + i), query);
             if (step == HnswBatchStep.Explore)
             {
-                Explore(measure, i, linker);
+                Explore(scorer, i, linker);
                 Thread.Yield(); // Let waiting threads run now, rather than at the end of this thread's time slice.
             }
-            else if (_duplicateOf[i] < 0) LinkFrom(measure, i, linker);
+            else if (_duplicateOf[i] < 0) LinkFrom(scorer, i, linker);
         }
 
         return done;
     }
 
-    private void Explore<TRows, TMetric>(in Measure<TRows, TMetric> measure, int i, HnswLinker linker)
+    private void Explore<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int i, HnswLinker linker)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
         var unused = default(SearchStats);
         int row = _from + i, level = _links.Levels[row], top = _links.Levels[_entry];
-        ulong best = OrderedKey.Pack(measure.ToRow(_entry), _entry);
-        for (int l = top; l > level; l--) best = GraphWalk.Descend(measure, _links, l, int.MaxValue, best, ref unused);
+        ulong best = OrderedKey.Pack(scorer.ToRow(_entry), _entry);
+        for (int l = top; l > level; l--) best = GraphWalk.Descend(scorer, _links, l, int.MaxValue, best, ref unused);
         var beams = new ulong[Math.Min(level, top) + 1][];
         for (int l = beams.Length - 1; l >= 0; l--)
         {
-            beams[l] = linker.Explore(measure, row, l, best).ToArray();
+            beams[l] = linker.Explore(scorer, row, l, best).ToArray();
             best = beams[l][0];
         }
 
         _beams[i] = beams;
-        _duplicateOf[i] = TwinChains.Find(measure, row, beams[0]);
+        _duplicateOf[i] = DuplicateChains.Find(scorer, row, beams[0]);
     }
 
-    private void LinkFrom<TRows, TMetric>(in Measure<TRows, TMetric> measure, int i, HnswLinker linker)
+    private void LinkFrom<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int i, HnswLinker linker)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -210,16 +210,16 @@ internal sealed class HnswBatch
             for (int j = 0; j < i; j++)
             {
                 if (_duplicateOf[j] >= 0 || _links.Levels[_from + j] < level) continue;
-                ulong key = OrderedKey.Pack(measure.ToRow(_from + j), _from + j);
+                ulong key = OrderedKey.Pack(scorer.ToRow(_from + j), _from + j);
                 if (key < limit) candidates.Add(key);
             }
 
             candidates.Sort();
-            linker.LinkFrom(measure, _from + i, level, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(candidates));
+            linker.LinkFrom(scorer, _from + i, level, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(candidates));
         }
     }
 
-    private void LinkTo<TRows, TMetric>(in Measure<TRows, TMetric> measure, int group, HnswLinker linker)
+    private void LinkTo<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int group, HnswLinker linker)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -227,6 +227,6 @@ internal sealed class HnswBatch
         Span<int> rows = stackalloc int[count];
         for (int k = 0; k < count; k++) rows[k] = _from + (int)(_reverseLinks[first + k] & ((1 << SourceBits) - 1));
         ulong target = _reverseLinks[first] >> SourceBits;
-        linker.LinkTo(measure, (int)(target & ((1UL << TargetBits) - 1)), (int)(target >> TargetBits), rows);
+        linker.LinkTo(scorer, (int)(target & ((1UL << TargetBits) - 1)), (int)(target >> TargetBits), rows);
     }
 }

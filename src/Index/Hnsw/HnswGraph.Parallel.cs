@@ -70,7 +70,7 @@ public sealed partial class HnswGraph
             EnsureCapacity(end);
             if (_count == 0 && end > 0) Add(0);
             if (_count < end && _batch?.Workers != workers)
-                _batch = new HnswBatch(_links, Options.EfConstruction, _writerState ??= new WriterNotes(Source, _links, _entry), workers);
+                _batch = new HnswBatch(_links, Options.EfConstruction, _writerState ??= new WriterState(Source, _links, _entry), workers);
         }
 
         Task RunAsync(HnswBatch batch, HnswBatchStep step, CancellationToken ct) =>

@@ -26,7 +26,7 @@ public sealed partial class HnswGraph
         // reachable. Read the links last, so that they cover every counted row.
         int entry = Math.Max(0, Volatile.Read(ref _entry)), count = Count;
         GraphLinks links = Volatile.Read(ref _links);
-        if (Wanted(query, search, count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        if (CheckSearch(query, search, count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         // Without a filter, treat the graph as ending at the caller's row limit. Otherwise, newer rows would count as filtered out and
         // force the slower filtered search.
         if (search.Allowed is null && entry < limit) count = limit;
@@ -69,23 +69,23 @@ public sealed partial class HnswGraph
         using BatchedRows rows = Source.View();
         return TryGetContiguous(out ReadOnlySpan<float> values)
             ? Traverse(
-                new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in query, dimension),
+                new Scorer<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in query, dimension),
                 traversal, ref stats)
             : Traverse(
-                new Measure<BatchedRows, TMetric>(rows, Source.InverseNorms, in query, dimension),
+                new Scorer<BatchedRows, TMetric>(rows, Source.InverseNorms, in query, dimension),
                 traversal, ref stats);
     }
 
-    private static bool Traverse<TRows, TMetric>(in Measure<TRows, TMetric> measure, in Traversal traversal, ref SearchStats stats)
+    private static bool Traverse<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, in Traversal traversal, ref SearchStats stats)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
         (HnswScratch scratch, GraphLinks links) = (traversal.Scratch, traversal.Links);
         stats.DistanceComputations++;
-        ulong best = OrderedKey.Pack(measure.ToRow(traversal.Entry), traversal.Entry);
+        ulong best = OrderedKey.Pack(scorer.ToRow(traversal.Entry), traversal.Entry);
         for (int level = links.Levels[traversal.Entry]; level > 0; level--)
-            best = GraphWalk.Descend(measure, links, level, traversal.Count, best, ref stats);
-        return new BeamSearch<GrowingLevel<TRows, TMetric>>(new(measure, links, 0, traversal.Count, scratch), traversal.Ef, scratch)
+            best = GraphWalk.Descend(scorer, links, level, traversal.Count, best, ref stats);
+        return new BeamSearch<GrowingLevel<TRows, TMetric>>(new(scorer, links, 0, traversal.Count, scratch), traversal.Ef, scratch)
             .Run(best, traversal.Search, traversal.Count, traversal.Limit, traversal.Allowed, ref stats);
     }
 

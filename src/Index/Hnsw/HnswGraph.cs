@@ -21,7 +21,7 @@ public sealed partial class HnswGraph : GrowingIndex
 {
     private const int NoEntry = -1;
     private GraphLinks _links;
-    private WriterNotes? _writerState;
+    private WriterState? _writerState;
     private HnswInserter? _inserter;
     private HnswBatch? _batch;
     private int _entry = NoEntry;
@@ -142,7 +142,7 @@ public sealed partial class HnswGraph : GrowingIndex
             return;
         }
 
-        _inserter ??= new HnswInserter(_links, Options.EfConstruction, _writerState ??= new WriterNotes(Source, _links, _entry));
+        _inserter ??= new HnswInserter(_links, Options.EfConstruction, _writerState ??= new WriterState(Source, _links, _entry));
         float[] query = _inserter.Prepare(dimension);
         Source.Space.Prepare(Source.Row(row), query);
         bool linked = Source.Space.Metric switch
@@ -163,10 +163,10 @@ public sealed partial class HnswGraph : GrowingIndex
         using BatchedRows rows = Source.View();
         return TryGetContiguous(out ReadOnlySpan<float> values)
             ? _inserter!.Add(
-                new Measure<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in prepared[0], dimension),
+                new Scorer<ContiguousRows, TMetric>(new ContiguousRows(values, dimension), Source.InverseNorms, in prepared[0], dimension),
                 row, _entry)
             : _inserter!.Add(
-                new Measure<BatchedRows, TMetric>(rows, Source.InverseNorms, in prepared[0], dimension),
+                new Scorer<BatchedRows, TMetric>(rows, Source.InverseNorms, in prepared[0], dimension),
                 row, _entry);
     }
 

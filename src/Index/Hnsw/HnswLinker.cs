@@ -9,7 +9,7 @@ namespace MiniMilvus.Index.Hnsw;
 /// called diverse if it is at least as near to the node as to every neighbor already selected. This class reuses its buffers, so it is not
 /// thread-safe.
 /// </summary>
-internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNotes writerState)
+internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterState writerState)
 {
     private readonly ReachTree _tree = writerState.Tree;
     private readonly HnswScratch _scratch = new();
@@ -29,14 +29,14 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
     }
 
     /// <summary>Searches a level for efConstruction candidates, nearest first. The result is valid until the next call.</summary>
-    public Span<ulong> Explore<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, int level, ulong best)
+    public Span<ulong> Explore<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int row, int level, ulong best)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
         var unused = default(SearchStats);
         _scratch.Reset();
         _scratch.TryMark(row);
-        var graph = new GrowingLevel<TRows, TMetric>(measure, links, level, int.MaxValue, _scratch);
+        var graph = new GrowingLevel<TRows, TMetric>(scorer, links, level, int.MaxValue, _scratch);
         new BeamSearch<GrowingLevel<TRows, TMetric>>(graph, efConstruction, _scratch).Explore(best, ref unused);
         Span<ulong> beam = _scratch.Beam.AsSpan(0, _scratch.BeamCount);
         foreach (ref ulong key in beam) key &= ~OrderedKey.Mark;
@@ -52,16 +52,16 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
     }
 
     /// <summary>Chooses a row's neighbors on a level among sorted candidates, and writes its list.</summary>
-    public void LinkFrom<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, int level, ReadOnlySpan<ulong> sorted)
+    public void LinkFrom<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int row, int level, ReadOnlySpan<ulong> sorted)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
-        int count = ChooseDiverse(measure, sorted, links.M);
+        int count = ChooseDiverse(scorer, sorted, links.M);
         WriteChosen(row, level, count, count);
     }
 
     /// <summary>Adds reverse links from the target to the rows, and prunes its list on overflow.</summary>
-    public void LinkTo<TRows, TMetric>(in Measure<TRows, TMetric> measure, int target, int level, ReadOnlySpan<int> rows)
+    public void LinkTo<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int target, int level, ReadOnlySpan<int> rows)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -74,16 +74,16 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
             return;
         }
 
-        foreach (int linked in list[..count]) measure.Prefetch(linked);
+        foreach (int linked in list[..count]) scorer.Prefetch(linked);
         int diverseCount = level == 0 ? writerState.DiversePrefix[target] : 0;
         if (_candidates.Length < count + rows.Length) _candidates = new ulong[count + rows.Length];
         Span<ulong> candidates = _candidates.AsSpan(0, count + rows.Length);
         for (int i = 0; i < count; i++)
-            candidates[i] = OrderedKey.Pack(measure.Between(list[i], target), list[i]) | (i < diverseCount ? OrderedKey.Mark : 0);
-        for (int i = 0; i < rows.Length; i++) candidates[count + i] = OrderedKey.Pack(measure.Between(rows[i], target), rows[i]);
+            candidates[i] = OrderedKey.Pack(scorer.Between(list[i], target), list[i]) | (i < diverseCount ? OrderedKey.Mark : 0);
+        for (int i = 0; i < rows.Length; i++) candidates[count + i] = OrderedKey.Pack(scorer.Between(rows[i], target), rows[i]);
         candidates.Sort();
-        if (level == 0) (diverseCount, count) = ChooseWithTreeLinks(measure, target, candidates, list.Length);
-        else diverseCount = count = ChooseDiverse(measure, candidates, list.Length);
+        if (level == 0) (diverseCount, count) = ChooseWithTreeLinks(scorer, target, candidates, list.Length);
+        else diverseCount = count = ChooseDiverse(scorer, candidates, list.Length);
         WriteChosen(target, level, count, diverseCount);
     }
 
@@ -92,7 +92,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
     /// not diverse are placed after the diverse neighbors.
     /// </summary>
     private (int DiverseCount, int Count) ChooseWithTreeLinks<TRows, TMetric>(
-        in Measure<TRows, TMetric> measure, int owner, ReadOnlySpan<ulong> sorted, int max)
+        in Scorer<TRows, TMetric> scorer, int owner, ReadOnlySpan<ulong> sorted, int max)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -103,7 +103,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
             bool isTreeLink = treeLinksLeft > 0 && _tree.HasEdge(owner, OrderedKey.Row(key));
             if (!isTreeLink && count + extraCount + treeLinksLeft == max) continue;
             treeLinksLeft -= isTreeLink ? 1 : 0;
-            if (IsDiverse(measure, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
+            if (IsDiverse(scorer, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
             else if (isTreeLink) _extraTreeLinks[extraCount++] = key;
         }
 
@@ -115,7 +115,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
     /// Selects up to <paramref name="max"/> diverse candidates, nearest first, and returns their count. Candidates whose mark bit is set
     /// were selected together earlier, so they are not compared with each other again.
     /// </summary>
-    private int ChooseDiverse<TRows, TMetric>(in Measure<TRows, TMetric> measure, ReadOnlySpan<ulong> sorted, int max)
+    private int ChooseDiverse<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, ReadOnlySpan<ulong> sorted, int max)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -123,13 +123,13 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         foreach (ulong key in sorted)
         {
             if (count == max) break;
-            if (IsDiverse(measure, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
+            if (IsDiverse(scorer, key, _chosen.AsSpan(0, count))) _chosen[count++] = key;
         }
 
         return count;
     }
 
-    private static bool IsDiverse<TRows, TMetric>(in Measure<TRows, TMetric> measure, ulong key, ReadOnlySpan<ulong> chosen)
+    private static bool IsDiverse<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, ulong key, ReadOnlySpan<ulong> chosen)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
@@ -138,7 +138,7 @@ internal sealed class HnswLinker(GraphLinks links, int efConstruction, WriterNot
         foreach (ulong other in chosen)
         {
             if ((key & other & OrderedKey.Mark) != 0) continue;
-            if (measure.Between(row, OrderedKey.Row(other)) < distanceToOwner) return false;
+            if (scorer.Between(row, OrderedKey.Row(other)) < distanceToOwner) return false;
         }
 
         return true;

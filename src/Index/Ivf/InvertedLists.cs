@@ -64,7 +64,7 @@ public sealed class InvertedLists : VectorIndex
     public override int Search(
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
-        if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int probes = EffectiveProbes(search.Probes), probedRows = RowsOf(search.Probes);
         if (search.Path == SearchPath.Scan || (search.Path == SearchPath.Auto && allowed <= probedRows))
             return Scan(query, search, k, limit, allowed, results, ref stats);
@@ -132,14 +132,14 @@ public sealed class InvertedLists : VectorIndex
         ReadOnlySpan<int> rows = ListsLayout.Section<int>(bytes, _layout.RowsAt, Count);
         ReadOnlySpan<float> norms = ListsLayout.Section<float>(bytes, _layout.NormsAt, _layout.HasNorms ? Count : 0);
         var vectors = new ContiguousRows(ListsLayout.Section<float>(bytes, _layout.VectorsAt, Count * dimension), dimension);
-        var measure = new Measure<ContiguousRows, TMetric>(vectors, norms, in query[0], dimension);
+        var scorer = new Scorer<ContiguousRows, TMetric>(vectors, norms, in query[0], dimension);
         using ListOrder order = ListOrder.Of<TCentroidMetric>(
             ListsLayout.Section<float>(bytes, ListsLayout.CentroidsAt, Lists * dimension), Lists, in query[0], dimension);
         while (!effort.CanStop(heap.Count) && order.TryNext(out int list))
         {
             (int from, int to) = (starts[list], starts[list + 1]);
             if (from == to) continue; // An empty list does not count as a probe.
-            int scoredRows = ScanList(measure, rows, from, to, filter, radius, ref heap, out bool hasHit);
+            int scoredRows = ScanList(scorer, rows, from, to, filter, radius, ref heap, out bool hasHit);
             effort.Add(to - from, scoredRows, hasHit);
             stats.Hops++;
             stats.DistanceComputations += scoredRows;
@@ -151,7 +151,7 @@ public sealed class InvertedLists : VectorIndex
     /// <summary>Offers the allowed rows of a list to the heap and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static int ScanList<TMetric, TFilter>(
-        in Measure<ContiguousRows, TMetric> measure, ReadOnlySpan<int> rows, int from, int to, TFilter filter, float radius,
+        in Scorer<ContiguousRows, TMetric> scorer, ReadOnlySpan<int> rows, int from, int to, TFilter filter, float radius,
         ref TopKHeap heap, out bool hasHit)
         where TMetric : struct, IMetric
         where TFilter : struct, IRowFilter
@@ -161,7 +161,7 @@ public sealed class InvertedLists : VectorIndex
         hasHit = false;
         for (; typeof(TFilter) == typeof(AllRows) && at + 4 <= to; at += 4)
         {
-            Vector128<float> distances = measure.ToRows(at, at + 1, at + 2, at + 3);
+            Vector128<float> distances = scorer.ToRows(at, at + 1, at + 2, at + 3);
             if (Vector128.GreaterThanAll(distances, Vector128.Create(threshold))) continue;
             for (int lane = 0; lane < 4; lane++) hasHit |= !(distances[lane] > threshold) && heap.Push(rows[at + lane], distances[lane]);
             threshold = Math.Min(heap.Threshold, radius);
@@ -172,7 +172,7 @@ public sealed class InvertedLists : VectorIndex
         {
             if (!filter.Allows(rows[at])) continue;
             scoredRows++;
-            float distance = measure.ToRow(at);
+            float distance = scorer.ToRow(at);
             if (distance > threshold) continue;
             hasHit |= heap.Push(rows[at], distance);
             threshold = Math.Min(heap.Threshold, radius);

@@ -22,7 +22,7 @@ internal sealed class KMeans
     private const float SplitOffset = 1f / 8;
 
     private readonly VectorSource _source;
-    private readonly NearestCentre _sample;
+    private readonly CentroidAssigner _sample;
     private readonly float[] _centroids;
     private readonly int[] _clusterSizes;
     private readonly int _dimension;
@@ -31,7 +31,7 @@ internal sealed class KMeans
     {
         _source = source;
         _dimension = source.Space.Dimension;
-        _sample = new NearestCentre(source, (int)Math.Min(source.Count, (long)clusters * SampleRowsPerCentroid));
+        _sample = new CentroidAssigner(source, (int)Math.Min(source.Count, (long)clusters * SampleRowsPerCentroid));
         _centroids = new float[(long)clusters * _dimension];
         _clusterSizes = new int[clusters];
         var random = new Random((int)(seed ^ seed >> 32));

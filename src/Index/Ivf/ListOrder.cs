@@ -21,15 +21,15 @@ internal struct ListOrder : IDisposable
         where TMetric : struct, IMetric
     {
         var order = new ListOrder(lists);
-        var measure = new Measure<ContiguousRows, TMetric>(new ContiguousRows(centroids, dimension), default, in query, dimension);
+        var scorer = new Scorer<ContiguousRows, TMetric>(new ContiguousRows(centroids, dimension), default, in query, dimension);
         int list = 0;
         for (; list + 4 <= lists; list += 4)
         {
-            Vector128<float> distances = measure.ToRows(list, list + 1, list + 2, list + 3);
+            Vector128<float> distances = scorer.ToRows(list, list + 1, list + 2, list + 3);
             for (int lane = 0; lane < 4; lane++) order._heap[list + lane] = OrderedKey.Pack(distances[lane], list + lane);
         }
 
-        for (; list < lists; list++) order._heap[list] = OrderedKey.Pack(measure.ToRow(list), list);
+        for (; list < lists; list++) order._heap[list] = OrderedKey.Pack(scorer.ToRow(list), list);
         for (int parent = (lists / 2) - 1; parent >= 0; parent--) order.SiftDown(parent, order._heap[parent]);
         return order;
     }

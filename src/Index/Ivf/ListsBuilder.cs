@@ -22,7 +22,7 @@ public static class ListsBuilder
         if (layout.TotalBytes > Array.MaxLength)
             throw new InvalidOperationException($"expected lists of at most {Array.MaxLength} bytes, found {layout.TotalBytes}");
         float[] centroids = await KMeans.TrainAsync(source, lists, options.Seed, pool, workers, cancellationToken);
-        var nearest = new NearestCentre(source, source.Count);
+        var nearest = new CentroidAssigner(source, source.Count);
         await nearest.FindAsync(centroids, pool, workers, cancellationToken);
         return await pool.RunAsync(() => Write(source, layout, centroids, nearest.CentroidOf), cancellationToken);
     }

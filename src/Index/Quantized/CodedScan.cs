@@ -30,7 +30,7 @@ internal readonly unsafe struct CodedScan<TKernels>(in QuantizedRecords records,
         int end = allowed is null ? limit : Math.Min(limit, allowed.Length), found = 0;
         for (int word = 0; word << 6 < end; word++)
         {
-            for (ulong bits = allowed?.WordWithin(word, 0, end) ?? BitSet.Within(word, 0, end); bits != 0; bits &= bits - 1)
+            for (ulong bits = allowed?.WordWithin(word, 0, end) ?? BitSet.RangeMask(word, 0, end); bits != 0; bits &= bits - 1)
                 rows[found++] = (word << 6) + BitOperations.TrailingZeroCount(bits);
             if (found < BlockRows) continue;
             ComputeDistances(rows, found, width);

@@ -51,7 +51,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         QuantizedSnapshot? published = Volatile.Read(ref _published);
-        if (Wanted(query, search, published?.Count ?? 0, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        if (CheckSearch(query, search, published?.Count ?? 0, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int found = published!.Search<TKernels>(query, search, k, limit, allowed, pool, results, ref stats);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }

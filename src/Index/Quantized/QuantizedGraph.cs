@@ -100,7 +100,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
-        if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         int found = Snapshot.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);

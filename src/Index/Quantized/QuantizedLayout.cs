@@ -50,7 +50,7 @@ internal sealed record QuantizedLayout
     /// <summary>The number of neighbor slots per node.</summary>
     public int Slots => M <= 16 ? 32 : 64;
 
-    public int CodeBytes => Padded + NodeNumbers.Bytes;
+    public int CodeBytes => Padded + NodeMetadata.Bytes;
 
     /// <summary>The offset within a neighbor list of its blocks of sign bits, which follow the neighbor IDs.</summary>
     public int BlocksOffset => Slots * sizeof(int);

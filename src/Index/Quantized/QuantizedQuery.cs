@@ -50,24 +50,24 @@ internal readonly unsafe struct QuantizedQuery
         byte* code = records.Code(node);
         sbyte* codes = scratch.Codes;
         float* values = scratch.Query;
-        NodeNumbers numbers = *records.Numbers(node);
+        NodeMetadata metadata = *records.Metadata(node);
         for (int i = 0; i < records.Padded; i++)
         {
             codes[i] = (sbyte)(code[i] - 128);
-            values[i] = codes[i] * numbers.Scale;
+            values[i] = codes[i] * metadata.Scale;
         }
 
-        return new QuantizedQuery(scratch, records, numbers.Scale, numbers.Sum, numbers.Norm);
+        return new QuantizedQuery(scratch, records, metadata.Scale, metadata.Sum, metadata.Norm);
     }
 
-    /// <summary>The squared int8 distance to a node, including <see cref="NodeNumbers.Weight"/>. Never negative.</summary>
+    /// <summary>The squared int8 distance to a node, including <see cref="NodeMetadata.Weight"/>. Never negative.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
     public float DistanceTo<TKernels>(int node, in QuantizedRecords records)
         where TKernels : struct, IGraphKernels
     {
         byte* code = records.Code(node);
-        NodeNumbers* numbers = (NodeNumbers*)(code + records.Padded);
-        return Distance(numbers, TKernels.Dot(code, _codes, records.Padded));
+        NodeMetadata* metadata = (NodeMetadata*)(code + records.Padded);
+        return Distance(metadata, TKernels.Dot(code, _codes, records.Padded));
     }
 
     /// <summary>Computes the distances to four nodes and writes each as a <see cref="BeamKey"/>.</summary>
@@ -78,16 +78,16 @@ internal readonly unsafe struct QuantizedQuery
         byte* a = records.Code(nodes[0]), b = records.Code(nodes[1]), c = records.Code(nodes[2]), d = records.Code(nodes[3]);
         int padded = records.Padded;
         Vector128<int> sums = TKernels.Dot4(a, b, c, d, _codes, padded);
-        keys[0] = BeamKey.Of(Distance((NodeNumbers*)(a + padded), sums[0]), nodes[0]);
-        keys[1] = BeamKey.Of(Distance((NodeNumbers*)(b + padded), sums[1]), nodes[1]);
-        keys[2] = BeamKey.Of(Distance((NodeNumbers*)(c + padded), sums[2]), nodes[2]);
-        keys[3] = BeamKey.Of(Distance((NodeNumbers*)(d + padded), sums[3]), nodes[3]);
+        keys[0] = BeamKey.Of(Distance((NodeMetadata*)(a + padded), sums[0]), nodes[0]);
+        keys[1] = BeamKey.Of(Distance((NodeMetadata*)(b + padded), sums[1]), nodes[1]);
+        keys[2] = BeamKey.Of(Distance((NodeMetadata*)(c + padded), sums[2]), nodes[2]);
+        keys[3] = BeamKey.Of(Distance((NodeMetadata*)(d + padded), sums[3]), nodes[3]);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private float Distance(NodeNumbers* numbers, int product)
+    private float Distance(NodeMetadata* metadata, int product)
     {
-        float distance = _norm + numbers->Norm + (_factor * numbers->Scale * (product - _dotBias));
+        float distance = _norm + metadata->Norm + (_factor * metadata->Scale * (product - _dotBias));
         return distance > 0 ? distance : 0;
     }
 }

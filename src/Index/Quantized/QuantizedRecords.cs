@@ -7,7 +7,7 @@ namespace MiniMilvus.Index.Quantized;
 
 /// <summary>Metadata stored after a node's int8 vector: value ≈ <see cref="Scale"/> · (code − 128).</summary>
 [StructLayout(LayoutKind.Sequential)]
-internal struct NodeNumbers
+internal struct NodeMetadata
 {
     public const int Bytes = 16;
 
@@ -72,7 +72,7 @@ internal readonly unsafe struct QuantizedRecords
     public byte* Code(int node) => _codes + (node * _codeBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public NodeNumbers* Numbers(int node) => (NodeNumbers*)(Code(node) + Padded);
+    public NodeMetadata* Metadata(int node) => (NodeMetadata*)(Code(node) + Padded);
 
     /// <summary>Copies a node's vector as signed bytes. The dot product kernel takes one unsigned and one signed operand.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -84,12 +84,12 @@ internal readonly unsafe struct QuantizedRecords
 
     /// <summary>The squared distance, including both weights, between a node and a copy from <see cref="CopySigned"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float Distance<TKernels>(int node, sbyte* copy, in NodeNumbers other)
+    public float Distance<TKernels>(int node, sbyte* copy, in NodeMetadata other)
         where TKernels : struct, IGraphKernels
     {
-        NodeNumbers* numbers = Numbers(node);
+        NodeMetadata* metadata = Metadata(node);
         int product = TKernels.Dot(Code(node), copy, Padded) - (128 * other.Sum);
-        return numbers->Norm + other.Norm - (2 * numbers->Scale * other.Scale * product);
+        return metadata->Norm + other.Norm - (2 * metadata->Scale * other.Scale * product);
     }
 
     /// <summary>The node's neighbor IDs; −1 marks a free slot.</summary>

@@ -201,7 +201,7 @@ internal sealed unsafe class QuantizedSnapshot
 
             found += copies;
             if ((found >= heap.K || (copies > 0 && distance > cutoff)) && float.IsPositiveInfinity(rerankLimit))
-                rerankLimit = BeamKey.Distance(key) + RoundingError(BeamKey.Distance(key), scale, _records.Numbers(node)->Scale);
+                rerankLimit = BeamKey.Distance(key) + RoundingError(BeamKey.Distance(key), scale, _records.Metadata(node)->Scale);
         }
 
         ArrayPool<float>.Shared.Return(widened);

@@ -128,9 +128,9 @@ public static class ExactScan
                     int blockEnd = (int)Math.Min(runEnd, (long)first + blockRows);
                     for (int q = 0; q < _heaps.Length; q++)
                     {
-                        var measure = new Measure<ContiguousRows, TMetric>(rows, norms, in _queries[q * dimension], dimension);
-                        if (bits is null) ScanWithFilter(measure, runFirst, first, blockEnd, ref _heaps[q]);
-                        else ScanWithBitmap(measure, runFirst, first, blockEnd, ref _heaps[q]);
+                        var scorer = new Scorer<ContiguousRows, TMetric>(rows, norms, in _queries[q * dimension], dimension);
+                        if (bits is null) ScanWithFilter(scorer, runFirst, first, blockEnd, ref _heaps[q]);
+                        else ScanWithBitmap(scorer, runFirst, first, blockEnd, ref _heaps[q]);
                     }
 
                     first = blockEnd;
@@ -156,33 +156,33 @@ public static class ExactScan
         {
             using var coded = new CodedQuery(codes, query);
             using BatchedRows rows = batches.View();
-            var measure = new Measure<BatchedRows, TMetric>(rows, batches.InverseNorms, in query[0], query.Length);
+            var scorer = new Scorer<BatchedRows, TMetric>(rows, batches.InverseNorms, in query[0], query.Length);
             for (int word = first >> 6; word << 6 < end; word++)
             {
-                ulong candidates = bits?.WordWithin(word, first, end) ?? BitSet.Within(word, first, end);
+                ulong candidates = bits?.WordWithin(word, first, end) ?? BitSet.RangeMask(word, first, end);
                 if (BitOperations.PopCount(candidates) > UnprunedRowsMax)
                     candidates &= coded.FindCandidates((word << 6) - codes.First, heap.Threshold);
                 for (ulong toPrefetch = candidates; toPrefetch != 0; toPrefetch &= toPrefetch - 1)
-                    measure.Prefetch((word << 6) + BitOperations.TrailingZeroCount(toPrefetch));
+                    scorer.Prefetch((word << 6) + BitOperations.TrailingZeroCount(toPrefetch));
                 for (; candidates != 0; candidates &= candidates - 1)
                 {
                     int row = (word << 6) + BitOperations.TrailingZeroCount(candidates);
                     if (!filter.Allows(row)) continue;
-                    float distance = measure.ToRow(row);
+                    float distance = scorer.ToRow(row);
                     if (distance <= heap.Threshold || float.IsNaN(distance)) heap.Push(keyBase + row, distance);
                 }
             }
         }
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        private void ScanWithFilter<TMetric>(Measure<ContiguousRows, TMetric> measure, int runFirst, int first, int end, ref TopKHeap heap)
+        private void ScanWithFilter<TMetric>(Scorer<ContiguousRows, TMetric> scorer, int runFirst, int first, int end, ref TopKHeap heap)
             where TMetric : struct, IMetric
         {
             float threshold = heap.Threshold;
             for (int row = first; row < end; row++)
             {
                 if (!filter.Allows(row)) continue;
-                float distance = measure.ToRow(row - runFirst);
+                float distance = scorer.ToRow(row - runFirst);
                 if (distance > threshold) continue;
                 heap.Push(keyBase + row, distance);
                 threshold = heap.Threshold;
@@ -190,18 +190,18 @@ public static class ExactScan
         }
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        private void ScanWithBitmap<TMetric>(Measure<ContiguousRows, TMetric> measure, int runFirst, int first, int end, ref TopKHeap heap)
+        private void ScanWithBitmap<TMetric>(Scorer<ContiguousRows, TMetric> scorer, int runFirst, int first, int end, ref TopKHeap heap)
             where TMetric : struct, IMetric
         {
             for (int index = first >> 6; index << 6 < end; index++)
             {
                 ulong word = bits!.WordWithin(index, first, end);
                 for (ulong toPrefetch = word; toPrefetch != 0 && word != ulong.MaxValue; toPrefetch &= toPrefetch - 1)
-                    measure.Prefetch((index << 6) + BitOperations.TrailingZeroCount(toPrefetch) - runFirst);
+                    scorer.Prefetch((index << 6) + BitOperations.TrailingZeroCount(toPrefetch) - runFirst);
                 for (; word != 0; word &= word - 1)
                 {
                     int row = (index << 6) + BitOperations.TrailingZeroCount(word);
-                    float distance = measure.ToRow(row - runFirst);
+                    float distance = scorer.ToRow(row - runFirst);
                     if (distance <= heap.Threshold || float.IsNaN(distance)) heap.Push(keyBase + row, distance);
                 }
             }

@@ -30,9 +30,9 @@ public static class RowDistances
             ReadOnlySpan<float> run = source.Run(first + done);
             ReadOnlySpan<float> norms = TMetric.UsesNorms ? source.InverseNorms[(first + done)..] : default;
             var view = new ContiguousRows(run, prepared.Length);
-            var measure = new Measure<ContiguousRows, TMetric>(view, norms, in prepared[0], prepared.Length);
+            var scorer = new Scorer<ContiguousRows, TMetric>(view, norms, in prepared[0], prepared.Length);
             int rows = Math.Min(into.Length - done, run.Length / prepared.Length);
-            for (int row = 0; row < rows; row++) into[done + row] = measure.ToRow(row);
+            for (int row = 0; row < rows; row++) into[done + row] = scorer.ToRow(row);
             done += rows;
         }
     }

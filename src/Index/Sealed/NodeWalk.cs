@@ -7,10 +7,10 @@ using MiniMilvus.Index.Ranking;
 namespace MiniMilvus.Index.Sealed;
 
 /// <summary>Traverses a sealed graph for one query. A node's vector and its level-0 links are stored in one record.</summary>
-internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in GraphView graph, HnswScratch scratch) : IGraphLevel
-    where TMeasure : struct, INodeMeasure
+internal readonly unsafe ref struct NodeWalk<TScorer>(TScorer scorer, in GraphView graph, HnswScratch scratch) : IGraphLevel
+    where TScorer : struct, INodeScorer
 {
-    private readonly TMeasure _measure = measure;
+    private readonly TScorer _scorer = scorer;
     private readonly GraphView _graph = graph;
 
     /// <summary>Greedy descent through the upper levels. Returns the key of the nearest node found.</summary>
@@ -18,7 +18,7 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
     {
         int index = _graph.Entry, level = _graph.Levels;
         int node = level == 0 ? index : _graph.Upper(level, index)[0];
-        ulong best = OrderedKey.Pack(_measure.One(node), node);
+        ulong best = OrderedKey.Pack(_scorer.DistanceTo(node), node);
         stats.DistanceComputations++;
         for (; level > 0; level--)
         {
@@ -28,12 +28,12 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
                 stats.Hops++;
                 int* links = _graph.Upper(level, from) + 2;
                 int count = 0;
-                for (; count < _graph.M && links[count] >= 0; count++) _measure.Prefetch(_graph.Upper(level, links[count])[0]);
+                for (; count < _graph.M && links[count] >= 0; count++) _scorer.Prefetch(_graph.Upper(level, links[count])[0]);
                 stats.DistanceComputations += count;
                 for (int i = 0; i < count; i++)
                 {
                     int neighbor = _graph.Upper(level, links[i])[0];
-                    ulong key = OrderedKey.Pack(_measure.One(neighbor), neighbor);
+                    ulong key = OrderedKey.Pack(_scorer.DistanceTo(neighbor), neighbor);
                     if (key >= best) continue;
                     best = key;
                     index = links[i];
@@ -53,10 +53,10 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
     public int RowOf(int node) => _graph.RowOf[node];
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float One(int node) => _measure.One(node);
+    public float DistanceTo(int node) => _scorer.DistanceTo(node);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> Four(int a, int b, int c, int d) => _measure.Four(a, b, c, d);
+    public Vector128<float> DistancesTo(int a, int b, int c, int d) => _scorer.DistancesTo(a, b, c, d);
 
     public void PrefetchLinks(int node)
     {
@@ -67,7 +67,7 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
 
     /// <summary>Marks the node's unvisited neighbors as visited, writes them to scratch.Pending, and returns their count.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int Collect(int node)
+    public int CollectUnvisited(int node)
     {
         int count = 0;
         int* links = _graph.Links(node);
@@ -83,7 +83,7 @@ internal readonly unsafe ref struct NodeWalk<TMeasure>(TMeasure measure, in Grap
             if ((word & bit) != 0) continue;
             word |= bit;
             pending[count++] = neighbor;
-            _measure.Prefetch(neighbor);
+            _scorer.Prefetch(neighbor);
         }
 
         return count;

@@ -93,7 +93,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         ObjectDisposedException.ThrowIf(_bytes.IsDisposed, this);
-        if (Wanted(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
+        if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         int count = Count;
         int rerankCount = IsQuantized ? (int)Math.Min(allowed, Math.Max(k, Math.Ceiling(k * (double)search.RefineK))) : k;
         int ef = Math.Min(Math.Max(search.Ef, rerankCount), count);
@@ -169,13 +169,13 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         }
     }
 
-    private bool Walk<TMeasure>(
-        TMeasure measure, in IndexSearch search, int allowed, int limit, int ef, HnswScratch scratch, ref SearchStats stats)
-        where TMeasure : struct, INodeMeasure
+    private bool Walk<TScorer>(
+        TScorer scorer, in IndexSearch search, int allowed, int limit, int ef, HnswScratch scratch, ref SearchStats stats)
+        where TScorer : struct, INodeScorer
     {
-        var walk = new NodeWalk<TMeasure>(measure, _view, scratch);
+        var walk = new NodeWalk<TScorer>(scorer, _view, scratch);
         ulong best = walk.Descend(ref stats);
-        return new BeamSearch<NodeWalk<TMeasure>>(walk, ef, scratch).Run(best, search, Count, limit, allowed, ref stats);
+        return new BeamSearch<NodeWalk<TScorer>>(walk, ef, scratch).Run(best, search, Count, limit, allowed, ref stats);
     }
 
     private void WriteResults(

@@ -43,7 +43,7 @@ internal sealed class SafeTime
     public ValueTask WaitAsync(Timestamp guarantee, CancellationToken ct) =>
         Value >= guarantee ? ValueTask.CompletedTask : new ValueTask(WaitSlowAsync(guarantee, ct));
 
-    /// <summary>Fails all current and future waits when the shard is closed.</summary>
+    /// <summary>Called when the shard closes. Fails all current and future waits for timestamps that have not been reached.</summary>
     public void Fail(Exception failure)
     {
         lock (_gate)

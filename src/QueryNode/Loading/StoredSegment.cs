@@ -12,7 +12,7 @@ namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>A segment's files at one revision of the catalog.</summary>
 /// <param name="ShardDeletes">The delete files of the whole shard.</param>
-/// <param name="Checkpoint">Deletes from this position on may be only in the shard's buffer (Q10).</param>
+/// <param name="Checkpoint">The shard's checkpoint. Later deletes may still be buffered, and not yet in a delete file (Q10).</param>
 internal sealed record StoredFiles(SegmentRecord Record, ImmutableArray<DeleteFileRecord> ShardDeletes, LogPosition Checkpoint)
 {
     public IEnumerable<DeleteFileRecord> Deletes => ShardDeletes.Where(f => CompactionPlanner.Concerns(f, Record));
@@ -22,7 +22,7 @@ internal sealed record DamagedIndex(SegmentIndexRecord File, string Problem);
 
 /// <summary>
 /// The metadata of a flushed segment, which is all that a node holds while the segment is cold. Its manifest never changes, so row
-/// numbers are stable. Reads record load requests and damage here for the shard's <see cref="LazyLoader"/>.
+/// numbers are stable. Through this object, searches ask the shard's <see cref="LazyLoader"/> to load the segment and report corruption.
 /// </summary>
 internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> replaced, AsyncSignal loaderSignal)
 {

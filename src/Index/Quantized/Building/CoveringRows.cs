@@ -27,14 +27,14 @@ internal sealed unsafe class CoveringRows<TKernels>
     {
         sbyte* code = stackalloc sbyte[records.Padded];
         records.CopySigned(row, code);
-        NodeNumbers numbers = *records.Numbers(row);
+        NodeMetadata metadata = *records.Metadata(row);
         float gap = float.MaxValue;
         for (int i = 0; i < _count; i++)
         {
             // Subtract the per-row weights that Distance adds for the inner product metric. They would make vectors with a small norm seem
             // far from all others.
-            float weights = numbers.Weight + records.Numbers(_rows[i])->Weight;
-            gap = Math.Min(gap, records.Distance<TKernels>(_rows[i], code, numbers) - weights);
+            float weights = metadata.Weight + records.Metadata(_rows[i])->Weight;
+            gap = Math.Min(gap, records.Distance<TKernels>(_rows[i], code, metadata) - weights);
             if (gap <= _gaps[_smallestGapIndex]) return false;
         }
 

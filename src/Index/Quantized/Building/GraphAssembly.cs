@@ -32,7 +32,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly GraphMemory? _memory;
     private readonly byte* _start;
     private readonly QuantizedRecords _records;
-    private readonly int* _twins; // Each row's next duplicate, or −1. Null if the layout has no duplicate section.
+    private readonly int* _nextDuplicate; // Each row's next duplicate, or −1. Null if the layout has no duplicate section.
     private readonly EqualRows _equal;
     private readonly RowStatistics _statistics;
     private readonly Int8Encoder _encoder;
@@ -88,7 +88,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
 
         _records = new QuantizedRecords(_layout, _start, Capacity, isGrowing: false);
-        _twins = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
+        _nextDuplicate = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
         _encoder = new Int8Encoder(_layout.Metric, statistics.Centroid, _layout.Padded, _layout.Seed, _layout.QueryLength);
         (_selected, _permanent) = (new ulong[Capacity], new ulong[Capacity]);
         _search = new NeighborSearch<TKernels>(_records, _order, equal, merged, _layout.EfConstruction);
@@ -132,10 +132,10 @@ internal sealed unsafe class GraphAssembly<TKernels>
     public void BeginEncoding(int end)
     {
         _nextWorkItem = LinkedCount;
-        for (int row = LinkedCount; row < end && _twins != null; row++)
+        for (int row = LinkedCount; row < end && _nextDuplicate != null; row++)
         {
-            _twins[row] = -1;
-            if (_equal.Before[row] >= 0) _twins[_equal.Before[row]] = row;
+            _nextDuplicate[row] = -1;
+            if (_equal.Before[row] >= 0) _nextDuplicate[_equal.Before[row]] = row;
         }
     }
 
@@ -161,7 +161,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         long codes = (long)LinkedCount * _layout.CodeBytes, lists = (long)LinkedCount * _layout.ListBytes;
         Copy(other._records.Code(0), _records.Code(0), codes);
         Copy((byte*)other._records.Links(0), (byte*)_records.Links(0), lists);
-        new ReadOnlySpan<int>(other._twins, LinkedCount).CopyTo(new Span<int>(_twins, LinkedCount));
+        new ReadOnlySpan<int>(other._nextDuplicate, LinkedCount).CopyTo(new Span<int>(_nextDuplicate, LinkedCount));
         GC.KeepAlive(other);
     }
 
@@ -308,7 +308,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         var records = new QuantizedRecords(_layout, _start, rows, isGrowing: true);
         long perRow = (long)_layout.CodeBytes + _layout.ListBytes + sizeof(int) + EqualRows.BytesPerRow;
         long bytes = (rows * perRow) + ((long)Capacity * 2 * sizeof(ulong));
-        return new QuantizedSnapshot(_source, records, _entries, _encoder, _twins, rows, (this, _entryMemory))
+        return new QuantizedSnapshot(_source, records, _entries, _encoder, _nextDuplicate, rows, (this, _entryMemory))
         {
             MemoryBytes = bytes,
             Growth = _growthExponent,
@@ -391,7 +391,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         sbyte* codes = scratch.Codes;
         for (int i = 0; i < _records.Padded; i += sizeof(ulong)) *(ulong*)(code + i) = *(ulong*)(codes + i) ^ 0x8080_8080_8080_8080;
         float weight = _encoder.WeightOf(vector, factor, _statistics.SquaredLengthMax);
-        *_records.Numbers(row) = new NodeNumbers { Norm = norm + weight, Scale = scale, Sum = sum, Weight = weight };
+        *_records.Metadata(row) = new NodeMetadata { Norm = norm + weight, Scale = scale, Sum = sum, Weight = weight };
         new Span<int>(_records.Links(row), _layout.Slots).Fill(-1);
         for (int block = 0; block < _layout.Slots / QuantizedRecords.BlockSlots; block++)
             new Span<float>(_records.Block(row, block), QuantizedRecords.BlockSlots).Fill(float.PositiveInfinity);
@@ -438,9 +438,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private EntryPoints EncodeEntries(int* nodes, byte* blocks, int count, int rows)
     {
         var entries = new EntryPoints(nodes, blocks, _layout.BlockBytes, count);
-        byte* centroid = stackalloc byte[_layout.Padded + NodeNumbers.Bytes];
+        byte* centroid = stackalloc byte[_layout.Padded + NodeMetadata.Bytes];
         new Span<byte>(centroid, _layout.Padded).Fill(128);
-        *(NodeNumbers*)(centroid + _layout.Padded) = default;
+        *(NodeMetadata*)(centroid + _layout.Padded) = default;
         entries.Choose<TKernels>(_records, rows, _covering.Rows, centroid, position => _equal.First[_order.RowAt(position)]);
         return entries;
     }

@@ -21,7 +21,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
 {
     private const int Alignment = 64;
     private readonly byte[] _memory = GC.AllocateUninitializedArray<byte>((records.Slots * records.Padded) + Alignment, pinned: true);
-    private readonly NodeNumbers[] _chosenNumbers = new NodeNumbers[records.Slots];
+    private readonly NodeMetadata[] _chosenMetadata = new NodeMetadata[records.Slots];
     private readonly int[] _chosen = new int[records.Slots];
     private readonly int[] _fillers = new int[records.Slots];
     private readonly ulong[] _slotsByDistance = new ulong[records.Slots];
@@ -71,7 +71,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         return true;
     }
 
-    /// <summary>Assigns a fallback parent: a neighbor if possible, or else the latest earlier row that can take a child.</summary>
+    /// <summary>Assigns a fallback parent: a neighbor if possible, or else the last preceding row that can accept another child.</summary>
     /// <param name="nodeOfRow">Maps each row to its graph node.</param>
     public void AssignParent(int row, int[] nodeOfRow)
     {
@@ -148,7 +148,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
     {
         int* links = records.Links(target);
         ChosenCount = 0;
-        Choose(target); // Temporarily make the target chosen node 0, to compute distances to it.
+        Choose(target); // Temporarily store the target in _chosen[0], so that DistanceToChosen returns distances to it.
         for (int i = 0; i < records.Slots; i++) records.PrefetchCode(links[i]);
         for (int i = 0; i < records.Slots; i++) _slotsByDistance[i] = BeamKey.Of(Math.Max(0, DistanceToChosen(links[i], 0)), i);
         Array.Sort(_slotsByDistance);
@@ -172,7 +172,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
     private void Choose(int node)
     {
         records.CopySigned(node, ChosenCodes + (ChosenCount * records.Padded));
-        _chosenNumbers[ChosenCount] = *records.Numbers(node);
+        _chosenMetadata[ChosenCount] = *records.Metadata(node);
         _chosen[ChosenCount++] = node;
     }
 
@@ -190,5 +190,5 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private float DistanceToChosen(int node, int chosen) =>
-        records.Distance<TKernels>(node, ChosenCodes + (chosen * records.Padded), _chosenNumbers[chosen]);
+        records.Distance<TKernels>(node, ChosenCodes + (chosen * records.Padded), _chosenMetadata[chosen]);
 }

@@ -90,7 +90,7 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeMetadata* origin = (NodeMetadata*)(node + padded), other = (NodeMetadata*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
         int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
         Vector256<float> squares = default, absSum = default, signedSum = default;

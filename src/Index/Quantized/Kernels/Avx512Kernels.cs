@@ -58,7 +58,7 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeMetadata* origin = (NodeMetadata*)(node + padded), other = (NodeMetadata*)(neighbor + padded);
         int* codes = (int*)(block + (2 * QuantizedRecords.BlockSlots * sizeof(float)));
         // Each iteration produces 16 sign bits and stores four of them in each 128-bit lane. `rotations` moves a lane's four bits to this
         // slot's position, and `slotMask` preserves the bits of the other slots.

@@ -29,7 +29,7 @@ internal unsafe interface IGraphKernels
     /// Encodes a link into a slot of a block. It stores the signs (±1) of neighbor − node, one bit per dimension, and two factors a and b
     /// such that distance(query, neighbor) ≈ distance(query, node) + a + b · dot(signs, query).
     /// </summary>
-    /// <param name="node">An int8 vector followed by its NodeNumbers.</param>
+    /// <param name="node">An int8 vector followed by its NodeMetadata.</param>
     /// <param name="padded">The vectors' dimension, including padding.</param>
     /// <param name="coded">The number of leading dimensions that get a sign bit.</param>
     static abstract void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot);

@@ -34,7 +34,7 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
 
     public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
     {
-        NodeNumbers* origin = (NodeNumbers*)(node + padded), other = (NodeNumbers*)(neighbor + padded);
+        NodeMetadata* origin = (NodeMetadata*)(node + padded), other = (NodeMetadata*)(neighbor + padded);
         byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
         int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
         float squares = 0, absSum = 0, signedSum = 0;
@@ -66,7 +66,7 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
     /// <param name="absSum">d·s.</param>
     /// <param name="signedSum">n·s.</param>
     public static void SetFactors(
-        NodeNumbers* origin, NodeNumbers* other, float squares, float absSum, float signedSum, float* block, int slot)
+        NodeMetadata* origin, NodeMetadata* other, float squares, float absSum, float signedSum, float* block, int slot)
     {
         float factor = absSum > 0 ? squares / absSum : 0;
         block[slot] = squares + other->Weight - origin->Weight + (2 * factor * signedSum);

@@ -9,7 +9,7 @@ namespace MiniMilvus.Index.Hnsw;
 /// <see cref="GraphLinks.NextDuplicate"/>. Null vectors, which are stored as zeros, are left out: they are never returned, so a search
 /// would traverse their whole chain for nothing. Only the graph's writer uses this class.
 /// </summary>
-internal sealed class TwinChains(VectorSource source, GraphLinks links)
+internal sealed class DuplicateChains(VectorSource source, GraphLinks links)
 {
     private readonly Dictionary<int, int> _chainTails = [];
     private GraphLinks _links = links;
@@ -17,16 +17,16 @@ internal sealed class TwinChains(VectorSource source, GraphLinks links)
     public void Grow(GraphLinks larger) => _links = larger;
 
     /// <summary>Returns a row among the search results (the beam) whose vector equals that of the given row, or −1.</summary>
-    public static int Find<TRows, TMetric>(in Measure<TRows, TMetric> measure, int row, ReadOnlySpan<ulong> beam)
+    public static int Find<TRows, TMetric>(in Scorer<TRows, TMetric> scorer, int row, ReadOnlySpan<ulong> beam)
         where TRows : struct, IRowView, allows ref struct
         where TMetric : struct, IMetric
     {
         // The distance to a duplicate equals the distance from the row to itself. With inner product, other rows can be nearer than that,
         // so check the whole beam. The upper 32 bits of a key hold its distance.
-        ulong selfKey = OrderedKey.Pack(measure.ToRow(row), 0);
+        ulong selfKey = OrderedKey.Pack(scorer.ToRow(row), 0);
         foreach (ulong key in beam)
         {
-            if (key >> 32 == selfKey >> 32 && measure.AreEqual(row, OrderedKey.Row(key))) return OrderedKey.Row(key);
+            if (key >> 32 == selfKey >> 32 && scorer.AreEqual(row, OrderedKey.Row(key))) return OrderedKey.Row(key);
         }
 
         return -1;

@@ -11,7 +11,7 @@ namespace MiniMilvus.Index.Vectors;
 /// multiplied by the row's inverse norm, which avoids a second pass or a normalized copy. Scans and graphs share this code, so their
 /// distances are bit-identical.
 /// </summary>
-internal readonly ref struct Measure<TRows, TMetric>
+internal readonly ref struct Scorer<TRows, TMetric>
     where TRows : struct, IRowView, allows ref struct
     where TMetric : struct, IMetric
 {
@@ -21,7 +21,7 @@ internal readonly ref struct Measure<TRows, TMetric>
     private readonly ref readonly float _query;
     private readonly int _dimension;
 
-    public Measure(TRows rows, ReadOnlySpan<float> inverseNorms, ref readonly float preparedQuery, int dimension)
+    public Scorer(TRows rows, ReadOnlySpan<float> inverseNorms, ref readonly float preparedQuery, int dimension)
     {
         _rows = rows;
         _inverseNorms = inverseNorms;

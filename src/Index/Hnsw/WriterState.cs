@@ -3,21 +3,21 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>The state that the writer of an HNSW graph keeps between inserts, whether sequential or batched.</summary>
-internal sealed class WriterNotes
+internal sealed class WriterState
 {
     private ushort[] _diversePrefix;
 
-    public WriterNotes(VectorSource source, GraphLinks links, int entry)
+    public WriterState(VectorSource source, GraphLinks links, int entry)
     {
         Tree = new ReachTree(links);
         Tree.Rebuild(entry);
-        Duplicates = new TwinChains(source, links);
+        Duplicates = new DuplicateChains(source, links);
         _diversePrefix = new ushort[links.Capacity];
     }
 
     public ReachTree Tree { get; }
 
-    public TwinChains Duplicates { get; }
+    public DuplicateChains Duplicates { get; }
 
     /// <summary>
     /// For each row, how many neighbors at the start of its level-0 list were chosen by the last run of the neighbor selection heuristic.

@@ -12,7 +12,7 @@ namespace MiniMilvus.Index.Ivf;
 /// r·c. This formula loses precision when the coordinates are large, so for L2 a central point, <see cref="Origin"/>, is first subtracted
 /// from all vectors.
 /// </summary>
-internal sealed class PackedCentres
+internal sealed class PackedCentroids
 {
     private const int GroupSize = 16;
 
@@ -23,7 +23,7 @@ internal sealed class PackedCentres
     private readonly float[] _halfSquaredNorms;
     private readonly int _dimension;
 
-    public PackedCentres(VectorSpace space, ReadOnlySpan<float> centroids)
+    public PackedCentroids(VectorSpace space, ReadOnlySpan<float> centroids)
     {
         _dimension = space.Dimension;
         int count = centroids.Length / _dimension, groups = (count + GroupSize - 1) / GroupSize;

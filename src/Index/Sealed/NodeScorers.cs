@@ -9,32 +9,32 @@ namespace MiniMilvus.Index.Sealed;
 /// Computes distances from one query to nodes. Implementations are structs, so the JIT inlines them into the search. They do no bounds
 /// checks, because node numbers are validated when the graph is opened.
 /// </summary>
-internal interface INodeMeasure
+internal interface INodeScorer
 {
     /// <summary>The distance to one node.</summary>
-    float One(int node);
+    float DistanceTo(int node);
 
-    /// <summary>Four distances, bit-identical to <see cref="One"/>.</summary>
-    Vector128<float> Four(int a, int b, int c, int d);
+    /// <summary>Four distances, bit-identical to <see cref="DistanceTo"/>.</summary>
+    Vector128<float> DistancesTo(int a, int b, int c, int d);
 
     void Prefetch(int node);
 }
 
 /// <summary>Full-precision distances, bit-identical to those of a scan.</summary>
-internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, float* norms, float* query, int dimension) : INodeMeasure
+internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, float* norms, float* query, int dimension) : INodeScorer
     where TMetric : struct, IMetric
 {
     private const int PrefetchBytesMax = 512;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float One(int node)
+    public float DistanceTo(int node)
     {
         float distance = FloatSums<TMetric>.Distance(in *query, in *VectorOf(node), dimension);
         return TMetric.UsesNorms ? distance * norms[node] : distance;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> Four(int a, int b, int c, int d)
+    public Vector128<float> DistancesTo(int a, int b, int c, int d)
     {
         Vector128<float> distances =
             FourRows<TMetric>.Distances(in *query, in *VectorOf(a), in *VectorOf(b), in *VectorOf(c), in *VectorOf(d), dimension);
@@ -56,18 +56,18 @@ internal readonly unsafe struct FloatNodes<TMetric>(byte* records, nint stride, 
 
 /// <summary>Approximate distances from int8 vectors.</summary>
 internal readonly unsafe struct Int8Nodes<TMetric>(byte* records, nint stride, short* query, int padded, float baseDistance, float factor)
-    : INodeMeasure
+    : INodeScorer
     where TMetric : struct, IMetric
 {
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float One(int node)
+    public float DistanceTo(int node)
     {
         int sum = CodeSums.One<TMetric>(query, VectorOf(node), padded);
         return baseDistance + (factor * (TMetric.IsL2 ? (float)(uint)sum : sum));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public Vector128<float> Four(int a, int b, int c, int d)
+    public Vector128<float> DistancesTo(int a, int b, int c, int d)
     {
         Vector128<int> sums = CodeSums.Four<TMetric>(query, VectorOf(a), VectorOf(b), VectorOf(c), VectorOf(d), padded);
         Vector128<float> floats = TMetric.IsL2 ? Vector128.ConvertToSingle(sums.AsUInt32()) : Vector128.ConvertToSingle(sums);

@@ -9,7 +9,7 @@ namespace MiniMilvus.Index.Ivf;
 /// Finds the nearest centroid for a sample of <c>count</c> rows of the source, in parallel. If <c>count</c> equals the row count of the
 /// source, every row is assigned.
 /// </summary>
-internal sealed class NearestCentre(VectorSource source, int count)
+internal sealed class CentroidAssigner(VectorSource source, int count)
 {
     /// <summary>
     /// A worker processes this many rows (a tile) at a time, so that it reuses centroids while they are in the CPU cache. Must be a
@@ -37,12 +37,12 @@ internal sealed class NearestCentre(VectorSource source, int count)
 
     public async Task FindAsync(float[] centroids, IComputePool pool, int workers, CancellationToken cancellationToken)
     {
-        PackedCentres packed = await pool.RunAsync(() => new PackedCentres(source.Space, centroids), cancellationToken);
+        PackedCentroids packed = await pool.RunAsync(() => new PackedCentroids(source.Space, centroids), cancellationToken);
         _nextTileStart = 0;
         await SharedWork.RunAsync(pool, workers, _ => AssignTiles(packed, cancellationToken), cancellationToken);
     }
 
-    private void AssignTiles(PackedCentres centroids, CancellationToken cancellationToken)
+    private void AssignTiles(PackedCentroids centroids, CancellationToken cancellationToken)
     {
         int dimension = source.Space.Dimension;
         float[] rows = ArrayPool<float>.Shared.Rent(TileRows * dimension);
