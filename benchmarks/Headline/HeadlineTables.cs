@@ -16,6 +16,7 @@ internal static partial class HeadlineTables
         .. Build("composite"),
         new("log", "wal throughput", "1 KiB records, 1 producer: against", "1 KiB records, one producer", "fastest write loop"),
         new("log", "wal throughput", "64 KiB records, 64 producers: against", "64 KiB records, 64 producers", "fastest write loop"),
+        new("log", "wal throughput", "64 KiB records, 1 producer: against", "64 KiB records, one producer", "disk limit", "limit: best"),
         new("log readme", "wal latency", "lone append of 4 KiB", "single 4 KiB append, p50", "write and sync"),
         new("fresh readme", "ingest", "durable", "durable inserts", "write and sync"),
         new("fresh", "ingest", "server memory", "memory after the last insert", "raw vectors"),

@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace MiniMilvus.Tidy;
 
 /// <summary>The benchmark page is short and cites its runs, and the README repeats only rows of that page.</summary>
@@ -15,6 +17,13 @@ public sealed class FigureTests
     [Fact]
     public void Every_stored_run_is_cited() =>
         Assert.All(Repository.Files("benchmarks/results", ".jsonl"), file => Assert.Contains($"(../{file})", s_page));
+
+    [Fact]
+    public void Page_names_the_commit_of_the_stored_headline_run()
+    {
+        var header = JsonNode.Parse(Repository.Read("benchmarks/results/headline.jsonl").Split('\n')[0])!;
+        Assert.Contains($"Commit {header["commit"]},", s_page);
+    }
 
     [Fact]
     public void Readme_repeats_rows_of_the_page() =>
