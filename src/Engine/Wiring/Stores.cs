@@ -127,7 +127,7 @@ internal sealed class Stores(
                 : !await store.ListAsync("logs/", token).AnyAsync(token));
     }
 
-    /// <summary>Separate, so that the caller compiles without the optional S3 package.</summary>
+    /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>
     private async Task<IObjectStore> OpenBucketAsync(IMetaStore meta, CancellationToken ct)
     {
         // An existing deployment already has its bucket, so a missing one is a mistyped name.

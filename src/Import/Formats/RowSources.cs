@@ -106,7 +106,7 @@ internal static partial class RowSources
         error.Kind, error.Reason, RowNumber().Replace(
             error.Message, m => $"row {long.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture) + firstRow + 1}", 1), error);
 
-    /// <summary>Separate, so that the caller compiles without the optional Parquet package.</summary>
+    /// <summary>This is a separate method so that Native AOT can compile the caller without the optional Parquet package.</summary>
     private static async Task<IRowSource> OpenParquetAsync(Stream file, ImportFields fields, IComputePool pool, CancellationToken ct) =>
         await ParquetRows.OpenAsync(file, fields, pool, ct);
 

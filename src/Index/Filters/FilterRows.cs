@@ -54,7 +54,7 @@ internal static class FilterRows
             c => ValueRange.Of(op, isFloat32 ? RowOperand.RoundToFloat32(c) : c) is { } range ? find(key, range) : null));
     }
 
-    /// <summary>Separate, so that the caller compiles without the optional geometry package.</summary>
+    /// <summary>This is a separate method so that Native AOT can compile the caller without the optional geometry package.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static FoundRows? FindSpatial(SpatialFilter filter, FindValues find) => SpatialNode.KeyRanges(filter) is { } ranges
         ? UnionOf(ranges.Select(range => find(new IndexedValue(filter.Operand.Field, []), range)))

@@ -35,7 +35,7 @@ internal static class PredicateCompiler
         _ => throw new NotSupportedException(filter.GetType().Name),
     };
 
-    /// <summary>Separate, so that the caller compiles without the optional geometry package.</summary>
+    /// <summary>This is a separate method so that Native AOT can compile the caller without the optional geometry package.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     [SuppressMessage("Performance", "CA1859", Justification = "The caller must not refer to SpatialNode.")]
     private static PredicateNode CompileSpatial(SpatialFilter filter, bool isNegated) => new SpatialNode(filter, isNegated);

@@ -4,7 +4,7 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Hnsw;
 
 // The graph is the same for any number of workers: batch boundaries depend only on the rows, each step depends only on the previous steps,
-// and each list has one writer.
+// and each neighbor list is written by one worker.
 public sealed partial class HnswGraph
 {
     private const int BatchRowsMax = 512;
@@ -76,8 +76,8 @@ public sealed partial class HnswGraph
         Task RunAsync(HnswBatch batch, HnswBatchStep step, CancellationToken ct) =>
             SharedWork.RunAsync(pool, batch.WorkersFor(step), w => batch.Run(this, step, w, ct), ct);
 
-        // Single-threaded steps also run on the compute pool, whose threads yield the CPU to searches. Run inline, they would use a .NET
-        // thread pool thread, which does not.
+        // Single-threaded steps also run on the compute pool, whose threads yield the CPU to searches. On the .NET thread pool, they
+        // would compete with searches.
         Task RunSerialAsync(Action step, CancellationToken ct) => SharedWork.RunAsync(pool, 1, _ => step(), ct);
     }
 }

@@ -18,7 +18,7 @@ internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> 
     private readonly float[] _negatedCentroid = [.. centroid.ToArray().Select(value => -value)];
     private readonly RandomRotation _rotation = new(padded, seed);
 
-    // The norm to which queries are scaled. A graph of mostly zero vectors may store 0, which would erase every query, so use 1 instead.
+    // The norm to which queries are scaled. If most vectors are zero, the stored norm may be 0. Use 1 then, or all queries would be zero.
     private readonly float _queryLength = queryLength > 0 ? queryLength : 1;
 
     public int Padded => padded;

@@ -150,8 +150,8 @@ internal sealed class ShardRunner(
         var from = view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
         // Register the position before reading, so that the log is not truncated past it (S3).
         await positions.SetAsync(channel, from, ct);
-        // Refresh the catalog after registering. The checkpoint may have advanced, and an older one would replay the rows of segments that
-        // have since been compacted and removed from the catalog (S8).
+        // Refresh the catalog after registering, because the checkpoint may have advanced. Replaying from a stale checkpoint would reload
+        // the rows of segments that compaction has already replaced (S8).
         view = await catalog.RefreshAsync(ct);
         from = view.CheckpointOf(channel)?.Position ?? from;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -173,7 +173,8 @@ internal sealed class ShardRunner(
             await positions.SetAsync(channel, from, ct);
             foreach (var segment in damaged.Segments)
             {
-                await parts.Damage.ReportAsync(segment.Record, ct); // The log is already retained for the repair.
+                // Report only after registering the position, so that the log retains the rows needed to rebuild the files.
+                await parts.Damage.ReportAsync(segment.Record, ct);
             }
 
             foreach (var deletes in damaged.Deletes)

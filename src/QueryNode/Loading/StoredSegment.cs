@@ -22,7 +22,7 @@ internal sealed record DamagedIndex(SegmentIndexRecord File, string Problem);
 
 /// <summary>
 /// The metadata of a flushed segment, which is all that a node holds while the segment is cold. Its manifest never changes, so row
-/// numbers are stable. Through this object, searches ask the shard's <see cref="LazyLoader"/> to load the segment and report corruption.
+/// numbers are stable. Searches use this object to send load requests and corruption reports to the shard's <see cref="LazyLoader"/>.
 /// </summary>
 internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> replaced, AsyncSignal loaderSignal)
 {

@@ -6,7 +6,7 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.QueryNode.Search;
 
-/// <summary>One vector search: it collects the candidates of all segments, and then fetches the output fields of the best.</summary>
+/// <summary>One vector search: it collects the candidates of all segments, and then fetches the output fields of the top hits.</summary>
 internal sealed class SearchJobs(
     SearchRequest request, CollectionRecord collection, ReadView view, ISegmentSource segments, ReadServices node)
 {

@@ -126,7 +126,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     private async ValueTask<(long Offset, BlockHeader Header)?> FindHeaderAsync(
         long from, Func<BlockHeader, bool> matches, CancellationToken ct)
     {
-        // Each damaged region causes another call and allocation, so make the buffer no larger than the rest of the file.
+        // This method allocates a buffer for each damaged region, so limit its size to the rest of the file.
         var chunk = new byte[Math.Max(BlockHeader.Bytes, Math.Min(Math.Max(readBytes, 1024 * 1024), file.Length - from))];
         for (var at = from; ; at += chunk.Length - BlockHeader.Bytes + 1)
         {

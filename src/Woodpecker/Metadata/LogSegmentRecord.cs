@@ -3,7 +3,7 @@ using MiniMilvus.Core;
 
 namespace MiniMilvus.Woodpecker.Metadata;
 
-/// <summary>A segment's metadata record. <paramref name="LastEntry"/> is fixed on completion (W4); −1 means empty.</summary>
+/// <summary>A segment's metadata record. <paramref name="LastEntry"/> becomes final on completion (W4); −1 means empty.</summary>
 internal sealed record LogSegmentRecord(long Number, LogSegmentState State, long LastEntry, long Epoch, string WriterId) : DurableRecord
 {
     /// <summary>The position after the last entry. It is not valid while the segment is Active.</summary>

@@ -34,7 +34,7 @@ internal static class LogObjectKeys
             ? (log, s, copy[SealedPrefix.Length..], name)
             : null;
 
-    /// <summary>A block key with lock fencing: block number, term and fencing token.</summary>
+    /// <summary>The key of a block whose writer holds the log's lock. The epoch is its term, and the revision its fencing token.</summary>
     public static string LockedBlock(string log, long segment, long block, long epoch, long revision) =>
         string.Create(CultureInfo.InvariantCulture, $"logs/{log}/{segment:D8}/{block:D8}.{epoch}.{revision}");
 

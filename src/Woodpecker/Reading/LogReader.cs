@@ -240,7 +240,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
 
     /// <summary>
     /// Checks whether apparent corruption means only that the segment was sealed and its original blocks were deleted. If so, closes the
-    /// cursor so that the sealed copy is opened next. Otherwise throws "truncated" if the data has been truncated.
+    /// cursor so that the sealed copy is opened next. If not, returns false, or throws NotFound if the position has been truncated.
     /// </summary>
     private async ValueTask<bool> TrySwitchToSealedAsync(SegmentCursor cursor, CancellationToken ct)
     {
