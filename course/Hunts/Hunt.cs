@@ -90,7 +90,7 @@ internal sealed record Hunt(
             ],
             "Recovery counted a store that had not replied as empty, so it decided too early and too low. A silent store may hold "
             + "acknowledged entries: pass null for it, so that only actual replies count (W5).",
-            [new("src/Woodpecker/Quorum/FenceDecision.cs", @" A replica that did not reply is left out.*", "")]),
+            [new("src/Woodpecker/Quorum/FenceDecision.cs", @"/// A replica that did not reply is left out.*\n", "")]),
     ];
 
     public string Script =>

@@ -2,9 +2,9 @@ namespace MiniMilvus.Woodpecker.Quorum;
 
 /// <summary>
 /// Decides where a segment ends from the entry counts that its fenced replicas report (W5). The counts are sorted in ascending order, the
-/// lowest <c>replicas − acks</c> are skipped, and the next count is the end. This keeps every acked entry, because at most <c>replicas −
-/// acks</c> replicas can lack one. For example, with 3 replicas and 2 acks, the counts 1, 3 and 4 give an end of 3. A replica that did not
-/// reply is left out: counting it as empty would cut off acked entries.
+/// lowest <c>replicas − acks</c> are skipped, and the next count is the end. This keeps every acked entry, because at most
+/// <c>replicas − acks</c> replicas can lack one. For example, with 3 replicas and 2 acks, the counts 1, 3 and 4 give an end of 3.
+/// A replica that did not reply is left out: counting it as empty would cut off acked entries.
 /// </summary>
 /// <param name="End">The number of entries that the segment keeps: all acked entries, and possibly some unacked ones.</param>
 /// <param name="Holders">The replicas that hold all of these entries.</param>
