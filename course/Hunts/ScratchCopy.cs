@@ -16,7 +16,7 @@ internal static class ScratchCopy
     private static readonly string[] s_buildFiles =
     [
         "global.json", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "BannedSymbols.txt",
-        "src/Host/ReadyToRun/ReadyToRun.targets", "src/Release.targets",
+        "src/Host/ReadyToRun/ReadyToRun.targets", "src/Release.targets", "tests/AnyDisk.cs", "tests/NoRehearsals.cs",
     ];
 
     public static bool Holds(string folder, int number) =>
@@ -47,7 +47,8 @@ internal static class ScratchCopy
                 files[file] = Read(root, file);
             }
 
-            var included = Regex.Matches(files[project], @"<(?:ProjectReference|Compile|EmbeddedResource) Include=""(\.\.[^""]+)")
+            // A path that starts with an MSBuild property refers to a generated file.
+            var included = Regex.Matches(files[project], @"<(?:ProjectReference|Compile|EmbeddedResource) Include=""([^""$][^""]*)")
                 .SelectMany(item => item.Groups[1].Value.Split(';')).Select(path => Relative(root, Path.Combine(root, folder, path)));
             foreach (var file in included.Where(file => !files.ContainsKey(file)))
             {

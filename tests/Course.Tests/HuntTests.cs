@@ -11,7 +11,7 @@ public sealed class HuntTests : IDisposable
 
     public static TheoryData<int> Numbers => [.. Enumerable.Range(1, Hunt.All.Count)];
 
-    /// <summary>Building the engine takes minutes, so only long runs have cases that do.</summary>
+    /// <summary>Checking a fix takes minutes, so only long runs have cases that build the copy and the checker.</summary>
     public static TheoryData<int, bool> Runs
     {
         get
@@ -47,6 +47,9 @@ public sealed class HuntTests : IDisposable
         Assert.DoesNotContain(files.Values, text => text.Contains(hunt.Mutation, StringComparison.Ordinal));
         Assert.All(hunt.Cleanups, c => Assert.DoesNotMatch(c.Pattern, files[c.File]));
     }
+
+    [Fact]
+    public void Copy_builds_and_shows_the_symptom() => AssertSymptom(6);
 
     [Fact]
     public void Checkout_with_CRLF_gives_the_same_copy_and_is_not_modified()
@@ -131,9 +134,7 @@ public sealed class HuntTests : IDisposable
         string[] check = [.. show, "--check"];
         if (builds)
         {
-            var shown = Run(0, show);
-            Assert.Contains($"> {hunt.Steps.Split("; ")[^1]}\n", shown, StringComparison.Ordinal);
-            Assert.NotEqual(hunt.Rows, HuntRun.LastRows(shown));
+            AssertSymptom(number);
         }
         else
         {
@@ -175,6 +176,14 @@ public sealed class HuntTests : IDisposable
 
     private static List<(string, DateTime)> Snapshot(string folder) =>
         [.. Directory.GetFileSystemEntries(folder, "*", SearchOption.AllDirectories).Order().Select(f => (f, File.GetLastWriteTimeUtc(f)))];
+
+    private void AssertSymptom(int number)
+    {
+        var hunt = Hunt.All[number - 1];
+        var shown = Run(0, $"{number}", "--folder", Folder);
+        Assert.Contains($"> {hunt.Steps.Split("; ")[^1]}\n", shown, StringComparison.Ordinal);
+        Assert.NotEqual(hunt.Rows, HuntRun.LastRows(shown));
+    }
 
     private string CopyCheckout(Hunt hunt, string newLine)
     {
