@@ -75,6 +75,38 @@ public sealed class FieldDdlTests
     }
 
     [Fact]
+    public async Task Field_reaches_the_shards_if_it_begins_while_a_duplicate_request_finishes()
+    {
+        using var world = new World();
+        var role = await world.StartAsync();
+        await role.ExecuteAsync(World.Collection("books"), default);
+        var key = CatalogKeys.Collection((await FindAsync(world)).Id);
+        var opened = new TaskCompletionSource();
+        world.Log.Hold = _ => opened.Task;
+        Task[] duplicates = [AddAsync("note"), AddAsync("note")];
+
+        // The next field begins just after the second request has read that the first one committed.
+        Task? next = null;
+        world.Meta.AfterGet = async entry =>
+        {
+            if (entry?.Key == key && CatalogCodec.Collection(entry).Schema.Version == 2)
+            {
+                world.Meta.AfterGet = _ => Task.CompletedTask;
+                next = AddAsync("more");
+                Assert.Equal(3, (await FindAsync(world)).NextSchema?.Version);
+            }
+        };
+        opened.SetResult();
+        await Task.WhenAll(duplicates);
+        await Assert.IsAssignableFrom<Task>(next);
+
+        Assert.Equal(3, (await FindAsync(world)).Schema.Version);
+        Assert.Equal([2, 3], world.Log.Appended.Select(a => a.Body).OfType<SchemaChangeBody>().Select(change => change.Schema.Version));
+
+        Task AddAsync(string name) => role.ExecuteAsync(new AddField("default", "books", s_note with { Name = name }), default).AsTask();
+    }
+
+    [Fact]
     public async Task A_field_is_not_taken_for_another_of_its_name_that_is_being_added()
     {
         using var world = new World();

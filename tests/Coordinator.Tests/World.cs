@@ -39,7 +39,15 @@ internal sealed class CountingMeta(IMetaStore inner) : IMetaStore
     /// <summary>Awaited before each transaction.</summary>
     public Func<ImmutableArray<MetaOperation>, Task> Before { get; set; } = _ => Task.CompletedTask;
 
-    public ValueTask<MetaEntry?> GetAsync(string key, CancellationToken ct) => inner.GetAsync(key, ct);
+    /// <summary>Awaited after each read of one key, before the caller gets the entry.</summary>
+    public Func<MetaEntry?, Task> AfterGet { get; set; } = _ => Task.CompletedTask;
+
+    public async ValueTask<MetaEntry?> GetAsync(string key, CancellationToken ct)
+    {
+        var entry = await inner.GetAsync(key, ct);
+        await AfterGet(entry);
+        return entry;
+    }
 
     public ValueTask<MetaRange> RangeAsync(string prefix, CancellationToken ct)
     {

@@ -48,8 +48,9 @@ internal sealed class FieldDdl(DdlContext context)
     public async ValueTask<long> FinishAsync(CollectionRecord record, CancellationToken ct)
     {
         using var turn = await context.EnterShardsAsync(record.Id, ct);
-        // Somebody else may have finished it, or dropped the collection.
-        if (await context.FindAsync(record.Id, ct) is { NextSchema: { } next })
+        // Another request may have finished the change or dropped the collection.
+        var next = (await context.FindAsync(record.Id, ct))?.NextSchema;
+        if (next is not null)
         {
             await context.AppendToShardsAsync(record, new SchemaChangeBody(record.Id, next), ct);
         }
@@ -61,7 +62,8 @@ internal sealed class FieldDdl(DdlContext context)
             throw MiniMilvusException.NotFound(ErrorReason.CollectionNotFound, $"collection not found: '{record.Name}' was dropped");
         }
 
-        return now.NextSchema is not { } added
+        // A change that began after the first read is in no log yet, so it must not be committed here (S11).
+        return now.NextSchema is not { } added || added.Version != next?.Version
             ? entry.ModRevision
             : await context.UpdateAsync(
                 now with
