@@ -30,32 +30,29 @@ internal static partial class Log
     [LoggerMessage(6021, LogLevel.Debug, "{Channel}: segment {Segment} is resident")]
     public static partial void Promoted(ILogger logger, VChannel channel, SegmentId segment);
 
-    [LoggerMessage(6007, LogLevel.Warning, "pchannel {Channel}: reader position {Position} not reported")]
+    [LoggerMessage(6007, LogLevel.Warning, "pchannel {Channel}: could not report reader position {Position} to the coordinator")]
     public static partial void ReportFailed(ILogger logger, Exception failure, PChannel channel, LogPosition position);
 
     [LoggerMessage(6008, LogLevel.Error, "graph building for segment {Segment} failed; using exact search")]
     public static partial void GraphFailed(ILogger logger, Exception failure, SegmentId segment);
 
-    [
-        LoggerMessage(6011, LogLevel.Error,
-            "{Channel}: an index of segment {Segment} is unusable; using exact search until it is rebuilt: {Problem}")]
+    [LoggerMessage(6011, LogLevel.Error,
+        "{Channel}: an index of segment {Segment} is unusable; using exact search until it is rebuilt: {Problem}")]
     public static partial void IndexRefused(ILogger logger, VChannel channel, SegmentId segment, string problem);
 
-    [LoggerMessage(6009, LogLevel.Information, "{Channel}: left")]
+    [LoggerMessage(6009, LogLevel.Information, "{Channel}: shard released")]
     public static partial void ShardStopped(ILogger logger, VChannel channel);
 
     [LoggerMessage(6010, LogLevel.Warning,
         "{Channel}: growing rows take {Bytes} bytes, the limit is {Limit}; log consumption is paused until a handoff")]
     public static partial void GrowingFull(ILogger logger, VChannel channel, long bytes, long limit);
 
-    [
-        LoggerMessage(6012, LogLevel.Error,
-            "{Channel}: the files of segment {Segment} are unusable; replaying its rows from the log at {Start}: {Problem}")]
+    [LoggerMessage(6012, LogLevel.Error,
+        "{Channel}: the files of segment {Segment} are unusable; replaying its rows from the log at {Start}: {Problem}")]
     public static partial void SegmentDamaged(ILogger logger, VChannel channel, SegmentId segment, LogPosition start, string problem);
 
-    [
-        LoggerMessage(6013, LogLevel.Error,
-            "{Channel}: the delete file {Path} is unusable; replaying its deletes from the log at {Start}: {Problem}")]
+    [LoggerMessage(6013, LogLevel.Error,
+        "{Channel}: the delete file {Path} is unusable; replaying its deletes from the log at {Start}: {Problem}")]
     public static partial void DeletesDamaged(ILogger logger, VChannel channel, string path, LogPosition start, string problem);
 
     [LoggerMessage(6020, LogLevel.Warning,

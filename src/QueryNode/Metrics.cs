@@ -14,18 +14,18 @@ internal sealed class QueryNodeMetrics : IDisposable
 
     public QueryNodeMetrics()
     {
-        Searches = _meter.CreateCounter<long>("milvus_querynode_sq_req_count", "{request}", "searches and queries served or rejected");
+        Searches = _meter.CreateCounter<long>("milvus_querynode_sq_req_count", "{request}", "searches and queries executed");
         Distances = _meter.CreateCounter<long>("minimilvus_querynode_distances_computed", "{distance}", "distances computed by searches");
-        GraphsBuilt = _meter.CreateCounter<long>("minimilvus_querynode_growing_graph_steps", "{step}", "extensions of growing graphs");
+        GraphsBuilt = _meter.CreateCounter<long>("minimilvus_querynode_growing_graph_steps", "{step}", "graph indexing steps completed");
         RowsConsumed = _meter.CreateCounter<long>("milvus_querynode_consumer_msg_count", "{row}", "rows consumed from the log");
         ColdReads = _meter.CreateCounter<long>("minimilvus_querynode_cold_reads", "{request}", "reads that included a cold segment");
-        Evictions = _meter.CreateCounter<long>("minimilvus_querynode_evicted_segments", "{segment}", "resident segments that became cold");
+        Evictions = _meter.CreateCounter<long>("minimilvus_querynode_evicted_segments", "{segment}", "segments evicted from memory");
         WaitTime = _meter.CreateHistogram<double>(
-            "milvus_querynode_sq_wait_tsafe_latency", "ms", "how long reads waited for their guarantee");
+            "milvus_querynode_sq_wait_tsafe_latency", "ms", "how long reads waited for tSafe to reach their guarantee timestamp");
         _meter.CreateObservableGauge(
             "minimilvus_querynode_growing_rows", () => Interlocked.Read(ref _growingRows), "{row}", "rows in growing segments");
         _meter.CreateObservableGauge("minimilvus_querynode_rows_waiting_for_graph", () => Interlocked.Read(ref _rowsWaitingForGraph),
-            "{row}", "growing rows searched exactly: the backlog of graph building");
+            "{row}", "indexing backlog: rows that searches scan because they are not yet in a graph");
     }
 
     public Counter<long> Searches { get; }
@@ -45,7 +45,7 @@ internal sealed class QueryNodeMetrics : IDisposable
 
     public void ObserveGrowing(MemoryQuota budget) =>
         _meter.CreateObservableGauge("minimilvus_querynode_growing_bytes", () => budget.Used, "bytes",
-            "growing rows and their graphs, as QueryNode:GrowingBytesMax counts them");
+            "memory used by growing segments and buffered deletes; limited by QueryNode:GrowingBytesMax");
 
     public void ObserveSegments(Func<IEnumerable<ShardSnapshot>> shards)
     {
@@ -55,7 +55,7 @@ internal sealed class QueryNodeMetrics : IDisposable
             "{segment}", "flushed segments that are read on demand");
         _meter.CreateObservableGauge(
             "minimilvus_querynode_deleted_rows", () => shards().SelectMany(s => s.Segments).Sum(s => (long)s.Deletes.Count),
-            "{row}", "deleted rows that growing and resident segments still hold");
+            "{row}", "deleted rows not yet purged from growing and resident segments");
     }
 
     public void ObserveLag(Func<double> seconds) =>

@@ -92,7 +92,7 @@ public sealed record QueryNodeOptions
     /// <summary>The number of a shard's sealed segments that are loaded concurrently.</summary>
     public int LoadConcurrency { get; init; } = 4;
 
-    /// <summary>The maximum number of rows that one scalar query may return or sort.</summary>
+    /// <summary>The maximum number of rows that this node returns for one scalar query, counting those that the offset skips.</summary>
     public int RetrieveRowsMax { get; init; } = 4_000_000;
 
     /// <summary>The maximum size of the vectors in a result. Text and JSON are limited only by the message size.</summary>

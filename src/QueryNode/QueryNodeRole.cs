@@ -146,7 +146,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         if (!(isDense || hasByteQueries) || request.TopK < 1 || request.QueryCount < 1 || (request.IsPage && request.QueryCount != 1))
         {
             throw MiniMilvusException.Invalid(
-                $"search: expected top-k ≥ 1 and queries of {field?.Dim ?? 0} floats, or bytes, on a field of such vectors, "
+                $"search: expected top-k ≥ 1 and query vectors that match the field's type and dimension ({field?.Dim ?? 0}), "
                 + $"found top-k {request.TopK} and {request.Queries.Length} floats for {request.QueryCount} queries on field "
                 + $"{request.VectorField}");
         }
@@ -193,7 +193,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     public async ValueTask<Timestamp> ReachAsync(
         CollectionId collection, ImmutableArray<VChannel> channels, Timestamp guarantee, CancellationToken ct)
     {
-        var (_, shards) = await PrepareAsync(collection, 0, channels, ct);
+        var (_, shards) = await PrepareAsync(collection, schemaVersion: 0, channels, ct);
         return await _safeTimeWaiter.WaitUntilReachedAsync(shards, guarantee, ReadCut.None, ct);
     }
 
@@ -263,7 +263,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             {
                 view.Dispose();
                 var left = TimeSpan.FromMilliseconds(Math.Max(1, (began + _options.LoadWait - _parts.Eviction.Now).TotalMilliseconds));
-                await Task.WhenAny(residencyChanged.WaitAsync(left, _time, ct));
+                await Task.WhenAny(residencyChanged.WaitAsync(left, _time, ct)); // WhenAny does not throw on a timeout.
                 ct.ThrowIfCancellationRequested();
                 continue;
             }
@@ -421,10 +421,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                 throw IsPermanent(failure)
                     ? MiniMilvusException.Corrupted(ErrorReason.SegmentLoadFailed, $"collection {record.Name}: {failure!.Message}", failure)
                     : MiniMilvusException.Unavailable(
-                        ErrorReason.CollectionNotFullyLoaded, $"collection {record.Name}: channel {channel} is at {runner?.Progress ?? 0} "
-                            + $"% of loading{(failure is null ? "" : $" after: {failure.Message}")}");
+                        ErrorReason.CollectionNotFullyLoaded, $"collection {record.Name}: channel {channel} is {runner?.Progress ?? 0}% "
+                            + $"loaded{(failure is null ? "" : $"; last error: {failure.Message}")}");
             }
 
+            // The continuation swallows the cancellation. The next iteration reports it.
             await changed.WaitAsync(loadTimeout)
                 .ContinueWith(
                     static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);

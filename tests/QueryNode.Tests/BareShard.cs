@@ -36,7 +36,8 @@ internal static class BareShard
             Id = new SegmentId(1), Collection = World.Collection, Partition = World.Partition, Channel = default,
             State = SegmentState.Flushed, Start = default,
         };
-        return new SealedSegment(record.Id, record.Partition, rows, ticks, space: new Residency(parts.Sealed, StoredOf(record), [], false));
+        return new SealedSegment(record.Id, record.Partition, rows, ticks,
+            reservation: new Residency(parts.Sealed, StoredOf(record), [], false));
     }
 
     public static void Publish(this LoadedShard shard, SealedSegment segment, ReadOnlyMemory<LoggedDelete> applied = default)

@@ -41,7 +41,7 @@ internal sealed class DeletesSinceCheckpoint(Reservation memory)
 
     /// <summary>The deletes that were added since an earlier value of <see cref="All"/>.</summary>
     public ReadOnlySpan<LoggedDelete> After(ReadOnlySpan<LoggedDelete> earlier) =>
-        All.Span[(earlier.IsEmpty ? 0 : All.Span.LastIndexOf(earlier[^1]) + 1)..];
+        All.Span[(earlier.IsEmpty ? 0 : All.Span.LastIndexOf(earlier[^1]) + 1)..]; // Not found: it was trimmed, so all are new.
 
     /// <summary>Discards the deletes before a checkpoint. They are already stored in committed delete files.</summary>
     public void TrimBefore(LogPosition checkpoint)

@@ -56,7 +56,10 @@ internal sealed class LoadedShard(
     private readonly Dictionary<SegmentId, LogPosition> _startPositions = [];
     private IReadOnlySet<SegmentId> _awaitingRebuild = new HashSet<SegmentId>();
     private bool _hasCaughtUp;
+
+    /// <summary>Rows before this position are in sealed segments, except those of the damaged segments in _awaitingRebuild.</summary>
     private LogPosition _flushedUntil;
+
     private LogPosition _deletesTrimmedUntil;
     private readonly DeletesSinceCheckpoint _deletes = new(parts.Growing.Charge());
     private volatile ShardSnapshot _snapshot = ShardSnapshot.Empty;
@@ -248,7 +251,7 @@ internal sealed class LoadedShard(
     {
         lock (_gate)
         {
-            Publish(stored, null);
+            Publish(stored, resident: null);
         }
     }
 
@@ -261,7 +264,7 @@ internal sealed class LoadedShard(
             {
                 (residency.Stored.IsRequested, residency.Stored.WasEvicted) = (false, true);
                 var bytes = residency.Heap.Bytes;
-                Publish(residency.Stored, null);
+                Publish(residency.Stored, resident: null);
                 if (parts.Store.IsLocal)
                 {
                     residency.Stored.Evicted = parts.Sealed.Evicted.Charge(Math.Max(0, bytes - residency.Heap.Bytes));

@@ -94,7 +94,8 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
     {
         lock (_gate)
         {
-            return [.. _reported.Keys.Select(c => (c, LowestPositionOf(c))).Where(p => p.Item2 != _reported[p.c])];
+            return [.. _reported.Keys.Select(c => (Channel: c, Position: LowestPositionOf(c)))
+                .Where(p => p.Position != _reported[p.Channel])];
         }
     }
 

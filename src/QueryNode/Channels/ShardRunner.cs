@@ -83,8 +83,10 @@ internal sealed class ShardRunner(
         ? failure
         : null;
 
-    public PrewarmProgress Prewarm => Ready is not null && _lazyLoader is { } lazy ? lazy.Prewarm : new(default, 0, null);
+    public PrewarmProgress Prewarm =>
+        Ready is not null && _lazyLoader is { } lazy ? lazy.Prewarm : new(At: default, Percent: 0, Failure: null);
 
+    /// <summary>Load progress in percent: up to 50 for loading the segments, and the rest for replaying the log.</summary>
     public int Progress => Phase switch
     {
         ShardPhase.Ready => 100,
@@ -124,7 +126,7 @@ internal sealed class ShardRunner(
             Reset(shard, failure is MiniMilvusException { Kind: ErrorKind.Corrupted }
                 ? failure
                 : MiniMilvusException.Unavailable(
-                    ErrorReason.CollectionNotFullyLoaded, $"{channel}: starting over: {failure.Message}", failure));
+                    ErrorReason.CollectionNotFullyLoaded, $"{channel}: reloading after a failure: {failure.Message}", failure));
             if (_failure is null)
             {
                 Interlocked.Exchange(ref _failingSince, time.GetTimestamp());

@@ -59,12 +59,12 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
         if (heap + (mappable > store.MappedBytesMax ? mappable : 0) is var needed && needed > options.SealedBytesMax)
         {
             throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,
-                $"segment {record.Id}: expected capacity for {needed} bytes, found QueryNode:SealedBytesMax = {options.SealedBytesMax}");
+                $"segment {record.Id} needs {needed} bytes of memory, but QueryNode:SealedBytesMax is {options.SealedBytesMax}");
         }
 
         // Reserve memory for the vectors too, because they are read to the heap if the cache cannot map them.
-        var space = await ReserveAsync(heap + mappable + (BytesPerDelete * files.Deletes.Sum(f => f.Deletes)), queue, ct);
-        var loading = store.LoadColumnsAsync(record, reader, columns, MappedBytesMin, space, ct);
+        var reservation = await ReserveAsync(heap + mappable + (BytesPerDelete * files.Deletes.Sum(f => f.Deletes)), queue, ct);
+        var loading = store.LoadColumnsAsync(record, reader, columns, MappedBytesMin, reservation, ct);
         try
         {
             await Task.WhenAll(loading, store.ApplyDeletesAsync([loading], files.Deletes, buffered, ct));
@@ -85,7 +85,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     {
         const long BlockBytesPerRow = 16 << 10;
         var files = fields.SelectMany(field => reader.Manifest.Files.Where(f => f.Field == field)).ToList();
-        using var space = await Ranges.ReserveAsync(
+        using var reservation = await Ranges.ReserveAsync(
             files.Sum(f => reader.HasBlocks(f.Field) ? Math.Min(f.Bytes, rows.Length * BlockBytesPerRow) : f.Bytes), ct);
         return await Task.WhenAll(files.Select(f => reader.ReadRowsAsync(f.Field, rows, ct).AsTask()));
     }
@@ -96,7 +96,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
         var reader = await SegmentStore.OpenAsync(store.Origin, record, ct);
         foreach (var file in reader.Manifest.Files)
         {
-            using var space = await Columns.ReserveAsync(file.Bytes, ct);
+            using var reservation = await Columns.ReserveAsync(file.Bytes, ct);
             await reader.ReadColumnAsync(file.Field, ct);
         }
     }

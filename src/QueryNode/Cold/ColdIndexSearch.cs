@@ -105,6 +105,7 @@ internal sealed class ColdIndexSearch
             }
         }
 
+        // A candidate id has the position in _targets in its high 32 bits, and the row in its low 32 bits.
         var queries = best.Select((found, query) =>
             found.Select().Select(key => new Candidate(_targets[key >> 32], (int)key, query)).ToList()).ToList();
         await Concurrently.ForEachAsync(queries.SelectMany(c => c).GroupBy(c => c.Target), ColdRead.Concurrency, RerankAsync, ct);
@@ -186,13 +187,17 @@ internal sealed class ColdIndexSearch
         return candidates.FindAll(c => c.Distance <= last);
     }
 
+    /// <summary>
+    /// Fetches the candidates' keys and adds the hits. Adds nothing and returns false if a query has fewer than k distinct keys while other
+    /// visible rows remain.
+    /// </summary>
     private async Task<bool> TryOfferAsync(List<List<Candidate>> queries, SearchCost cost, HitCollector hits, CancellationToken ct)
     {
         var runOf = await _read.FetchAsync([.. queries.SelectMany(c => c, (_, c) => c.Location)], ct);
         var tops = queries.ConvertAll(_ => new TopHits(_request));
         foreach (var candidate in queries.SelectMany(c => c))
         {
-            var (columns, first, _) = runOf(candidate.Location);
+            var (columns, first, _) = runOf(candidate.Location); // Column 0 has the keys, and column 1 the ticks.
             var tick = new Timestamp((ulong)((ScalarColumn<long>)columns[1]).Values.Span[candidate.Row - first]);
             var row = candidate.Location with { Key = RowBatch.KeyOf(columns[0], candidate.Row - first), Tick = tick };
             tops[candidate.Query].Offer(new Hit(row, _space.Score(candidate.Distance)));

@@ -126,6 +126,8 @@ internal sealed class ColdRead : ISegmentSource
             _fetched[stored.Id] = (wanted, [.. await ReadRowsAsync(stored, fields, wanted, token)]);
         }, ct);
         var inMemory = await Resident.FetchAsync(rows, ct);
+
+        // Fetched columns contain only the requested rows. FirstRow is chosen so that Row - FirstRow is the row's position in them.
         return found => _fetched.TryGetValue(found.Segment, out var fetched)
             ? new RowRun(fetched.Columns, found.Row - Array.BinarySearch(fetched.Rows, found.Row), fetched.Rows.Length)
             : inMemory(found);

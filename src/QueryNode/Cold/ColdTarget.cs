@@ -75,9 +75,12 @@ internal sealed class ColdTarget(ColdRead read, ColdPart part, SegmentIndexRecor
         await VerifyAsync(ct);
         using var view = await read.LoadAsync(part, FilterFields.Of(read.Resident.Filter), ct);
         var rows = view.Segments[0].Rows;
-        return await view.RunAsync(pool, false, () => view.FindVisibleRows(ct), ct) is [var visible]
-            ? visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false)
-            : new BitSet(rows);
+        if (await view.RunAsync(pool, isShort: false, () => view.FindVisibleRows(ct), ct) is not [var visible])
+        {
+            return new BitSet(rows); // No row is visible.
+        }
+
+        return visible.Count == rows ? null : (visible.Allowed ?? new BitSet(visible.Rows, true)).Extend(rows, false);
     }
 
     private async Task CatchDamageAsync(Func<Task> step)

@@ -241,7 +241,7 @@ internal sealed class GrowingSegment : Segment
         for (var i = 0; i < state.Count && state.Batches[i].FirstRow < rows; i++)
         {
             var batch = state.Batches[i];
-            if (batch.FirstRow == batch.RowsStart)
+            if (batch.FirstRow == batch.RowsStart) // After MoveTo, only the first batch matches, and its columns cover all rows.
             {
                 yield return new RowRun(batch.Rows.Columns, batch.FirstRow, Math.Min(batch.Rows.Count, rows - batch.FirstRow));
             }

@@ -48,6 +48,7 @@ internal sealed class NumberRows
         /// <summary>The row number plus one, or 0 for a free slot.</summary>
         public int[] Rows { get; } = new int[size];
 
+        /// <summary>The first slot to probe. The multiplier is 2^64 divided by the golden ratio (Fibonacci hashing).</summary>
         public int HomeSlotOf(long key) => (int)(((ulong)key * 0x9E3779B97F4A7C15UL) >> 32) & (size - 1);
 
         public int Next(int slot) => (slot + 1) & (size - 1);

@@ -14,6 +14,7 @@ internal sealed class SaveSchedule(int rowsMin)
     /// <summary>Called once a second with the row counts of the graph and the segment.</summary>
     public bool IsDue(int indexedRows, int rows)
     {
+        // Both counts only grow, so an unchanged sum means that the segment is idle. The cap of 30 keeps the shift below in range.
         _idleChecks = (long)indexedRows + rows == _lastProgress ? Math.Min(_idleChecks + 1, 30) : 0;
         _lastProgress = (long)indexedRows + rows;
         return indexedRows - _savedRows >= Math.Max(rowsMin, (_savedRows / 2) >> _idleChecks);

@@ -22,6 +22,7 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
     public TimeSpan Now => time.GetElapsedTime(_started);
 
+    /// <summary>Marks a read's segments as recently used, except those whose rows were all deleted before the read.</summary>
     public void Touch(ReadView view)
     {
         var now = Now;
@@ -53,6 +54,7 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
     public TimeSpan AgeOf(PrewarmRecord prewarm) => time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(prewarm.At.UnixMilliseconds);
 
+    /// <summary>Whether a prewarm request with an unexpired TTL protects the collection from eviction.</summary>
     public bool IsPinned(CollectionRecord? collection) =>
         collection?.Prewarm is { TimeToLive.Ticks: > 0 } prewarm && AgeOf(prewarm) < prewarm.TimeToLive;
 

@@ -28,7 +28,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     private static readonly TimeSpan s_prewarmTtl = TimeSpan.FromMinutes(5);
 
     private readonly PrewarmRecord? _prewarmAtLoad = catalog.Current.FindCollection(collection)?.Prewarm;
-    private volatile PrewarmProgress _prewarm = new(default, 100, null);
+    private volatile PrewarmProgress _prewarm = new(At: default, Percent: 100, Failure: null);
 
     /// <summary>Pulsed when the catalog changes or a read requests a load or reports damage.</summary>
     public AsyncSignal Changed { get; } = new();
@@ -95,7 +95,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         {
             var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < s_prewarmTtl
                 || parts.Store.IsLocal;
-            _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} was reloaded later; prewarm it again");
+            _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} has been reloaded; prewarm it again");
             shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));
         }
 

@@ -21,6 +21,7 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
     /// <summary>Whether vectors and indexes are mapped files. Otherwise they are on the heap and bypass the cache.</summary>
     public bool IsMapped => isMapped;
 
+    /// <summary>Whether all rows were already known to be deleted when this copy was loaded.</summary>
     public bool WasEmptyAtLoad { get; } = stored.EmptyFrom < Timestamp.Max;
 
     public Reservation Heap { get; } = budget.Heap.Charge();

@@ -76,7 +76,7 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
                 if (!store.IsLocal || _loading.Count == 0)
                 {
                     throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded, $"segment {residency.Stored.Id}: "
-                        + $"expected capacity for {heap} bytes, found {Used + Evicted.Used} of {BytesMax} in use");
+                        + $"not enough space to load it; it needs {heap} bytes of memory, with {Used + Evicted.Used} of {BytesMax} in use");
                 }
             }
 

@@ -68,7 +68,7 @@ internal sealed class SegmentLoader(
 
     /// <summary>
     /// Loads the record's index files that the segment lacks, and returns their number. A damaged file is reported for rebuilding, and its
-    /// rows are scanned meanwhile. The caller holds the segment.
+    /// rows are scanned meanwhile. The caller must hold a reference to the segment.
     /// </summary>
     public async Task<int> LoadIndexesAsync(SealedSegment segment, SegmentRecord record, CollectionRecord collection, CancellationToken ct)
     {
@@ -148,13 +148,13 @@ internal sealed class SegmentLoader(
             // With a bucket, the reservation survives a failed load, so a retry must not reserve the space again.
             if (store.IsLocal || residency.Indexes.Add(file))
             {
-                await FetchAsync(residency, 0, FilesOf(file), isPrewarm: false, ct);
+                await FetchAsync(residency, heap: 0, FilesOf(file), isPrewarm: false, ct);
             }
         }
         catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && residency.Segment!.Interim is not null)
         {
             residency.Segment.ReleaseInterim(); // Free the interim index's memory for the index that replaces it.
-            await FetchAsync(residency, 0, FilesOf(file), isPrewarm: false, ct);
+            await FetchAsync(residency, heap: 0, FilesOf(file), isPrewarm: false, ct);
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
 
                 await PrepareHandoffAsync(segment, collection, token);
             }, ct);
-            pending.RemoveAll(p => p.Segment.Residency!.Shard is not null);
+            pending.RemoveAll(p => p.Segment.Residency!.Shard is not null); // Already published by PrepareHandoffAsync.
             var files = pending.SelectMany(p => p.Files.Deletes).Where(f => applied.Add(f.Path)).OrderBy(f => f.Id);
             // Apply most buffered deletes outside the lock. TryPublish applies the rest.
             await parts.Store.ApplyDeletesAsync([.. pending.Select(p => Task.FromResult(p.Segment))], files, buffered, ct);

@@ -52,7 +52,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         ? files.Where(f => !IsMappable(f)).Sum(f => f.Bytes)
         : (IndexBytesPerRow * rows) + files.Where(f => !IsMappable(f)).Sum(f => f.Type switch
         {
-            DataType.VarChar => (2 * f.Bytes) + (24 * rows),
+            DataType.VarChar => (2 * f.Bytes) + (24 * rows), // UTF-16 characters, and one string object per row.
             DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector => f.Bytes + (16 * rows),
             _ => f.Bytes,
         });
@@ -112,9 +112,10 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
 
     /// <summary>Loads columns as a segment without deletes or indexes. The caller releases it.</summary>
     /// <param name="mappedBytesMin">Smaller vector files are read to the heap.</param>
-    /// <param name="space">The segment's reservation. It is disposed with the segment, or if the load fails.</param>
+    /// <param name="reservation">The segment's reservation. It is disposed with the segment, or if the load fails.</param>
     public async Task<SealedSegment> LoadColumnsAsync(
-        SegmentRecord record, SegmentReader reader, List<SegmentFile> files, int mappedBytesMin, IDisposable space, CancellationToken ct)
+        SegmentRecord record, SegmentReader reader, List<SegmentFile> files, int mappedBytesMin, IDisposable reservation,
+        CancellationToken ct)
     {
         var (views, key) = (new ConcurrentQueue<FileView>(), reader.Manifest.PrimaryKey);
         try
@@ -128,12 +129,13 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
                 : throw MiniMilvusException.Corrupted($"{reader.Path}: no column of the primary key {key}");
             // The constructor sorts the keys.
             return await pool.RunAsync(
-                () => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], space) { RowsUntil = record.RowsUntil }, ct);
+                () => new SealedSegment(record.Id, record.Partition, rows, ticks, [.. views], reservation) { RowsUntil = record.RowsUntil },
+                ct);
         }
         catch
         {
             views.ToList().ForEach(v => v.Dispose());
-            space.Dispose();
+            reservation.Dispose();
             throw;
         }
 

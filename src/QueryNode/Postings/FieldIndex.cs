@@ -73,6 +73,7 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
 
     protected static int EndOf(Block[] blocks) => blocks is [.., var last] ? last.End : 0;
 
+    /// <summary>Whether the segment has loaded an index file that replaces this in-memory index.</summary>
     public virtual bool IsStored(Segment segment) => false;
 
     /// <summary>Builds the block that follows the given ones. It consumes at least one row, and stops early if the block is full.</summary>

@@ -22,7 +22,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
     {
         var blocks = Blocks;
         var found = new BitSet(EndOf(blocks));
-        var tokens = new List<(uint, int)>();
+        var tokens = new List<(uint Token, int Count)>();
         foreach (var (token, count) in query.Tokens)
         {
             if (TokensOf(blocks)?.Find(token) is { } number)
@@ -31,7 +31,7 @@ internal sealed class FieldPostings(FieldId indexedField, TextAnalyzer analyzer)
             }
         }
 
-        if (tokens.Sum(t => (long)t.Item2) >= query.Minimum)
+        if (tokens.Sum(t => (long)t.Count) >= query.Minimum)
         {
             foreach (var block in blocks.Cast<TextBlock>())
             {

@@ -10,9 +10,15 @@ namespace MiniMilvus.QueryNode.Postings;
 /// The inverted index of a sparse vector field, built in memory. It serves a segment until the postings of its index file are loaded.
 /// </summary>
 internal sealed class SparsePostings(FieldId indexedField)
-    : FieldIndex(indexedField, rowsPerStep: 16_384, PostingBlockBuilder.PostingsMax - 1) // A full builder would truncate a merge.
+    : FieldIndex(indexedField, rowsPerStep: 16_384, entriesMax: MergedPostingsMax)
 {
-    /// <summary>The blocks that cover the first rows of a segment. They are valid while the caller holds the segment.</summary>
+    /// <summary>
+    /// One below the builder's limit. <see cref="Pack"/> stops when the builder is full, so a merge that reached the limit would omit
+    /// any empty rows after its last posting.
+    /// </summary>
+    private const int MergedPostingsMax = PostingBlockBuilder.PostingsMax - 1;
+
+    /// <summary>The blocks that cover the first rows of a segment. The caller must hold a reference to the segment.</summary>
     public static ImmutableArray<PackedPostings> BlocksOf(Segment segment, FieldId field)
     {
         // Read the in-memory blocks first, because they are dropped once the stored postings are loaded.

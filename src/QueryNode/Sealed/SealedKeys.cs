@@ -37,6 +37,8 @@ internal sealed class SealedKeys
                 }
 
                 SortTies(byAge);
+
+                // Build the Bloom filter only if the keys fill less than half of their range.
                 if (_numbers.Length > 0 && unchecked((ulong)(_numbers[^1] - _numbers[0])) >= 2UL * (ulong)_numbers.Length)
                 {
                     _filter = new KeyFilter(_numbers.Length);
@@ -59,7 +61,7 @@ internal sealed class SealedKeys
 
                 break;
             default:
-                throw MiniMilvusException.Corrupted($"a primary key column of type {column.Type}");
+                throw MiniMilvusException.Corrupted($"unsupported primary key type {column.Type}");
         }
     }
 

@@ -16,7 +16,7 @@ namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
 /// A flushed segment in memory: its columns, the commit tick of each row, and indexes that may be added later. Vectors and indexes may be
-/// mapped files, which are unmapped when neither the shard nor a read holds the segment (Q4).
+/// mapped files, which are unmapped once no shard, read, fork or interim index references them (Q4).
 /// </summary>
 internal sealed class SealedSegment : Segment
 {
@@ -28,22 +28,31 @@ internal sealed class SealedSegment : Segment
     private readonly ConcurrentDictionary<(FieldId, MetricType), ContiguousVectors> _vectors = [];
     private readonly ConcurrentDictionary<FieldId, LoadedIndex> _indexes = [];
     private readonly IReadOnlyList<FileView> _views;
-    private readonly ReferenceCount _viewReferences;
     private readonly ConcurrentBag<LoadedIndex> _replacedIndexes = [];
     private volatile InterimIndex? _interim;
     private readonly IDisposable? _reservation;
+
+    /// <summary>Counts the users of the segment: its shard, reads, background jobs, and segments that borrow its memory.</summary>
     private readonly ReferenceCount _references;
+
+    /// <summary>
+    /// Counts the users of the vector files: this segment and, after <see cref="ShareRowsWithInterim"/>, its growing form. The count is
+    /// separate because a read or an indexing step may still use the growing form after this segment is freed.
+    /// </summary>
+    private readonly ReferenceCount _viewReferences;
+
+    /// <summary>The segment whose memory this one borrows, or null if it has its own.</summary>
     private readonly SealedSegment? _lender;
 
     /// <param name="views">The files of the vectors. The segment takes ownership of them.</param>
-    /// <param name="space">Its reservation, which is disposed after the last read.</param>
+    /// <param name="reservation">The space reserved for the segment. It is disposed when the last reference is released.</param>
     public SealedSegment(SegmentId id, PartitionId partition, RowBatch rows, ReadOnlyMemory<long> ticks,
-        IReadOnlyList<FileView>? views = null, IDisposable? space = null)
+        IReadOnlyList<FileView>? views = null, IDisposable? reservation = null)
         : base(id, partition)
     {
         _views = views ?? [];
         _viewReferences = new ReferenceCount(DisposeViews);
-        _reservation = space;
+        _reservation = reservation;
         _references = new ReferenceCount(FreeResources);
         _rows = rows;
         _ticks = ticks;
@@ -60,12 +69,12 @@ internal sealed class SealedSegment : Segment
         MemoryBytes = DataBytes - _views.Where(v => v.IsMapped).Sum(v => (long)v.Bytes.Length);
     }
 
-    /// <summary>A fork's segment that uses the memory of a loaded segment with the same files. It has its own deletes.</summary>
+    /// <summary>Borrows the memory of a loaded segment with the same files, usually for a fork. It has its own deletes.</summary>
     /// <param name="lender">Acquired by the caller, and released with this segment.</param>
-    public SealedSegment(SegmentId id, PartitionId partition, SealedSegment lender, IDisposable? space = null)
+    public SealedSegment(SegmentId id, PartitionId partition, SealedSegment lender, IDisposable? reservation = null)
         : base(id, partition)
     {
-        (_lender, _views, _reservation, _references) = (lender, [], space, new ReferenceCount(FreeResources));
+        (_lender, _views, _reservation, _references) = (lender, [], reservation, new ReferenceCount(FreeResources));
         _viewReferences = new ReferenceCount(DisposeViews);
         (_rows, _ticks, _keys, _vectors) = (lender._rows, lender._ticks, lender._keys, lender._vectors);
         (_isTickOrdered, _maxTick, DataBytes) = (lender._isTickOrdered, lender._maxTick, lender.DataBytes);
@@ -152,7 +161,7 @@ internal sealed class SealedSegment : Segment
     /// <summary>Serves searches until the indexes are loaded. It is set before the segment is published.</summary>
     public InterimIndex? Interim { get => _interim; set => _interim = value; }
 
-    /// <summary>After the handoff, makes the interim index read the rows of this segment. The caller holds the segment.</summary>
+    /// <summary>After the handoff, makes the interim index read the rows of this segment. The caller must hold a reference.</summary>
     public void ShareRowsWithInterim()
     {
         if (_interim is { } interim && _lender is null && HasAllFields && _viewReferences.TryAcquire())
@@ -163,7 +172,7 @@ internal sealed class SealedSegment : Segment
 
     public void ReleaseInterim() => Interlocked.Exchange(ref _interim, null)?.End();
 
-    /// <summary>New searches of the field use this index; running ones are unaffected. The caller holds the segment.</summary>
+    /// <summary>New searches of the field use this index; running ones are unaffected. The caller must hold a reference.</summary>
     public void SetIndex(FieldId field, LoadedIndex index)
     {
         MemoryBytes += index.MemoryBytes;
@@ -241,6 +250,8 @@ internal sealed class SealedSegment : Segment
     {
         insertedBefore = insertedBefore <= RowsUntil ? insertedBefore : RowsUntil.Plus(1);
         var (first, end) = _keys.Find(key);
+
+        // A key's rows are sorted oldest first. Move end back to exclude those at or after insertedBefore.
         for (var low = first; low < end;)
         {
             var middle = (low + end) >>> 1;

@@ -152,7 +152,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
                     if (!segment.CompactedFrom.IsEmpty && !CanReplace(segment, record, lineage, out var isBehind))
                     {
                         // The compaction inputs continue to serve reads.
-                        hasIndexes &= !isBehind;
+                        hasIndexes &= !isBehind; // False makes the caller retry.
                         hasRows &= lineage.IsHeld(segment, shard.IsSettled);
                         continue;
                     }
@@ -306,6 +306,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
     private bool IsDamaged(DeleteFileRecord file) => _damagedDeletes.Exists(d => d.Record.Id == file.Id);
 
+    /// <summary>Loads the missing indexes and releases the caller's reference to the segment. Returns false on failure.</summary>
     private async ValueTask<bool> LoadIndexesAsync(SealedSegment held, CollectionRecord owner, TimeSpan delay, CancellationToken ct)
     {
         try

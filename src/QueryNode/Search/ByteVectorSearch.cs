@@ -30,7 +30,10 @@ internal sealed class ByteVectorSearch
     private readonly SearchRequest _request;
     private readonly Bm25? _bm25;
     private readonly List<Part> _parts = [];
+
+    /// <summary>In a search by element, the size of one vector in a row's list. Otherwise 0: the row is scored as a whole.</summary>
     private readonly int _elementBytes;
+
     private readonly int _vectorsPerQuery;
     private readonly VectorListQuery[]? _listQueries;
     private readonly CancellationToken _ct;

@@ -41,7 +41,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     public static long Check(long rows, long bytes, int bytesMax = QueryNodeOptions.MessageBytesMax) => bytes <= bytesMax
         ? bytes
         : throw MiniMilvusException.Invalid(ErrorReason.MessageTooLarge, $"expected a result of at most {bytesMax} bytes, "
-            + $"found {rows} rows of {bytes / rows} or more; ask for fewer queries, rows or fields");
+            + $"found {rows} rows averaging at least {bytes / rows} bytes; ask for fewer queries, rows or fields");
 
     public void CheckRows(long rows) => Check(rows, rows * _fixedBytes, node.Options.ResultBytesMax);
 
@@ -66,10 +66,14 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         }
 
         CheckRows(rows.Count);
+
+        // A FoundRow already has its key and tick, so only other fields need a fetch.
         var runOf = fields.All(f => f == _key.Id || f == FieldId.Timestamp) ? _ => default : await segments.FetchAsync(rows, ct);
-        var bytes = rows.Count <= FewRows ? Measure() : await view.RunAsync(node.Pool, false, Measure, ct);
+        var bytes = rows.Count <= FewRows ? Measure() : await view.RunAsync(node.Pool, isShort: false, Measure, ct);
         await node.Messages.EnterAsync(Check(rows.Count, bytes), ct);
-        return rows.Count <= FewRows && bytes <= MessageRoom.SmallBytes ? Gather() : await view.RunAsync(node.Pool, false, Gather, ct);
+        return rows.Count <= FewRows && bytes <= MessageRoom.SmallBytes
+            ? Gather()
+            : await view.RunAsync(node.Pool, isShort: false, Gather, ct);
 
         long Measure() => Truncate(rows, pageBytes > 0 ? pageBytes : long.MaxValue, row => BytesOf(row, runOf));
         ImmutableArray<Column> Gather() => [.. fields.Select(field => ColumnOf(field, rows, runOf))];
@@ -111,7 +115,7 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         }
 
         var field = view.Schema.Find(id) ?? throw MiniMilvusException.Invalid(
-            ErrorReason.FieldNotFound, $"collection {view.Schema.Name}: expected one of its fields, found field {id}");
+            ErrorReason.FieldNotFound, $"collection {view.Schema.Name} has no field {id}");
         var type = ColumnTypes.Of(field);
         var builder = type.NewBuilder(field, rows.Count);
         for (var i = 0; i < rows.Count; i++)

@@ -15,8 +15,8 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// The segments, the timestamp and the filter of one read. The view holds its segments, so that their files stay mapped (Q4), until it is
-/// disposed and its last job has ended.
+/// The segments, the timestamp and the filter of one read. The view references its segments, so that their files stay mapped (Q4), until
+/// it is disposed and its last job has ended.
 /// </summary>
 internal sealed class ReadView : ISegmentSource
 {
@@ -119,11 +119,12 @@ internal sealed class ReadView : ISegmentSource
     }
 
     /// <summary>
-    /// Creates a view of other segments with the same timestamps and filter. The caller must hold them; the view takes its own references.
+    /// Creates a view of other segments with the same timestamps and filter. The caller must hold references to them;
+    /// the view takes its own.
     /// </summary>
     public ReadView Over(ImmutableArray<Segment> held) => held.All(s => s.TryAcquire())
         ? new ReadView(held, At, Expired, Horizon, Schema, Filter, _predicate) { Earliest = Earliest, CutSegments = CutSegments }
-        : throw new InvalidOperationException("expected segments that the caller holds");
+        : throw new InvalidOperationException("cannot create a view of a segment that has been freed");
 
     public Timestamp TimestampOf(SegmentId segment) => CutSegments?.GetValueOrDefault(segment, At) ?? At;
 
@@ -166,14 +167,15 @@ internal sealed class ReadView : ISegmentSource
     }
 
     /// <summary>Evaluates the filter and the delete masks. Call it from a job.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) => FindRows(_predicate, null, null, ct);
+    public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) => FindRows(_predicate, searched: null, keys: null, ct);
 
     /// <summary>The visible rows that have a vector in the field and, if keys are given, one of these keys.</summary>
     public ImmutableArray<VisibleRows> FindVisibleRows(FieldSchema searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
         FindRows(_predicate, searched, keys, ct);
 
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
-    public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) => FindRows(null, searched, null, ct);
+    public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) =>
+        FindRows(predicate: null, searched, keys: null, ct);
 
     /// <summary>The rows of the given keys that are inserted and not deleted at the segment's timestamp.</summary>
     public List<int> RowsOf(Segment segment, ImmutableArray<PrimaryKey> keys, CancellationToken ct)

@@ -23,19 +23,20 @@ internal sealed class SearchJobs(
             // Scores depend on the statistics of all segments, so a separate first pass collects them.
             var index = collection.Indexes.FirstOrDefault(i => i.Field == _field.Id);
             _bm25 = new Bm25(Bm25Weights.Of(index is null ? IndexParams.None : IndexParams.Of(index.Params)), request.ByteQueries);
-            await segments.VisitAsync(null, (part, token) => TimeSlicedWork.RunAsync(part, true, () => new ByteVectorSearch(
-                request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).PlanStatistics(), node, token), ct);
+            await segments.VisitAsync(keys: null, (part, token) => TimeSlicedWork.RunAsync(part, isPlanShort: true,
+                () => new ByteVectorSearch(request, _field, part.FindLiveRows(_field, token), _bm25, node.Options, token).PlanStatistics(),
+                node, token), ct);
         }
 
         var hits = await (request.Options.After is null ? CollectAsync(request, ct) : NextPageAsync(ct));
         var (rows, result) = hitsMax <= OutputColumns.FewRows ? Flatten(hits) : await node.Pool.RunAsync(() => Flatten(hits), ct);
-        return result with { Columns = await _output.ReadAsync(rows, 0, ct) };
+        return result with { Columns = await _output.ReadAsync(rows, pageBytes: 0, ct) };
     }
 
     private async Task<HitCollector> CollectAsync(SearchRequest search, CancellationToken ct)
     {
         var hits = NewCollector(search);
-        await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, null, token), ct);
+        await segments.SearchAsync(hits, (part, token) => SearchAsync(part, hits, keys: null, token), ct);
         return hits;
     }
 

@@ -7,6 +7,7 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>A search of an index over the rows 0 … Rows − 1 of a source, or a scan of the rows First … First + Rows − 1.</summary>
+/// <param name="KeyBase">Added to a source row to form its id: the segment's position in the high 32 bits, its row in the low 32.</param>
 /// <param name="Cost">The estimated cost, as the number of floats that a scan reads in the same time.</param>
 internal readonly record struct SearchTask(
     VectorSource Source, VectorIndex? Index, int First, int Rows, BitSet? Allowed, long KeyBase, long Cost)

@@ -31,7 +31,8 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
         var workers = new Task[Math.Min(work.Unclaimed, node.Options.SearchThreads)];
         for (var i = 0; i < workers.Length; i++)
         {
-            workers[i] = RunWorkerAsync(work.IsShort && work.IsParallel && i == workers.Length - 1);
+            // Only the last worker may start on this thread, so that the others are queued first.
+            workers[i] = RunWorkerAsync(isShort: work.IsShort && work.IsParallel && i == workers.Length - 1);
         }
 
         await Task.WhenAll(workers);

@@ -55,7 +55,7 @@ internal sealed class VectorSearch(
         {
             var first = (int)(part / slices.Length) * options.QueriesPerJob;
             Search(slices[(int)(part % slices.Length)], first, Math.Min(options.QueriesPerJob, _request.QueryCount - first));
-            return options.SliceFloats;
+            return options.SliceFloats; // Each work item counts as a full time slice.
         })
         {
             IsShort = _request.QueryCount * slices.Max(s => s.Sum(task => task.Cost)) <= 2L * options.SliceFloats,
@@ -143,6 +143,7 @@ internal sealed class VectorSearch(
     /// <returns>One heap per query. If a heap is not full, there are no more candidates.</returns>
     private TopKHeap[] FindNearest(ImmutableArray<SearchTask> slice, int first, int count, long k, ref SearchStats stats)
     {
+        // The + 1 leaves a slot free when the heap has every row, which tells the caller that no candidates remain.
         var search = SearchFor((int)Math.Min(k, slice.Sum(task => (long)task.Rows) + 1));
         var (heaps, results) = (new TopKHeap[count], new Neighbor[search.K]);
         for (var i = 0; i < count; i++)

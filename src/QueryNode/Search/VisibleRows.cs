@@ -57,7 +57,7 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
         if (filter is not null)
         {
             var candidates = among is null ? filter.FindFew(segment.Postings.FindValues, rows) : allowed;
-            var passing = Filter(segment, rows, filter, candidates, at.Value ^ ((ulong)segment.Id.Value << 32), ct);
+            var passing = Filter(segment, rows, filter, candidates, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct);
             allowed = allowed is null ? passing : passing.And(allowed);
         }
 

@@ -103,6 +103,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
     /// <summary>Looks up a text query (<see cref="Index.Filters.FindWords"/>). The caller holds a reference to the segment.</summary>
     public BitSet? FindWords(FieldId field, TextQuery query) => StoredText(field)?.Find(query) ?? Postings.FindWords(field, query);
 
+    /// <summary>Appends the vector sources and indexes that a search of the first <paramref name="rows"/> rows must read.</summary>
     public abstract void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to);
 
     /// <summary>Applies one delete message to the rows inserted before a cutoff, which is usually its own tick (S6).</summary>
