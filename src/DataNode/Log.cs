@@ -38,7 +38,7 @@ internal static partial class Log
     public static partial void AskingForSeal(ILogger logger, VChannel channel, string reason);
 
     [LoggerMessage(5009, LogLevel.Warning, "{Channel}: seal request failed; retrying: {Reason}")]
-    public static partial void SealNotServed(ILogger logger, VChannel channel, string reason);
+    public static partial void SealFailed(ILogger logger, VChannel channel, string reason);
 
     [
         LoggerMessage(5010, LogLevel.Warning,
@@ -46,7 +46,7 @@ internal static partial class Log
     public static partial void BufferEvicted(ILogger logger, SegmentId segment, VChannel channel, long bytes);
 
     [LoggerMessage(5011, LogLevel.Warning, "segment {Segment} of {Channel}: rows at {Position} without a preceding CreateSegment")]
-    public static partial void SegmentWithoutBeginning(ILogger logger, SegmentId segment, VChannel channel, LogPosition position);
+    public static partial void CreateSegmentMissing(ILogger logger, SegmentId segment, VChannel channel, LogPosition position);
 
     [
         LoggerMessage(5012, LogLevel.Information,
@@ -118,7 +118,7 @@ internal static partial class Log
     public static partial void DeletesNotMerged(ILogger logger, VChannel channel, string reason);
 
     [LoggerMessage(5030, LogLevel.Warning, "pchannel {Channel}: restarting from the checkpoints because the log was truncated: {Reason}")]
-    public static partial void ChannelReadAnew(ILogger logger, PChannel channel, string reason);
+    public static partial void ChannelRestarted(ILogger logger, PChannel channel, string reason);
 
     [LoggerMessage(5015, LogLevel.Information, "{Channel}: collection {Collection} dropped, buffers released")]
     public static partial void CollectionDropped(ILogger logger, VChannel channel, CollectionId collection);

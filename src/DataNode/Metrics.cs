@@ -52,7 +52,7 @@ internal sealed class Metrics : IDisposable
     }
 
     public void ObserveChannels(Func<int> count) => _meter.CreateObservableGauge(
-        "minimilvus_datanode_channels", count, "logs", "Logs whose rows this node writes to files, indexes and compacts");
+        "minimilvus_datanode_channels", count, "logs", "Logs (pchannels) held by this data node");
 
     public void Consumed(string kind, long rows) => _consumedRows.Add(rows, new KeyValuePair<string, object?>("msg_type", kind));
 

@@ -18,10 +18,10 @@ internal sealed class Metrics : IDisposable
             "", "Backpressure from the backlog: 0 = none, below 1 = throttled, 1 = rejected");
         _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_slowed_appends",
             () => PerChannel(service, o => o.Throttle.Delayed),
-            "appends", "Appends of this term that were slowed because of the backlog");
+            "appends", "Appends delayed in this term because of the backlog or memory pressure");
         _meter.CreateObservableCounter("milvus_streamingnode_wal_backlog_refused_appends",
             () => PerChannel(service, o => o.Throttle.Rejected),
-            "appends", "Appends of this term rejected because of the backlog");
+            "appends", "Appends rejected in this term because of the backlog or memory pressure");
         _meter.CreateObservableGauge("milvus_streamingnode_wal_term", () => PerChannel(service, o => o.Assignment.Term.Value), "term",
             "The term in which a pchannel is owned");
     }

@@ -50,7 +50,7 @@ public sealed class StreamingNodeRole(
     private readonly Dictionary<PChannel, (ChannelAssignment Assignment, CancellationTokenSource Stop, Task Running)> _ownerships = [];
 
     private ChannelRebalancer? _rebalancer;
-    private long _node;
+    private long _node; // This node's id, or 0 until it has registered.
 
     /// <summary>
     /// Stores recovery checkpoints and idempotency receipts. If null, a takeover replays the whole log, and writes with idempotency keys
@@ -99,6 +99,7 @@ public sealed class StreamingNodeRole(
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, retryTimer.Token);
             try
             {
+                // Follow the catalog until nothing is left to hand over.
                 for (var view = catalog.Current; CanHandOverChannels(view); view = await catalog.ChangedAsync(view.Revision, linked.Token))
                 {
                 }
@@ -192,7 +193,8 @@ public sealed class StreamingNodeRole(
     {
         var view = catalog.Current;
         var used = view.Collections.Values.SelectMany(c => c.Channels).Select(c => c.PChannel).ToHashSet();
-        return address.Length == 0 || used.Contains(channel) ? Task.CompletedTask : Task.WhenAll(view.Assignments.Values
+        var isStandalone = address.Length == 0;
+        return isStandalone || used.Contains(channel) ? Task.CompletedTask : Task.WhenAll(view.Assignments.Values
             .Where(a => a.NodeId == _node && used.Contains(a.Channel)).Select(a => WaitUntilOpenAsync(a, s_unusedDelayMax, ct)));
     }
 

@@ -26,6 +26,7 @@ internal sealed class ChannelSupervisor(long node, LeaseSet leases, ICoordinator
             {
                 await ApplyAssignmentsAsync(view, ct);
                 var changed = context.Catalog.ChangedAsync(view.Revision, ct).AsTask();
+                // The second await rethrows the exception of a channel that has failed.
                 await await Task.WhenAny([changed, .. _running.Values.Select(k => k.Completion)]);
                 view = await changed;
             }

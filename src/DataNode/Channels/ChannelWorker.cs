@@ -73,7 +73,7 @@ internal sealed class ChannelWorker
         }
         catch (MiniMilvusException e) when (e.Reason == ErrorReason.Truncated && _progress.Last is not null)
         {
-            Log.ChannelReadAnew(_context.Log, _lease.Channel, e.Message);
+            Log.ChannelRestarted(_context.Log, _lease.Channel, e.Message);
             return true;
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)

@@ -81,7 +81,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 return;
             }
 
-            Log.SegmentWithoutBeginning(context.Log, insert.Segment, shard.Channel, message.Position);
+            Log.CreateSegmentMissing(context.Log, insert.Segment, shard.Channel, message.Position);
             buffer = new WriteBuffer(
                 insert.Segment, insert.Collection, insert.Partition, insert.SchemaVersion, ResumePoint.Before(message), now, LogBytes,
                 context.Budget.Charge());
@@ -91,7 +91,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         if (buffer.IsSealed)
         {
             throw Core.Errors.MiniMilvusException.Corrupted($"segment {insert.Segment} of {shard.Channel}: "
-                + $"expected no row after its Flush at {buffer.End}, found rows at {message.Position} (S1)");
+                + $"the insert at {message.Position} follows the Flush message that sealed the segment at {buffer.End} (S1)");
         }
 
         if (buffer.IsDiscarded)

@@ -164,7 +164,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
             catch (MiniMilvusException e)
                 when (e.Kind is ErrorKind.Unavailable or ErrorKind.NotFound or ErrorKind.Conflict or ErrorKind.Fenced)
             {
-                Log.SealNotServed(context.Log, shard.Channel, e.Message); // Fenced refers to the streaming node's term, not this node's.
+                Log.SealFailed(context.Log, shard.Channel, e.Message); // Fenced refers to the streaming node's term, not this node's.
             }
 
             return new JobOutcome.SealRequested(shard);

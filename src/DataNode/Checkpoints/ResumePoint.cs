@@ -13,9 +13,11 @@ internal readonly record struct ResumePoint(LogPosition Position, Timestamp Tick
     /// <summary>The point from which the message and its entire transaction are replayed (S4, T3).</summary>
     public static ResumePoint Before(LogMessage message)
     {
+        // A transaction's id is the tick of its Begin message.
         var first = message.Transaction != Timestamp.Zero && message.Transaction < message.TimeTick
             ? message.Transaction
             : message.TimeTick;
+        // Tick is inclusive, so it must be just below the first tick to replay.
         return new ResumePoint(message.ResumePosition, first.Value == 0 ? first : new Timestamp(first.Value - 1));
     }
 

@@ -24,8 +24,8 @@ namespace MiniMilvus.DataNode.Compaction;
 /// interrupted attempt is garbage collected.
 /// </summary>
 /// <remarks>
-/// Rows deleted before the retention period are purged. The output's record stores the log position up to which deletes have been applied.
-/// Readers apply all later deletes, including those that arrive during the compaction, as they do for any other segment.
+/// A deleted row is purged once its delete is older than the retention period. The output's record stores the log position up to which
+/// deletes have been applied. Readers apply all later deletes, including those that arrive during the compaction, as for any other segment.
 /// </remarks>
 internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, MemoryBudget memory,
     TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
@@ -48,6 +48,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         using var reservation = memory.Charge(plan.Inputs.Sum(s => s.Bytes));
         var selection = await RowSelection.CreateAsync(objects, compute, plan.Inputs, files, ct, expiry, importedUntil: importedUntil);
         var expired = plan.Inputs.Aggregate(expiry.Until, (last, s) => Timestamp.Later(last, s.ExpiredUntil));
+        // If no row survives, no files are written and the output is committed as Dropped. The commit still retires the inputs.
         var output = intent with { State = SegmentState.Dropped, PurgedUntil = selection.PurgedUntil, ExpiredUntil = expired };
         if (selection.Kept > 0)
         {
@@ -129,13 +130,14 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         SegmentOrigin origin, RowSelection selection, SegmentRecord intent, CancellationToken ct)
     {
         var (ticks, order) = await compute.RunAsync(selection.SortByTick, ct);
+        // The output has the same fields as the input with the newest schema version.
         var outputLayout = selection.Inputs.First(i => i.Segment.SchemaVersion == intent.SchemaVersion).Reader.Manifest;
         ImmutableArray<FieldId> fields = [.. outputLayout.Files.Select(f => f.Field).Where(f => f != FieldId.Timestamp)];
         if (selection.Inputs.FirstOrDefault(i => !IsCompatible(i, outputLayout)) is { } incompatible)
         {
             throw MiniMilvusException.Corrupted(
-                $"{incompatible.Reader.Path}: expected the fields of segment {outputLayout.Segment} in schema version "
-                + $"{intent.SchemaVersion}, or fewer in an older one");
+                $"{incompatible.Reader.Path}: cannot compact: its fields are incompatible with those of segment {outputLayout.Segment} "
+                + $"(schema version {intent.SchemaVersion})");
         }
 
         origin = origin with { Compaction = new CompactionTrace(intent.CompactedFrom, intent.DeletesUntil, selection.PurgedUntil) };
@@ -173,6 +175,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         await gate.WaitAsync(ct);
         var inputs = selection.Inputs.Where(i => i.Kept > 0).ToList();
         var parts = new List<Column>(inputs.Count);
+        // An input that predates the field gets a column of nulls, whose type is taken from another input's column.
         var template = (Column?)null;
         foreach (var input in inputs)
         {

@@ -97,6 +97,8 @@ internal sealed class CompactionWatcher(
         CatalogSnapshot snapshot, ChannelLease lease, CompactionRecord request, CompactionPlan plan, CancellationToken ct)
     {
         var inputs = plan.Inputs.Select(id => snapshot.FindSegment(request.Collection, id)).ToList();
+        // Run the plan if its inputs and partition are still live. Otherwise, it counts as completed only if every input has already been
+        // compacted.
         var state = inputs.All(s => s is { State: SegmentState.Flushed })
             && snapshot.FindCollection(request.Collection) is { } collection
             && HasPartition(collection, plan.Partition)
@@ -132,6 +134,7 @@ internal sealed class CompactionWatcher(
 
     private bool HasManyNewDeletes(CatalogSnapshot snapshot, CollectionRecord collection, VChannel channel)
     {
+        // Matched is set only on the output of a merge, which contains no new deletes.
         var deletes = snapshot.DeleteFilesOf(channel).Values
             .Where(f => f.Id > _lastSeenDeleteFileId && f.Matched is null).Sum(f => f.Deletes);
         return deletes >= BusyDeletesMin
@@ -148,7 +151,10 @@ internal sealed class CompactionWatcher(
         {
             await gate.WaitAsync(ct);
             var snapshot = catalog.Current;
-            (_lastPassAt, _lastPassRevision, _leaseAdded, _hasDeferredWork) = (time.GetTimestamp(), snapshot.Revision, leases.Added, false);
+            _lastPassAt = time.GetTimestamp();
+            _lastPassRevision = snapshot.Revision;
+            _leaseAdded = leases.Added;
+            _hasDeferredWork = false;
             deleteTrigger.Prune(snapshot);
             _dying.Prune(snapshot);
             _retention.Prune(snapshot);
@@ -163,7 +169,7 @@ internal sealed class CompactionWatcher(
                 return;
             }
 
-            await RunPlanAsync(lease, plan, 0, snapshot, ct);
+            await RunPlanAsync(lease, plan, request: 0, snapshot, ct);
             if (!plan.Inputs.Any(s => _excluded.Contains(s.ManifestPath)))
             {
                 // Try each segment once per pass. If a plan failed on a damaged input, its other inputs remain eligible.
@@ -215,6 +221,7 @@ internal sealed class CompactionWatcher(
                 _lastSeenDeleteFileId = files.Select(f => f.Id).Append(_lastSeenDeleteFileId).Max();
                 var expiry = Expiry.Of(snapshot, collection.Id, channel, horizon);
                 _hasDeferredWork |= TimeToLive.Of(collection) is not null && segments.Count > 0;
+                // These deletes are too recent to purge rows now, but a later pass can apply them.
                 var recent = snapshot.DeleteFilesOf(channel).Values.Except(files).ToList();
                 _hasDeferredWork |= recent.Exists(f => segments.Exists(s => CompactionPlanner.Concerns(f, s)));
                 var toPurge = await FindPurgeCandidatesAsync(lease, segments, files, recent, ct);
@@ -222,6 +229,7 @@ internal sealed class CompactionWatcher(
                 var ready = segments.Where(s =>
                     !_excluded.Contains(s.ManifestPath) && (toPurge.Contains(s.Id) || !_dying.Contains(s, recent)));
                 var now = horizon.Plus(_retention.PeriodOf(collection));
+                // Imported rows start in a part, which has its own partition id. Check again later if a part cannot join its partition yet.
                 var targetPartitionOf = CompactionPlanner.HomesOf(collection, options.Compaction, now, horizon);
                 _hasDeferredWork |= segments.Exists(s => targetPartitionOf(s.Partition).IsPart);
                 var plans = CompactionPlanner.Plan(
@@ -385,6 +393,7 @@ internal sealed class CompactionWatcher(
 
         var first = await Task.WhenAny(tasks);
         wait.Cancel();
+        // Wait for the cancelled tasks to finish, ignoring their exceptions.
         await Task.WhenAll(tasks).ContinueWith(
             static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Current);
         await first;

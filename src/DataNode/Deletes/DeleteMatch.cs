@@ -31,8 +31,11 @@ internal sealed class DeleteMatch
             }
         }
 
-        (_groupStarts, _deletes, _maxCutoffs, _isNeeded) =
-            (new int[_groups.Count + 1], new int[batch.Count], new ulong[batch.Count], new bool[batch.Count]);
+        _groupStarts = new int[_groups.Count + 1];
+        _deletes = new int[batch.Count];
+        _maxCutoffs = new ulong[batch.Count];
+        _isNeeded = new bool[batch.Count];
+        // Counting sort by group. It is stable, so each group stays in log order.
         foreach (var group in groups)
         {
             _groupStarts[group + 1]++;
@@ -69,6 +72,7 @@ internal sealed class DeleteMatch
     /// <summary>The batch indexes of the deletes to keep, ascending.</summary>
     public int[] NeededIndexes() => [.. Enumerable.Range(0, _isNeeded.Length).Where(i => _isNeeded[i])];
 
+    /// <summary>The batch index of the first delete that removes a row inserted at this tick, or int.MaxValue if none does.</summary>
     private int FindFirstDelete(PrimaryKey key, PartitionId partition, ulong tick)
     {
         if (!_groups.TryGetValue((key, partition.Value), out var group))

@@ -41,14 +41,14 @@ internal static class DeleteMergePlanner
         {
             return [
                 .. SplitByBucket(checkpointed, TimeBucketOf, f => f.IsDamaged).SelectMany(s => SplitByLimits(s, options))
-                    .Select(s => new PlannedMerge([.. s], true))];
+                    .Select(s => new PlannedMerge([.. s], IsMatched: true))];
         }
 
         // A file that is more than half full is not worth rewriting.
         return [
             .. SplitByBucket(checkpointed, TimeBucketOf, f => f.IsDamaged || 2 * f.Deletes > options.SegmentRowsMax)
                 .Select(s => PickSizeTiered(s, options))
-                .Where(s => s.Count > 1).Take(1).Select(s => new PlannedMerge([.. s], false))];
+                .Where(s => s.Count > 1).Take(1).Select(s => new PlannedMerge([.. s], IsMatched: false))];
 
         // Compaction applies a file only once its newest delete is older than the retention period, so merging old deletes with new ones
         // delays purging. To limit that delay, merge only files in the same time bucket, which spans 1/10 of the period.
@@ -57,6 +57,7 @@ internal static class DeleteMergePlanner
             : 1 + (file.MaxTick.UnixMilliseconds / Math.Max(1, (long)(retention / 10).TotalMilliseconds));
     }
 
+    /// <summary>Splits the files into consecutive runs of the same time bucket. A skipped file is omitted and ends its run.</summary>
     private static List<List<DeleteFileRecord>> SplitByBucket(
         List<DeleteFileRecord> files, Func<DeleteFileRecord, long> bucketOf, Func<DeleteFileRecord, bool> isSkipped)
     {

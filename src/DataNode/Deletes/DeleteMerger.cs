@@ -101,6 +101,7 @@ internal sealed class DeleteMerger(
         var count = files.Sum(f => f.Deletes);
         var merged = await compute.RunAsync(() => DeleteBatch.Concat(batches), ct);
         var remaining = plan.IsMatched ? await MatchAsync(lease, merged, files, segments, ct) : merged;
+        // Do not rewrite a single file if neither its deletes nor its Matched count would change.
         if (files.Length == 1 && remaining.Count == count && (files[0].Matched == count || !plan.IsMatched))
         {
             return false;

@@ -19,7 +19,7 @@ internal static class ColumnAssembly
             && batch.Rows.Find(field) is { } found && ColumnTypes.KeptAs(found.Type) == ColumnTypes.KeptAs(first.Find(field)!.Type)
                 ? found
                 : throw MiniMilvusException.Internal(
-                    $"field {field}: expected one type among {first.Columns.Length} columns in every batch");
+                    $"field {field}: the segment's batches differ in their columns or in this field's type");
     }
 
     public static long[] Ticks(IReadOnlyList<BufferedRows> batches)

@@ -159,7 +159,7 @@ internal sealed class SegmentFlusher(
             catch (OutOfMemoryException)
             {
                 throw MiniMilvusException.Unavailable(
-                    ErrorReason.CapacityExceeded, $"expected memory for a column of {segment.Rows} rows, found less");
+                    ErrorReason.CapacityExceeded, $"not enough memory to assemble a column of {segment.Rows} rows");
             }
         }
     }

@@ -91,7 +91,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
     {
         var (field, index) = (missing.Field, missing.Index);
         var kind = IndexKind.Of(field, index);
-        var analyzer = field.IsMatched ? AnalyzerOf(field) : null;
+        var analyzer = field.IsMatched ? AnalyzerOf(field) : null; // Only a text field with enable_match needs one.
         (Column column, IDisposable? view) = field.IsVector
             ? await reader.ViewColumnAsync(field.Id, ct)
             : (await reader.ReadColumnAsync(field.Id, ct), default(IDisposable));
@@ -105,7 +105,8 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             }
 
             var source = ContiguousVectors.Of(index.Metric, column);
-            // The cold index comes first, so that its training sample is not in memory together with the graph.
+            // A cold index can be searched directly in object storage. It is built first, so that its training sample is not in memory
+            // together with the graph.
             var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
                 ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
                 : default;

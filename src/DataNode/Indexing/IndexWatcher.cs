@@ -27,6 +27,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
 
     private sealed record Build(MissingIndex Index, CancellationTokenSource Stop, Task Completion);
 
+    // The set of failed builds that are not retried. A repaired segment has a new manifest path, so it is indexed again.
     private readonly ConcurrentDictionary<(string Manifest, long Index), bool> _excluded = [];
     private readonly DyingSegments _dying = new(options.Retention.RetentionDuration, time);
     private readonly PostponedBuilds _postponed = new(options.RetryDelayMax, time);

@@ -121,7 +121,7 @@ internal sealed class ReusableGraphFinder(
     {
         if (source.ChecksumOf(Math.Min(source.Count, exported.Rows)) != exported.Checksum)
         {
-            throw new InvalidDataException($"expected the first {exported.Rows} of {source.Count} rows, found others");
+            throw new InvalidDataException($"the graph's {exported.Rows} rows are not a prefix of the segment's {source.Count} rows");
         }
 
         return LinkedRows.IsLinkedRows(exported.Links.Span)

@@ -102,7 +102,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
 
     public async ValueTask<TailSubscription> SubscribeAsync(PChannel channel, LogPosition from, CancellationToken ct)
     {
-        var owner = await WaitForOwnerAsync(channel, Term.None, ct);
+        var owner = await WaitForOwnerAsync(channel, Term.None, ct); // A reader accepts an owner of any term.
         return owner.Tail.Subscribe(from, ct);
     }
 

@@ -166,6 +166,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     {
         if (_archive is not null && _receipts.IsUsed)
         {
+            // SignalAsync returns a new tick once all earlier appends are durable.
             await _archive.SaveAsync(await SignalAsync(Timestamp.Zero, ct), ct);
         }
     }
@@ -173,6 +174,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _stop.Cancel();
+        // Wait without rethrowing. Reading Exception marks a failure as observed.
         await _running.ContinueWith(
             static t => t.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         await _writer.DisposeAsync();
@@ -204,13 +206,13 @@ internal sealed class ChannelOwner : IAsyncDisposable
     /// <summary>Starts the term: rolls back any transaction left open by an earlier term and writes the first tick (T2, S10).</summary>
     private async Task BeginTermAsync(TimeTickStage ticks, LogMessage? openTransaction, CancellationToken ct)
     {
-        var grant = await ticks.BeginGroupAsync(2, ct);
+        var grant = await ticks.BeginGroupAsync(count: 2, ct);
         if (openTransaction is not null)
         {
             await WriteAsync(new RollbackTransactionBody(), openTransaction.Channel, grant.Next(), openTransaction.TimeTick, ct);
         }
 
-        await WriteAsync(new TimeTickBody(), null, grant.Next(), Timestamp.Zero, ct);
+        await WriteAsync(new TimeTickBody(), channel: null, grant.Next(), transaction: Timestamp.Zero, ct);
     }
 
     private async Task WriteAsync(MessageBody body, VChannel? channel, Timestamp tick, Timestamp transaction, CancellationToken ct)

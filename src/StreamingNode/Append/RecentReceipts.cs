@@ -46,6 +46,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
             Expire(now);
             if (_byKey.TryGetValue(key.Receipt.Key, out var first))
             {
+                // The proxy recognizes this error by the start of its text (see KeyedRequest).
                 return first.Receipt.Fingerprint == key.Receipt.Fingerprint ? first : throw MiniMilvusException.Invalid(
                     "idempotency key: expected the request that first used the key, found a different one; use a new key for each request");
             }
@@ -98,7 +99,9 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
                 Add(receipt, tick, user);
             }
 
-            (_evictedUntil, _lostUntil, _newestTick) = (Timestamp.Later(_evictedUntil, file.EvictedUntil), file.LostUntil, newest);
+            _evictedUntil = Timestamp.Later(_evictedUntil, file.EvictedUntil);
+            _lostUntil = file.LostUntil;
+            _newestTick = newest; // Add changed it, but restored receipts do not count as new.
         }
     }
 
@@ -127,7 +130,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
 
         if (!key.Receipt.IsGenerated && _userKeys.Weight >= options.IdempotencyKeysMax)
         {
-            throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"pchannel {channel}: expected at most "
+            throw MiniMilvusException.Unavailable(ErrorReason.RateLimited, $"pchannel {channel}: reached the limit of "
                 + $"{options.IdempotencyKeysMax} idempotency keys within {options.IdempotencyWindow} (StreamingNode:IdempotencyKeysMax); "
                 + "try again later, or write larger batches");
         }

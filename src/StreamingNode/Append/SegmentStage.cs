@@ -80,6 +80,7 @@ internal sealed class SegmentStage(
 
     /// <summary>An upper bound on the number of messages that <paramref name="bodies"/> produce, including transaction markers.</summary>
     public int MaxMessageCount(VChannel channel, ImmutableArray<MessageBody> bodies) =>
+        // Begin and Commit; each body, possibly after a Flush and a CreateSegment; and a Flush per growing segment if all are sealed.
         2 + (3 * bodies.Length)
         + (bodies.Any(b => b is ManualFlushBody or SchemaChangeBody) ? shards.GetValueOrDefault(channel)?.Growing.Count ?? 0 : 0);
 

@@ -137,7 +137,7 @@ internal sealed class Sequencer(
         try
         {
             var message = new LogMessage { Term = term, TimeTick = tick, Body = new TimeTickBody() };
-            await unacked.WriteAsync(await WriteAsync([message], isRefusable: true, [], null, ct), ct);
+            await unacked.WriteAsync(await WriteAsync([message], isRefusable: true, sealedIds: [], done: null, ct), ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {
@@ -206,6 +206,7 @@ internal sealed class Sequencer(
             return false; // The caller deduplicates this request by its idempotency key (S14).
         }
 
+        // For a first attempt, since is null, so the comparison is false.
         return since < recent.CompleteAbove && request.Done.TrySetException(MiniMilvusException.OutcomeUnknown(
             $"pchannel {channel}: cannot deduplicate a retried append first sent at {since}: "
             + $"only appends above {recent.CompleteAbove} are remembered"));
@@ -289,6 +290,7 @@ internal sealed class Sequencer(
                 TimeTick = tick,
                 Channel = body is TimeTickBody ? null : request.Channel,
                 Transaction = !isTransaction ? Timestamp.Zero : messages.Count > 0 ? messages[0].TimeTick : tick,
+                // Only the last message carries the id and the receipt, so recovery never treats a partial append as complete.
                 Append = messages.Count == bodies.Length - 1 ? request.Attempt.Id : AppendId.None,
                 Receipt = messages.Count == bodies.Length - 1 ? request.Attempt.Key?.Receipt : null,
                 Body = body,

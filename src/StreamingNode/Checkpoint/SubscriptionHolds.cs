@@ -22,10 +22,13 @@ internal sealed class SubscriptionHolds(PChannel channel, IWoodpecker woodpecker
         var now = time.GetUtcNow();
         var until = catalog.Subscriptions.Values.Where(s => s.ExpiresAt > now && catalog.FindCollection(s.Collection) is not null)
             .Select(s => s.Positions.GetValueOrDefault(channel.Name, LogPosition.Max)).Append(consumed).Min();
-        backlog.Release(consumed, _held);
+        // Consumed entries move from the backlog to _held. On the first call, _held is null and is measured from the log instead.
+        backlog.Release(consumed, transferTo: _held);
         _held ??= await MeasureHeldBytesAsync(until, consumed, ct);
         var bytes = 0L;
         // Sum the retained bytes from newest to oldest. Entries beyond the size limit are released even if a subscriber needs them.
+        // A step is a run of consecutive entries, the last of which is at End. The newest step may be empty, with an outdated End, so an
+        // empty step must not stop the loop.
         foreach (var step in _held.Steps().Reverse().TakeWhile(step => step.Bytes == 0 || step.End >= until))
         {
             if ((bytes += step.Bytes) > bytesMax)

@@ -33,6 +33,7 @@ internal sealed class TransactionAssembler(PChannel channel, bool startsAnywhere
         }
 
         _last = message.TimeTick;
+        // If the read started inside a transaction, skip its messages up to and including the Commit or Rollback.
         if (_mayLackBegin)
         {
             _mayLackBegin = message.Transaction != Timestamp.Zero

@@ -107,6 +107,7 @@ internal sealed class ChannelRebalancer(
     {
         while (true)
         {
+            // Wait until the backoff expires or is reset.
             for (var reset = _backoffReset.Next;
                 !ct.IsCancellationRequested && BackoffRemaining() is { Ticks: > 0 } left;
                 reset = _backoffReset.Next)

@@ -14,7 +14,7 @@ namespace MiniMilvus.StreamingNode.Recovery;
 /// <param name="LostUntil">Any receipt at or below this tick may be missing, because an earlier file was damaged.</param>
 internal sealed record ReceiptFile(Timestamp Until, Timestamp EvictedUntil, Timestamp LostUntil, ImmutableArray<LoggedReceipt> Receipts)
 {
-    private const int HeaderBytes = 36;
+    private const int HeaderBytes = 36; // The 12-byte prefix and three 8-byte ticks.
 
     /// <summary>The magic and the format version.</summary>
     private static ReadOnlySpan<byte> Prefix => "MMRECEIP\x01\0\0\0"u8;
@@ -44,7 +44,7 @@ internal sealed record ReceiptFile(Timestamp Until, Timestamp EvictedUntil, Time
         if (bytes.Length < HeaderBytes + sizeof(uint) || !bytes.StartsWith(Prefix)
             || Crc32C.Of(bytes[..^sizeof(uint)]) != BinaryPrimitives.ReadUInt32LittleEndian(bytes[^sizeof(uint)..]))
         {
-            throw MiniMilvusException.Corrupted($"expected receipts of version 1 with a valid checksum, found {bytes.Length} other bytes");
+            throw MiniMilvusException.Corrupted($"invalid receipt file ({bytes.Length} bytes): bad length, magic, version or checksum");
         }
 
         var receipts = ImmutableArray.CreateBuilder<LoggedReceipt>();

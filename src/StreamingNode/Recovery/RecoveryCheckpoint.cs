@@ -63,7 +63,7 @@ internal sealed record RecoveryCheckpoint(
         if (bytes.Length < Magic.Length + sizeof(int) + sizeof(uint) || !bytes.StartsWith(Magic)
             || Crc32C.Of(bytes[..^sizeof(uint)]) != BinaryPrimitives.ReadUInt32LittleEndian(bytes[^sizeof(uint)..]))
         {
-            throw MiniMilvusException.Corrupted($"expected a recovery checkpoint with a valid checksum, found {bytes.Length} other bytes");
+            throw MiniMilvusException.Corrupted($"invalid recovery checkpoint ({bytes.Length} bytes): bad length, magic or checksum");
         }
 
         using var reader = new BinaryReader(new MemoryStream(bytes[Magic.Length..].ToArray()));

@@ -47,7 +47,10 @@ internal sealed class RecoveryCheckpointer(
             return null;
         }
 
-        (_bytes, _entries, _capturedAt, _isSaving) = (0, 0, time.GetTimestamp(), true);
+        _bytes = 0;
+        _entries = 0;
+        _capturedAt = time.GetTimestamp();
+        _isSaving = true;
         var shards = state.Shards.Select(shard => (shard.Key, shard.Value.Copy())).ToImmutableArray();
         var (completeAbove, appends) = (state.Recent.CompleteAbove, state.Recent.ToArray());
         return new UnackedCheckpoint(() => Saved = SaveAsync());

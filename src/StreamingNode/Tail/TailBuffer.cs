@@ -40,8 +40,8 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
     private int _head;
     private readonly List<Cursor> _cursors = [];
     private readonly AsyncSignal _changed = new();
-    private long _firstIndex;
-    private Reservation _memory = new MemoryQuota(bytesMax).Charge();
+    private long _firstIndex; // The index of the message at _head, counted from the first message ever published.
+    private Reservation _memory = new MemoryQuota(bytesMax).Charge(); // Only a byte counter until ChargeTo replaces it.
     private LogPosition _start = start;
     private TimeTick _tick;
     private Exception? _closeReason;
