@@ -34,7 +34,7 @@ public abstract class GrowingIndex : VectorIndex
     internal static GrowingIndex Create(
         InstructionSet kernels, VectorSource source, HnswOptions options, LinkedRows? restored = null) => kernels switch
         {
-            _ when !QuantizedLayout.Serves(source.Space, options, 1) => new HnswGraph(source, options),
+            _ when !QuantizedLayout.Serves(source.Space, options, rows: 1) => new HnswGraph(source, options),
             InstructionSet.Avx512 => new GrowingQuantizedGraph<Avx512Kernels>(source, options, restored),
             InstructionSet.Avx2 => new GrowingQuantizedGraph<Avx2Kernels>(source, options, restored),
             InstructionSet.Vector128 => new GrowingQuantizedGraph<Vector128Kernels>(source, options, restored),

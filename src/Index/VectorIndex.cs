@@ -11,7 +11,8 @@ namespace MiniMilvus.Index;
 public abstract class VectorIndex
 {
     /// <summary>
-    /// How many times more a distance computation costs in an HNSW traversal than in a scan, due to random access and beam updates.
+    /// The cost of one distance computation in an HNSW traversal, relative to one in a scan. A traversal is slower because it reads
+    /// memory in random order and keeps its candidates sorted.
     /// </summary>
     private protected const double WalkCostPerScanCost = 1.5;
 

@@ -249,7 +249,7 @@ public sealed class InvertedListsTests
         Assert.Contains("start of list 3", Damaged(layout.StartsAt + 12, 0), StringComparison.Ordinal);
         Assert.Contains("end of the last list", Damaged(layout.StartsAt + (4 * layout.Lists), 200), StringComparison.Ordinal);
         Assert.Contains(
-            "row at place 9: expected 0..299, found 200000000", Damaged(layout.RowsAt + 36, 200_000_000), StringComparison.Ordinal);
+            "row at position 9: expected 0..299, found 200000000", Damaged(layout.RowsAt + 36, 200_000_000), StringComparison.Ordinal);
         Assert.Contains("expected each row once", Damaged(layout.RowsAt + 36, BitConverter.ToInt32(bytes, (int)layout.RowsAt)),
             StringComparison.Ordinal);
 

@@ -27,7 +27,9 @@ public sealed class ColdCandidates
         ArgumentOutOfRangeException.ThrowIfLessThan(k, 1);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(effort, 0);
         effort = Math.Clamp(effort, 1, EffortMax);
-        (_k, _capacity, _zScore) = (k, (((double)RowsPerHit * k) + ExtraRows) * effort, BaseZScore * Math.Pow(effort, 0.25));
+        _k = k;
+        _capacity = (((double)RowsPerHit * k) + ExtraRows) * effort;
+        _zScore = BaseZScore * Math.Pow(effort, 0.25);
     }
 
     /// <summary>

@@ -74,13 +74,14 @@ public static class ColdIndexBuilder
         var directory = new ColdLayout.Entry[lists.Length];
         var encoder = new ResidualCode(layout);
         float[] centroid = new float[layout.Bits], residual = new float[layout.Bits], buffer = new float[source.Space.Dimension];
+        // The mean of the largest list becomes the origin, relative to which all centroids are stored.
         if (lists.MaxBy(rows => rows.Length) is { } largest)
-            encoder.Rotate(Mean(source, largest).Vector, 1, MemoryMarshal.Cast<byte, float>(file.AsSpan(layout.OriginOffset)));
+            encoder.Rotate(Mean(source, largest).Vector, factor: 1, MemoryMarshal.Cast<byte, float>(file.AsSpan(layout.OriginOffset)));
         for (int list = 0, offset = layout.HeadBytes; list < lists.Length; list++, Thread.Yield()) // Yield the CPU to searches.
         {
             ct.ThrowIfCancellationRequested();
             (float[] mean, float norm) = Mean(source, lists[list]);
-            encoder.Rotate(mean, 1, centroid);
+            encoder.Rotate(mean, factor: 1, centroid);
             layout.WriteCentroid(file, list, centroid);
             layout.ReadCentroid(file, list, centroid); // Residuals are relative to the rounded centroid that a reader sees.
             int start = offset;

@@ -43,7 +43,7 @@ public readonly record struct VectorSpace
 
     /// <summary>The score that Milvus reports for an internal distance: L2 squared, inner product or cosine.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public float Score(float distance) => Metric == MetricType.L2 ? distance : 0f - distance;
+    public float Score(float distance) => Metric == MetricType.L2 ? distance : 0f - distance; // Unlike -distance, never yields −0.
 
     /// <summary>The inverse of <see cref="Score"/>, used for the radius of a range search.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

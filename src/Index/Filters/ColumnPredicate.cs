@@ -43,7 +43,7 @@ public sealed class ColumnPredicate
     /// <see cref="WordsFor"/> words; its unused bits are cleared.
     /// </summary>
     public void Evaluate(ImmutableArray<Column> columns, int rows, Span<ulong> into, CancellationToken cancellationToken = default) =>
-        Evaluate(columns, rows, into, 0, 0, null, default, cancellationToken);
+        Evaluate(columns, rows, into, seed: 0, firstRow: 0, words: null, picked: default, cancellationToken);
 
     /// <summary>Uses scalar indexes to find the rows that may match. Returns null if the indexes are not selective enough.</summary>
     public BitSet? FindFew(FindValues find, int rows) => FindCandidates(find, rows)?.Of(rows);

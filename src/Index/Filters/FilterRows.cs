@@ -73,6 +73,7 @@ internal static class FilterRows
             found.Add(part);
         }
 
+        // An empty union, as for IN [], matches nothing. Report all rows as indexed, so that none becomes a candidate.
         return found.Count == 0 ? new FoundRows(int.MaxValue, []) : FoundRows.Union(found);
     }
 }

@@ -59,7 +59,7 @@ internal sealed class AndOrNode(ImmutableArray<PredicateNode> parts, bool isAnd)
         parts[0].Evaluate(batch, into);
         ulong[] rented = ArrayPool<ulong>.Shared.Rent(into.Length);
         Span<ulong> partBits = rented.AsSpan(0, into.Length);
-        for (int i = 1; i < parts.Length && !(isAnd && !into.ContainsAnyExcept(0UL)); i++)
+        for (int i = 1; i < parts.Length && (!isAnd || into.ContainsAnyExcept(0UL)); i++)
         {
             batch.Stop.ThrowIfCancellationRequested();
             parts[i].Evaluate(batch, partBits);

@@ -33,7 +33,7 @@ internal sealed class GraphLinks
             _upperStart[row] = (int)upperSlots;
             upperSlots += (long)levels[row] * m;
             if (upperSlots > Array.MaxLength || (row + 1L) * 2 * m > Array.MaxLength)
-                throw new ArgumentOutOfRangeException(nameof(m), m, $"expected lists of {levels.Length} rows to fit one array");
+                throw new ArgumentOutOfRangeException(nameof(m), m, $"the neighbor lists of {levels.Length} rows do not fit in one array");
         }
 
         _baseLayer = CopyAndExtend(levels.Length * 2 * m, previous?._baseLayer);

@@ -19,23 +19,27 @@ internal enum HnswBatchStep
 /// <summary>Inserts a batch of rows in parallel. The result is independent of how the work is divided.</summary>
 internal sealed class HnswBatch
 {
+    // A reverse link is packed as: level | target row (TargetBits) | index of the new row in the batch (SourceBits). Sorting therefore
+    // groups the links by neighbor list. HnswGraph.BatchRowsMax must not exceed 2^SourceBits.
     private const int SourceBits = 10;
     private const int TargetBits = 31;
+
     private readonly HnswLinker[] _linkers;
     private readonly GraphLinks _links;
     private readonly WriterState _writerState;
     private readonly Dictionary<int, int> _firstByHash = [];
-    private readonly List<ulong> _reverseLinks = []; // Each packs (level, target row, index of the new row in the batch).
+    private readonly List<ulong> _reverseLinks = [];
     private readonly List<int> _groupStarts = []; // Where each (level, target row) group starts in the sorted _reverseLinks.
     private readonly int _efConstruction;
-    private ulong[][][] _beams = [];
-    private int[] _duplicateOf = [];
+    private ulong[][][] _beams = []; // For each new row and level, the candidates that Explore found.
+    private int[] _duplicateOf = []; // For each new row, an earlier row with the same vector, or −1.
     private int _from;
     private int _entry;
     private int _nextItem;
 
     /// <param name="writerState">
-    /// Shared by the workers. A row's entry is written only by the worker that updates that row's neighbor list.
+    /// Shared by the workers without locks. They write only <see cref="WriterState.DiversePrefix"/>, and each worker writes it only for
+    /// the rows whose neighbor lists it updates.
     /// </param>
     public HnswBatch(GraphLinks links, int efConstruction, WriterState writerState, int workers)
     {
@@ -45,6 +49,7 @@ internal sealed class HnswBatch
 
     public int Workers => _linkers.Length;
 
+    /// <summary>The exclusive end of the batch's rows.</summary>
     public int To { get; private set; }
 
     public void Begin(int from, int to, int entry)
@@ -128,6 +133,7 @@ internal sealed class HnswBatch
         return _entry;
     }
 
+    /// <summary>FNV-1a, applied to whole 32-bit elements.</summary>
     private static int HashOf(ReadOnlySpan<float> row)
     {
         uint hash = 2166136261;

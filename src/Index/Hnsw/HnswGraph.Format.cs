@@ -10,7 +10,7 @@ namespace MiniMilvus.Index.Hnsw;
 //   header        u8 version, u8 metric (0 L2, 1 IP, 2 cosine), i32 dimension, i32 rows, i32 M, i32 efConstruction, u64 seed,
 //                 i32 entry row (−1 if the graph is empty)
 //   levels        for each row: u8 top level
-//   duplicates    i32 count, then that many pairs: i32 row, i32 next row with the same vector (a "twin" in error messages)
+//   duplicates    i32 count, then that many pairs: i32 row, i32 next row with the same vector
 //   level 0       for each row: its neighbor list
 //   upper levels  for each row: its neighbor lists from level 1 to its top level
 // A neighbor list is a u16 count followed by that many i32 rows. Vectors and checksums are not part of this format.
@@ -22,7 +22,7 @@ public sealed partial class HnswGraph
     /// <summary>Serializes the graph. Must not run during an insert.</summary>
     public override void WriteTo(IBufferWriter<byte> writer)
     {
-        if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("expected no writer while the graph is saved, found one");
+        if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("cannot save the graph: an insert is unfinished");
         int rows = _count;
         Span<byte> header = writer.GetSpan(HeaderBytes);
         header[0] = FormatVersion;
@@ -47,10 +47,10 @@ public sealed partial class HnswGraph
     /// Reads a graph that covers the whole source. Every field is validated, so any input yields either a graph that is safe to search or
     /// an <see cref="InvalidDataException"/>.
     /// </summary>
-    public static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, source.Count);
+    public static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, rowsMin: source.Count);
 
     /// <summary>Reads and validates a graph that covers a prefix of the source. The rest can be added later.</summary>
-    public static HnswGraph ReadBegun(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, 0);
+    public static HnswGraph ReadBegun(ReadOnlySpan<byte> bytes, VectorSource source) => Read(bytes, source, rowsMin: 0);
 
     private static HnswGraph Read(ReadOnlySpan<byte> bytes, VectorSource source, int rowsMin)
     {
@@ -83,11 +83,11 @@ public sealed partial class HnswGraph
         }
         catch (ArgumentOutOfRangeException e)
         {
-            throw new InvalidDataException($"HNSW graph: M {m} and levels do not fit: {e.Message}", e);
+            throw new InvalidDataException($"HNSW graph: too large to load: {e.Message}", e);
         }
 
         BitSet duplicates = graph.ReadDuplicates(ref rest);
-        if (rows > 0 && duplicates[entry]) throw Malformed("entry row", "a linked row", $"the twin {entry}");
+        if (rows > 0 && duplicates[entry]) throw Malformed("entry row", "a graph node", $"duplicate row {entry}");
         for (int row = 0; row < rows; row++) ReadList(ref rest, duplicates, levels, row, 0, graph._links.List(row, 0));
         for (int row = 0; row < rows; row++)
         {
@@ -127,20 +127,20 @@ public sealed partial class HnswGraph
     private BitSet ReadDuplicates(ref ReadOnlySpan<byte> rest)
     {
         var duplicates = new BitSet(_links.Capacity);
-        if (rest.Length < sizeof(int)) throw Malformed("twins", "a count", $"{rest.Length} bytes");
-        int count = CheckRange("twins", 0, Math.Max(0, _links.Capacity - 1), BinaryPrimitives.ReadInt32LittleEndian(rest));
+        if (rest.Length < sizeof(int)) throw Malformed("duplicates", "a count", $"{rest.Length} bytes");
+        int count = CheckRange("duplicates", 0, Math.Max(0, _links.Capacity - 1), BinaryPrimitives.ReadInt32LittleEndian(rest));
         rest = rest[sizeof(int)..];
-        if (rest.Length < count * 2L * sizeof(int)) throw Malformed("twins", $"{count} pairs", $"{rest.Length} bytes");
+        if (rest.Length < count * 2L * sizeof(int)) throw Malformed("duplicates", $"{count} pairs", $"{rest.Length} bytes");
         int previous = -1;
         for (int i = 0; i < count; i++, rest = rest[(2 * sizeof(int))..])
         {
-            int row = CheckRange("row with a twin", previous + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest));
+            int row = CheckRange("duplicated row", previous + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest));
             // The rows of a duplicate chain must ascend, which rules out cycles. They must also have equal vectors and belong to no other
             // chain; otherwise, a search would return wrong distances or the same row twice.
             int next = CheckRange(
-                $"twin of row {row}", row + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[sizeof(int)..]));
+                $"duplicate of row {row}", row + 1, _links.Capacity - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[sizeof(int)..]));
             if (duplicates[next] || !Source.Row(row).SequenceEqual(Source.Row(next)))
-                throw Malformed($"twin of row {row}", "a row with the same vector not chained to another", $"row {next}");
+                throw Malformed($"duplicate of row {row}", "a row with the same vector not chained to another", $"row {next}");
             duplicates[next] = true;
             _links.AddDuplicate(row, next);
             previous = row;
@@ -160,7 +160,7 @@ public sealed partial class HnswGraph
             int neighbor = CheckRange("neighbor", 0, levels.Length - 1, BinaryPrimitives.ReadInt32LittleEndian(rest[(i * sizeof(int))..]));
             if (neighbor == row || levels[neighbor] < level || duplicates[neighbor])
                 throw Malformed(
-                    $"neighbor of row {row}", $"another linked row of level {level} or above",
+                    $"neighbor of row {row}", $"another graph node of level {level} or above",
                     $"row {neighbor} of level {levels[neighbor]}");
             slots[i] = neighbor;
         }

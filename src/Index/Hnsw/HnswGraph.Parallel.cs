@@ -62,6 +62,8 @@ public sealed partial class HnswGraph
         }
         finally
         {
+            // A partly applied batch cannot be resumed. Leave _writing set in that case, so that the graph can still be searched but
+            // cannot be extended, saved or sealed.
             if (isConsistent) Volatile.Write(ref _writing, 0);
         }
 

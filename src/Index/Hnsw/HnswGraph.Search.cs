@@ -12,6 +12,7 @@ public sealed partial class HnswGraph
     public Neighbor[] Search(ReadOnlySpan<float> query, int k, int ef, BitSet? allowed, HnswScratchPool pool, ref SearchStats stats)
     {
         var results = new Neighbor[Math.Min(k, Count)];
+        // If the array is shorter than k, exclude rows inserted after it was sized, because they would not fit.
         var search = new IndexSearch(k, ef) { Allowed = allowed, RowLimit = results.Length < k ? results.Length : int.MaxValue };
         int found = Search(query, search, pool, results, ref stats);
         return found == results.Length ? results : results[..found];

@@ -26,7 +26,7 @@ public sealed partial class HnswGraph : GrowingIndex
     private HnswBatch? _batch;
     private int _entry = NoEntry;
     private int _count;
-    private int _writing;
+    private int _writing; // 1 during an insert, and permanently after a batch was only partly applied.
 
     /// <summary>Creates an empty graph over a source.</summary>
     public HnswGraph(VectorSource source, HnswOptions options)
@@ -95,7 +95,7 @@ public sealed partial class HnswGraph : GrowingIndex
     public byte[] Seal(bool quantize = false)
     {
         if (Volatile.Read(ref _writing) != 0)
-            throw new InvalidOperationException("expected no writer while the graph is sealed, found one");
+            throw new InvalidOperationException("cannot seal the graph: an insert is unfinished");
         return new GraphWriter(Source, _links, Options, _count, _entry, quantize ? NodeEncoding.Int8 : NodeEncoding.Float32).Write();
     }
 
@@ -113,7 +113,7 @@ public sealed partial class HnswGraph : GrowingIndex
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(end, Source.Count);
         if (Interlocked.Exchange(ref _writing, 1) != 0)
-            throw new InvalidOperationException("expected one writer of the graph, found two, or one that failed");
+            throw new InvalidOperationException("cannot insert into the graph: another insert is running, or an earlier one failed");
     }
 
     /// <summary>
@@ -145,7 +145,7 @@ public sealed partial class HnswGraph : GrowingIndex
         _inserter ??= new HnswInserter(_links, Options.EfConstruction, _writerState ??= new WriterState(Source, _links, _entry));
         float[] query = _inserter.Prepare(dimension);
         Source.Space.Prepare(Source.Row(row), query);
-        bool linked = Source.Space.Metric switch
+        bool isNode = Source.Space.Metric switch
         {
             MetricType.L2 => Add<L2Metric>(row, query),
             MetricType.IP => Add<InnerProductMetric>(row, query),
@@ -154,9 +154,10 @@ public sealed partial class HnswGraph : GrowingIndex
 
         Volatile.Write(ref _count, row + 1);
         // Publish the entry point after the count, so that no search starts beyond its row limit.
-        if (linked && _links.Levels[row] > _links.Levels[_entry]) Volatile.Write(ref _entry, row);
+        if (isNode && _links.Levels[row] > _links.Levels[_entry]) Volatile.Write(ref _entry, row);
     }
 
+    /// <summary>Returns true if the row became a graph node, or false if it was recorded as a duplicate of one.</summary>
     private bool Add<TMetric>(int row, float[] prepared) where TMetric : struct, IMetric
     {
         int dimension = Source.Space.Dimension;
@@ -170,9 +171,10 @@ public sealed partial class HnswGraph : GrowingIndex
                 row, _entry);
     }
 
+    /// <summary>Gets all vectors as one span, if they are stored as a single block of float32 values.</summary>
     internal bool TryGetContiguous(out ReadOnlySpan<float> values)
     {
-        bool isContiguous = Source is ContiguousVectors && Source.NarrowAt(0).Column is null;
+        bool isContiguous = Source is ContiguousVectors && Source.IsFloat32(row: 0);
         values = isContiguous ? ((ContiguousVectors)Source).Values.Span : default;
         return isContiguous;
     }

@@ -15,6 +15,7 @@ internal static class HnswLevels
         double scale = 1.0 / Math.Log(m);
         for (int row = 0; row < capacity; row++)
         {
+            // Map the hash's top 53 bits to (0, 1]. Adding 1 avoids the logarithm of zero.
             double uniform = ((Mix(seed + (ulong)row * 0x9E37_79B9_7F4A_7C15) >> 11) + 1) * (1.0 / (1UL << 53));
             levels[row] = (byte)Math.Min(LevelMax, (int)(-Math.Log(uniform) * scale));
         }

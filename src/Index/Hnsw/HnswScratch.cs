@@ -94,7 +94,7 @@ internal sealed class HnswScratch
         {
             int half = (rest + 1) >> 1;
             bool isBelow = Unsafe.Add(ref first, low + half - 1) < key;
-            low += -Unsafe.As<bool, byte>(ref isBelow) & half;
+            low += -Unsafe.As<bool, byte>(ref isBelow) & half; // Adds half if isBelow, otherwise 0.
             rest = isBelow ? rest - half : half - 1;
         }
 

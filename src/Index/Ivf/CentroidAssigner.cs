@@ -32,6 +32,7 @@ internal sealed class CentroidAssigner(VectorSource source, int count)
     public int Row(int i)
     {
         long from = (long)i * source.Count / _centroidOf.Length, to = (i + 1L) * source.Count / _centroidOf.Length;
+        // The 32-bit multiplicative hash of i, divided by 2^32, is the position as a fraction of the slice.
         return (int)(from + (((to - from) * (uint)(i * 0x9E37_79B1)) >> 32));
     }
 

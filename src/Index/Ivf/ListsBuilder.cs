@@ -20,7 +20,7 @@ public static class ListsBuilder
         int lists = options.ListsFor(source.Count);
         var layout = new ListsLayout(source.Space.Metric, source.Space.Dimension, source.Count, lists);
         if (layout.TotalBytes > Array.MaxLength)
-            throw new InvalidOperationException($"expected lists of at most {Array.MaxLength} bytes, found {layout.TotalBytes}");
+            throw new InvalidOperationException($"IVF index is too large: {layout.TotalBytes} bytes; the limit is {Array.MaxLength}");
         float[] centroids = await KMeans.TrainAsync(source, lists, options.Seed, pool, workers, cancellationToken);
         var nearest = new CentroidAssigner(source, source.Count);
         await nearest.FindAsync(centroids, pool, workers, cancellationToken);

@@ -69,8 +69,8 @@ internal sealed record ListsLayout(MetricType Metric, int Dimension, int Rows, i
         var seen = new BitSet(Rows);
         for (int at = 0; at < Rows; at++)
         {
-            int row = Layouts.CheckRange("row at place", at, 0, Rows - 1, rows[at]);
-            if (seen[row]) throw Layouts.Malformed($"row at place {at}", "each row once", $"row {row} again");
+            int row = Layouts.CheckRange("row at position", at, 0, Rows - 1, rows[at]);
+            if (seen[row]) throw Layouts.Malformed($"row at position {at}", "each row once", $"row {row} again");
             seen[row] = true;
         }
     }

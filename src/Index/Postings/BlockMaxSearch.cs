@@ -77,7 +77,9 @@ public readonly ref struct BlockMaxSearch
     {
         // Dense terms fill the array from the front, the others from the back.
         var terms = new Term[query.Length];
-        (int dense, int chunked, long cost, float factorSum) = (0, terms.Length, block.Rows / RowsPerCostUnit, 0);
+        int dense = 0, chunked = terms.Length;
+        long cost = block.Rows / RowsPerCostUnit;
+        float factorSum = 0;
         foreach (QueryTerm term in query)
         {
             if (term.Factor <= 0 || block.Find(term.Term) is not (>= 0 and var offset)) continue;

@@ -24,6 +24,7 @@ internal static class PackedPostingsWriter
             offsets[i] = listsOffset + lists.WrittenCount;
             ReadOnlySpan<uint> postings = block.PostingsAt(i);
             ushort scale = Quantize(postings, codes);
+            // A list has 1 to 65,536 postings, so count − 1 fits in 16 bits.
             Append(lists, [(ushort)(postings.Length - 1), scale]);
             if (PostingList.ShouldBeDense(postings.Length, RangesOf(block.Rows))) WriteDense(lists, postings, codes, lengths);
             else WriteChunks(lists, postings, codes, lengths);
@@ -99,6 +100,7 @@ internal static class PackedPostingsWriter
             uint gaps = 0;
             for (int i = 0; i < chunk.Length; i++) gaps |= GapAt(chunk, i);
             (byte code, float length) = BlockMaximumOf(chunk, codes[first..], lengths);
+            // Truncate the length to bfloat16. A shorter document scores higher, so rounding down preserves the upper bound.
             ushort roundedDown = (ushort)(BitConverter.SingleToUInt32Bits(length) >> 16);
             chunks[first / size] = new((ushort)RowOf(chunk[0]), roundedDown, code, (byte)(32 - BitOperations.LeadingZeroCount(gaps)));
         }

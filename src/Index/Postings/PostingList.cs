@@ -31,7 +31,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
     private readonly ReadOnlySpan<byte> _body = bytes[HeaderBytes..];
     private readonly int _ranges = RangesOf(rows);
 
-    public int Count { get; } = BinaryPrimitives.ReadUInt16LittleEndian(bytes) + 1;
+    public int Count { get; } = BinaryPrimitives.ReadUInt16LittleEndian(bytes) + 1; // Stored as count − 1.
 
     public float Scale { get; } = PostingBlock.Widen(BinaryPrimitives.ReadUInt16LittleEndian(bytes[2..]));
 
@@ -65,6 +65,7 @@ internal readonly ref struct PostingList(ReadOnlySpan<byte> bytes, int rows)
         int available = bytes.Length - HeaderBytes - PaddingBytes;
         if (available < 0) return -1;
         var list = new PostingList(bytes, rows);
+        // A range's block maximum takes 5 bytes: a code and a float.
         int size = list.IsDense ? (RangeRows * list._ranges) + (5 * PaddedRanges(list._ranges)) : list.ChunkHeaderBytes;
         if (size > available || !float.IsFinite(list.Scale) || list.Scale <= 0) return -1;
         if (list.IsDense) return list.Codes[rows..].ContainsAnyExcept((byte)0) ? -1 : HeaderBytes + size;

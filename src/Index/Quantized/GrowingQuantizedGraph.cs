@@ -36,7 +36,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     private QuantizedSnapshot? _published;
     private GraphAssembly<TKernels>? _assembly;
     private int _checkedRows;
-    private int _writing;
+    private int _writing; // 1 during an insert, and permanently after a batch was only partly applied.
     private bool _servesRows = true;
 
     public override int Count => Volatile.Read(ref _published)?.Count ?? 0;
@@ -78,7 +78,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         BeginWrite(end);
         try
         {
-            if (await pool.RunAsync(() => EnsureCapacity(end, default), cancellationToken) is not { } assembly) return;
+            if (await pool.RunAsync(() => EnsureCapacity(end, yielder: default), cancellationToken) is not { } assembly) return;
             assembly.YieldsWhileEncoding = false;
             await LinkingSteps.RunAsync(assembly, end, pool, workers, Publish, cancellationToken);
             await SharedWork.RunAsync(pool, 1, _ => CheckAccuracy(), cancellationToken);
@@ -93,20 +93,21 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
     public override void WriteTo(IBufferWriter<byte> writer)
     {
-        if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("expected no writer while the graph is saved, found one");
+        if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("cannot save the graph: an insert is unfinished");
         if (_assembly is { } assembly) assembly.WriteLinks(writer);
         else (_savedLinks ?? EmptyLinks).WriteTo(writer);
     }
 
     private LinkedRows EmptyLinks =>
-        new(0, QuantizedLayout.Of(Source.Space, options, 1).Slots, 0, new RowStatistics(new float[Source.Space.Dimension], 0, 0, 0));
+        new(rows: 0, QuantizedLayout.Of(Source.Space, options, rows: 1).Slots, entryRows: 0,
+            new RowStatistics(new float[Source.Space.Dimension], 0, 0, 0));
 
     private void BeginWrite(int end)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(end, Source.Count);
         ArgumentOutOfRangeException.ThrowIfLessThan(end, _savedLinks?.Rows ?? 0);
         if (Interlocked.Exchange(ref _writing, 1) != 0)
-            throw new InvalidOperationException("expected one writer of the graph, found two, or one that failed");
+            throw new InvalidOperationException("cannot insert into the graph: another insert is running, or an earlier one failed");
     }
 
     // After a partly applied batch, the graph stays searchable but rejects writes.
@@ -120,6 +121,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         if (end <= Count || !ServesRows) return null;
         float squaredNormMax = RowStatistics.SquaredLengthMaxOf(Source, Count, end, yielder);
         int capacity = Math.Max(CapacityMin, end + (end / 2));
+        // Halve the spare capacity until the graph is within its size limit.
         while (capacity > end && !QuantizedLayout.Serves(Source.Space, options, capacity)) capacity = end + ((capacity - end) / 2);
         if (!float.IsFinite(squaredNormMax) || !QuantizedLayout.Serves(Source.Space, options, capacity))
         {
@@ -140,6 +142,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         if (old is { RowsToImport: 0 } && !exceedsBound && old.Statistics.IsValidFor(statistics))
             return _assembly = new GraphAssembly<TKernels>(Source, layout, old.Statistics, _equal, null, isGrowing: true, previous: old);
 
+        // There are no quantized vectors to reuse. Quantize all rows with the new statistics, but keep the old graph's links, if any.
         float headroom = hasNormBound ? NormHeadroom : 1;
         statistics = statistics with { SquaredLengthMax = statistics.SquaredLengthMax * headroom };
         return _assembly = new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.ExportLinks(), isGrowing: true);

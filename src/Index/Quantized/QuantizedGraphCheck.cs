@@ -29,7 +29,7 @@ internal static unsafe class QuantizedGraphCheck
                     : links[slot] < layout.Rows && links[slot] != node && isDuplicate?[links[slot]] != true;
                 if (!isValid)
                     throw Layouts.Malformed(
-                        $"link {slot} of node {node}", $"a linked row below {layout.Rows}, or a free slot", links[slot]);
+                        $"link {slot} of node {node}", $"a graph node below {layout.Rows}, or a free slot", links[slot]);
             }
         }
 
@@ -37,7 +37,7 @@ internal static unsafe class QuantizedGraphCheck
         for (int i = 0; i < layout.Entries; i++)
         {
             Layouts.CheckRange("entry", i, 0, layout.Rows - 1, entries[i]);
-            if (isDuplicate?[entries[i]] == true) throw Layouts.Malformed($"entry {i}", "a linked row", entries[i]);
+            if (isDuplicate?[entries[i]] == true) throw Layouts.Malformed($"entry {i}", "a graph node", entries[i]);
         }
     }
 
@@ -49,9 +49,9 @@ internal static unsafe class QuantizedGraphCheck
         for (int row = 0; row < layout.Rows; row++)
         {
             if (duplicates[row] < 0) continue;
-            int next = Layouts.CheckRange("twin of row", row, row + 1, layout.Rows - 1, duplicates[row]);
+            int next = Layouts.CheckRange("duplicate of row", row, row + 1, layout.Rows - 1, duplicates[row]);
             if (isDuplicate[next] || !source.Row(row).SequenceEqual(source.Row(next)))
-                throw Layouts.Malformed($"twin of row {row}", "a row with the same vector not chained to another", next);
+                throw Layouts.Malformed($"duplicate of row {row}", "a row with the same vector not chained to another", next);
             isDuplicate[next] = true;
         }
 

@@ -120,12 +120,12 @@ internal sealed record QuantizedLayout
             Rows = Layouts.CheckRange("rows", 1, int.MaxValue - 1, Layouts.ReadInt32(bytes, 20)),
             M = Layouts.CheckRange("M", 2, MMax, Layouts.ReadInt32(bytes, 24)),
             EfConstruction = Layouts.CheckRange("efConstruction", 1, HnswOptions.EfConstructionMax, Layouts.ReadInt32(bytes, 28)),
-            HasDuplicates = Layouts.CheckRange("twins", 0, 1, Layouts.ReadInt32(bytes, 32)) == 1,
+            HasDuplicates = Layouts.CheckRange("duplicates flag", 0, 1, Layouts.ReadInt32(bytes, 32)) == 1,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]),
             QueryLength = BinaryPrimitives.ReadSingleLittleEndian(bytes[112..]),
         };
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
-        if (!float.IsFinite(layout.QueryLength)) throw Layouts.Malformed("length of queries", "a number", layout.QueryLength);
+        if (!float.IsFinite(layout.QueryLength)) throw Layouts.Malformed("query norm", "a finite number", layout.QueryLength);
         Span<byte> reencoded = stackalloc byte[HeaderBytes];
         layout.Encode(reencoded);
         Layouts.CheckHeader(reencoded, bytes);

@@ -49,6 +49,7 @@ internal sealed unsafe class QuantizedScratch
     public void Prepare(in QuantizedRecords records, int beam, int frontier)
     {
         int values = AlignUp(sizeof(float) * records.Padded), codes = AlignUp(records.Padded), table = AlignUp(4 * records.Coded);
+        // The three spare slots let QuantizedWalk pad its last group of nodes to four.
         int estimates = AlignUp(sizeof(float) * QuantizedRecords.BlockSlots), slots = AlignUp(sizeof(int) * (records.Slots + 3));
         int required = Alignment + values + codes + table + estimates + (2 * slots)
             + AlignUp(sizeof(ulong) * beam) + AlignUp(sizeof(ulong) * frontier);
@@ -62,8 +63,8 @@ internal sealed unsafe class QuantizedScratch
         Pending = (int*)Allocate(ref cursor, slots);
         Beam = (ulong*)Allocate(ref cursor, AlignUp(sizeof(ulong) * beam));
         Frontier = (ulong*)cursor;
-        new Span<ulong>(Beam, beam).Fill(ulong.MaxValue);
-        new Span<ulong>(Frontier, frontier).Fill(ulong.MaxValue);
+        new Span<ulong>(Beam, beam).Fill(BeamKey.None);
+        new Span<ulong>(Frontier, frontier).Fill(BeamKey.None);
         ResetVisited(records.Rows);
     }
 

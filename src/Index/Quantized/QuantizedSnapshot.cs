@@ -86,7 +86,7 @@ internal sealed unsafe class QuantizedSnapshot
         HnswScratch scratch = pool.Rent();
         try
         {
-            scratch.Prepare(0, 0, 0, query.Length);
+            scratch.Prepare(rows: 0, ef: 0, slots: 0, query.Length); // Sizes only the query buffer.
             _source.Space.Prepare(query, scratch.Query);
             var heap = new TopKHeap(k);
             bool walkSucceeded = !isScan && (search.Allowed is null || allowed == limit
@@ -146,8 +146,8 @@ internal sealed unsafe class QuantizedSnapshot
         where TKernels : struct, IGraphKernels
     {
         QuantizedScratch memory = scratch.Quantized;
-        int width = ((2 * heap.K) + 23) / 8 * 8;
-        memory.Prepare(_records, width, 0);
+        int width = ((2 * heap.K) + 23) / 8 * 8; // 2k + 16, rounded up to a multiple of 8.
+        memory.Prepare(_records, width, frontier: 0);
         QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
         new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width);
         stats.DistanceComputations += allowed;
@@ -155,7 +155,7 @@ internal sealed unsafe class QuantizedSnapshot
         // The scan already includes duplicates, so their chains are not followed.
         float rerankLimit = Rerank(
             scratch.Query.AsSpan(0, query.Length), beam, quantized.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
-        return beam[^1] == ulong.MaxValue || BeamKey.Distance(beam[^1]) > rerankLimit;
+        return beam[^1] == BeamKey.None || BeamKey.Distance(beam[^1]) > rerankLimit;
     }
 
     private float Rerank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float cutoff, TFilter filter,
@@ -180,11 +180,12 @@ internal sealed unsafe class QuantizedSnapshot
         int found = 0, prefetched = 0;
         float[] widened = ArrayPool<float>.Shared.Rent(prepared.Length);
         float rerankLimit = float.PositiveInfinity, kth = BeamKey.Distance(beam[Math.Min(beam.Length, heap.K) - 1]);
+        // The k-th distance is NaN if that slot of the beam is empty.
         ulong prefetchLimit = float.IsNaN(kth) ? BeamKey.None : BeamKey.LastOf(kth + RoundingError(kth, scale, scale));
         for (int i = 0; i < beam.Length; i++)
         {
             ulong key = beam[i];
-            if (key == ulong.MaxValue || BeamKey.Distance(key) > rerankLimit) break;
+            if (key == BeamKey.None || BeamKey.Distance(key) > rerankLimit) break;
             for (; prefetched < Math.Min(i + PrefetchRows, beam.Length) && beam[prefetched] < prefetchLimit; prefetched++)
                 Prefetch.Bytes(_source.Stored(BeamKey.Node(beam[prefetched])));
             int node = BeamKey.Node(key), copies = 0;

@@ -127,6 +127,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             if (hops > budget || (hops >= allowedMin && IsCrowdedOut(reach, allowedMin, frontier[capacity - 1]))) break;
             if (chosen == None && found == 0 && pendingCount == 0)
             {
+                // If fewer than k nodes were found, continue from row 0, from which every node is reachable.
                 if (beam[reach.K - 1] != None || !scratch.TryMarkSeen(0)) break;
                 discovered[found++] = 0;
             }

@@ -27,6 +27,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     /// <summary>A fixed-width beam search.</summary>
     public static WalkReach FixedWidth(int width) => new(width, width, 1);
 
+    /// <summary>An adaptive search with a beam capacity of about 2 × ef, or a fixed-width one if the growth is unknown (0).</summary>
     /// <param name="ef">The width of a fixed beam with the same recall.</param>
     /// <param name="growth">The result of <see cref="EstimateGrowth"/>.</param>
     public static WalkReach Of(int k, int ef, float growth) =>
@@ -59,7 +60,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
         {
             ReadOnlySpan<float> row = FindNonzeroVector(source, (int)((long)i * records.Rows / SampledRows), records.Rows);
             if (row.IsEmpty) continue;
-            scratch.Prepare(records, FarRank + 1, 0);
+            scratch.Prepare(records, FarRank + 1, frontier: 0);
             QuantizedQuery query = QuantizedQuery.Of(row, encoder, records, scratch);
             int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
             new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, FixedWidth(FarRank + 1), ref unused);

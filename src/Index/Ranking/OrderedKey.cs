@@ -16,6 +16,7 @@ internal static class OrderedKey
     {
         // Adding zero turns −0 into +0: equal distances must have equal bits.
         uint bits = BitConverter.SingleToUInt32Bits(float.IsNaN(distance) ? float.PositiveInfinity : distance + 0f);
+        // Flip all bits of a negative float, and only the sign bit of any other, so that unsigned order equals numeric order.
         uint ordered = bits ^ ((uint)((int)bits >> 31) | 0x8000_0000u);
         return (ulong)ordered << 32 | (uint)row << 1;
     }

@@ -117,7 +117,7 @@ public static class ExactScan
                     continue;
                 }
 
-                ReadOnlySpan<float> run = source.NarrowAt(first).Column is null ? source.Run(first) : Widen(first, end);
+                ReadOnlySpan<float> run = source.IsFloat32(first) ? source.Run(first) : Widen(first, end);
                 int runEnd = (int)Math.Min(end, (long)first + run.Length / dimension);
                 // A run is a range of rows that is contiguous in memory. This view numbers the run's rows from 0.
                 var rows = new ContiguousRows(run, dimension);

@@ -99,7 +99,7 @@ internal sealed record GraphLayout
             EfConstruction = Layouts.CheckRange("efConstruction", 1, 32768, Layouts.ReadInt32(bytes, 32)),
             Levels = Layouts.CheckRange("levels", 0, LevelMax, Layouts.ReadInt32(bytes, 36)),
             Entry = Layouts.ReadInt32(bytes, 40),
-            HasDuplicates = Layouts.CheckRange("twins", 0, 1, Layouts.ReadInt32(bytes, 44)) == 1,
+            HasDuplicates = Layouts.CheckRange("duplicates flag", 0, 1, Layouts.ReadInt32(bytes, 44)) == 1,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]),
             UpperBytes = BinaryPrimitives.ReadInt64LittleEndian(bytes[104..]),
             Scale = BinaryPrimitives.ReadSingleLittleEndian(bytes[120..]),
@@ -107,7 +107,7 @@ internal sealed record GraphLayout
         if (layout.UpperBytes is < 0 or > int.MaxValue) throw Layouts.Malformed("upper bytes", $"0..{int.MaxValue}", layout.UpperBytes);
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
         if (!float.IsFinite(layout.Scale) || layout.Scale < 0)
-            throw Layouts.Malformed("scale", "a number that is not negative", layout.Scale);
+            throw Layouts.Malformed("scale", "a finite, non-negative number", layout.Scale);
         Span<byte> reencoded = stackalloc byte[HeaderBytes];
         layout.Encode(reencoded);
         Layouts.CheckHeader(reencoded, bytes);

@@ -51,14 +51,14 @@ internal static unsafe class SealedGraphCheck
         for (int level = 1; level <= layout.Levels; level++)
         {
             int below = level == 1 ? rows : counts[level - 2];
-            for (int place = 0; place < counts[level - 1]; place++)
+            for (int index = 0; index < counts[level - 1]; index++)
             {
-                int* record = view.Upper(level, place);
-                Layouts.CheckRange($"node at place {place} of level {level}", 0, rows - 1, record[0]);
-                Layouts.CheckRange($"place below place {place} of level {level}", 0, below - 1, record[1]);
+                int* record = view.Upper(level, index);
+                Layouts.CheckRange($"node at index {index} of level {level}", 0, rows - 1, record[0]);
+                Layouts.CheckRange($"downward link at index {index} of level {level}", 0, below - 1, record[1]);
                 int belowNode = level == 1 ? record[1] : view.Upper(level - 1, record[1])[0];
-                Layouts.CheckRange($"node below place {place} of level {level}", record[0], record[0], belowNode);
-                CheckLinks(record + 2, layout.M, place, counts[level - 1], level);
+                Layouts.CheckRange($"node below index {index} of level {level}", record[0], record[0], belowNode);
+                CheckLinks(record + 2, layout.M, index, counts[level - 1], level);
             }
         }
 
@@ -70,7 +70,7 @@ internal static unsafe class SealedGraphCheck
         for (int i = 0; i < slots && links[i] >= 0; i++)
         {
             if (links[i] >= end || links[i] == self)
-                throw Layouts.Malformed($"link {i} of {self} on level {level}", $"another one below {end}", links[i]);
+                throw Layouts.Malformed($"link {i} of {self} on level {level}", $"another node below {end}", links[i]);
         }
     }
 
@@ -84,9 +84,9 @@ internal static unsafe class SealedGraphCheck
         {
             int next = view.Duplicates[node];
             if (next < 0) continue;
-            Layouts.CheckRange("twin of node", node, node + 1, rows - 1, next);
+            Layouts.CheckRange("duplicate of node", node, node + 1, rows - 1, next);
             if (chained[next] || !source.Row(view.RowOf[node]).SequenceEqual(source.Row(view.RowOf[next])))
-                throw Layouts.Malformed($"twin of node {node}", "a node with the same vector not chained to another", next);
+                throw Layouts.Malformed($"duplicate of node {node}", "a node with the same vector not chained to another", next);
             chained[next] = true;
         }
 
@@ -104,10 +104,10 @@ internal static unsafe class SealedGraphCheck
         if (layout.Levels == 0 && chained[layout.Entry]) throw Layouts.Malformed("entry", "a node not chained to another", layout.Entry);
         for (int level = 1; level <= layout.Levels; level++)
         {
-            for (int place = 0; place < counts[level - 1]; place++)
+            for (int index = 0; index < counts[level - 1]; index++)
             {
-                int node = view.Upper(level, place)[0];
-                if (chained[node]) throw Layouts.Malformed($"node at place {place} of level {level}", "one not chained to another", node);
+                int node = view.Upper(level, index)[0];
+                if (chained[node]) throw Layouts.Malformed($"node at index {index} of level {level}", "one not chained to another", node);
             }
         }
     }

@@ -66,7 +66,7 @@ internal sealed class ShapeComplexity(CancellationToken ct) : MonotoneChainOverl
     {
         CountComparisons(1);
         var (a, b) = ((Coordinate[])mc1.Context, (Coordinate[])mc2.Context);
-        if (a == b && Math.Abs(start1 - start2) == 1) return;
+        if (a == b && Math.Abs(start1 - start2) == 1) return; // Consecutive edges of a line always share a vertex.
         _intersector.ComputeIntersection(a[start1], a[start1 + 1], b[start2], b[start2 + 1]);
         if (!_intersector.HasIntersection) return;
         _hasCrossing |= _intersector.IsProper;

@@ -31,7 +31,7 @@ public abstract class VectorSource
     internal abstract int Capacity { get; }
 
     /// <summary>The raw vector of a row. A narrow row is widened into new memory.</summary>
-    public ReadOnlySpan<float> Row(int row) => Row(row, NarrowAt(row).Column is null ? default : new float[Space.Dimension]);
+    public ReadOnlySpan<float> Row(int row) => Row(row, IsFloat32(row) ? default : new float[Space.Dimension]);
 
     /// <summary>The raw vector of a row. A narrow row is widened into the buffer.</summary>
     internal ReadOnlySpan<float> Row(int row, Span<float> buffer) =>
@@ -58,6 +58,9 @@ public abstract class VectorSource
     /// <summary>The column and position of a narrow row. The column is null for a row of floats.</summary>
     internal virtual (NarrowVectorColumn? Column, int Index) NarrowAt(int row) => default;
 
+    /// <summary>Whether the row is stored as float32, so that it can be read without conversion.</summary>
+    internal bool IsFloat32(int row) => NarrowAt(row).Column is null;
+
     /// <summary>A view of the rows published so far, through which inner loops read rows without virtual calls.</summary>
     internal abstract BatchedRows View();
 
@@ -71,7 +74,7 @@ public abstract class VectorSource
     /// <param name="floatsPerYield">If given, the thread yields after at most this many floats.</param>
     public uint ChecksumOf(int count, int? floatsPerYield = null)
     {
-        int dimension = Space.Dimension, rowsMax = Math.Max(1, floatsPerYield / dimension ?? count);
+        int dimension = Space.Dimension, rowsMax = Math.Max(1, (floatsPerYield / dimension) ?? count);
         uint state = Crc32C.Start;
         for (int row = 0; row < count;)
         {

@@ -44,7 +44,7 @@ internal sealed class EqualRows
             (First, Before) = (first, before);
         }
 
-        int row = _lastRowByHash is null ? 0 : Count;
+        int row = _lastRowByHash is null ? 0 : Count; // After Finish, rebuild the hash table from the first row.
         _lastRowByHash ??= new Dictionary<ulong, int>(end);
         for (; row < end; row++)
         {

@@ -143,7 +143,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     public void Encode(int worker, int end, CancellationToken ct)
     {
         QuantizedScratch scratch = _linkers[worker].Scratch;
-        scratch.Prepare(_records, 0, 0);
+        scratch.Prepare(_records, beam: 0, frontier: 0);
         for (int first = ClaimWork(RowsPerClaim); first < end; first = ClaimWork(RowsPerClaim))
         {
             ct.ThrowIfCancellationRequested();
@@ -235,6 +235,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (BatchStart >= end) return false;
         BatchEnd = Math.Min(end, BatchStart + Math.Clamp(BatchStart / GraphToBatchRatio, 1, BatchRowsMax));
         _nextWorkItem = 0;
+        // Resample the entry points whenever the graph has grown by an eighth.
         if (BatchStart >= _entryRows + Math.Max(1, _entryRows / 8)) ChooseEntries(BatchStart);
         return true;
     }
@@ -246,7 +247,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         {
             ct.ThrowIfCancellationRequested();
             int row = _order.RowAt(BatchStart + i);
-            _hasParent[i] = _equal.First[row] != row;
+            _hasParent[i] = _equal.First[row] != row; // A duplicate is not a graph node, so it needs neither a parent nor links.
             _chosenNeighbors[i] = _hasParent[i] ? [] : FindNeighbors(row, linker);
             if (i % RowsPerYield == 0) Thread.Yield();
         }
@@ -367,7 +368,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         {
             int row = from + (int)((long)i * (end - from) / sampleCount);
             ReadOnlySpan<ulong> beam = _search.Walk(row, width, _entries, _linkers[0].Scratch, out _);
-            if (beam[^1] == ulong.MaxValue) continue;
+            if (beam[^1] == BeamKey.None) continue;
             float[] distances = [.. beam.ToArray().Select(key => _source.Space.Distance(_source.Row(row), _source.Row(BeamKey.Node(key))))];
             // Count near-ties with the tenth distance as correct: if the query is a zero vector, all rows may be equally distant.
             float tenth = distances.Order().ElementAt(nearest - 1), limit = tenth + (1e-5f * Math.Abs(tenth));
@@ -389,10 +390,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
         (float scale, int sum, float norm) = Int8Encoder.Round(scratch.Query, _layout.Padded, scratch.Codes);
         byte* code = _records.Code(row);
         sbyte* codes = scratch.Codes;
+        // Stored values are unsigned. Flipping the top bit of each byte adds 128 to it.
         for (int i = 0; i < _records.Padded; i += sizeof(ulong)) *(ulong*)(code + i) = *(ulong*)(codes + i) ^ 0x8080_8080_8080_8080;
         float weight = _encoder.WeightOf(vector, factor, _statistics.SquaredLengthMax);
         *_records.Metadata(row) = new NodeMetadata { Norm = norm + weight, Scale = scale, Sum = sum, Weight = weight };
         new Span<int>(_records.Links(row), _layout.Slots).Fill(-1);
+        // Give the free slots an infinite distance estimate, so that searches skip them.
         for (int block = 0; block < _layout.Slots / QuantizedRecords.BlockSlots; block++)
             new Span<float>(_records.Block(row, block), QuantizedRecords.BlockSlots).Fill(float.PositiveInfinity);
     }
@@ -439,7 +442,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     {
         var entries = new EntryPoints(nodes, blocks, _layout.BlockBytes, count);
         byte* centroid = stackalloc byte[_layout.Padded + NodeMetadata.Bytes];
-        new Span<byte>(centroid, _layout.Padded).Fill(128);
+        new Span<byte>(centroid, _layout.Padded).Fill(128); // The zero vector: stored values are offset by 128.
         *(NodeMetadata*)(centroid + _layout.Padded) = default;
         entries.Choose<TKernels>(_records, rows, _covering.Rows, centroid, position => _equal.First[_order.RowAt(position)]);
         return entries;

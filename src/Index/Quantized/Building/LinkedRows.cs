@@ -30,7 +30,7 @@ public sealed class LinkedRows
         (Selected, Permanent) = (new ulong[rows], new ulong[rows]);
     }
 
-    /// <summary>How many rows are linked.</summary>
+    /// <summary>The number of rows that were inserted into the graph.</summary>
     public int Rows { get; }
 
     internal int Slots { get; }
@@ -55,18 +55,18 @@ public sealed class LinkedRows
     {
         if (bytes.Length < HeaderBytes || !IsLinkedRows(bytes))
             throw Layouts.Malformed("links", "a header", $"{bytes.Length} bytes without it");
-        int expectedSlots = QuantizedLayout.Of(source.Space, options, 1).Slots;
+        int expectedSlots = QuantizedLayout.Of(source.Space, options, rows: 1).Slots;
         int slots = Layouts.CheckRange("slots", expectedSlots, expectedSlots, MemoryMarshal.Read<int>(bytes[12..]));
-        int rows = Layouts.CheckRange("linked rows", 0, source.Count, MemoryMarshal.Read<int>(bytes[8..]));
+        int rows = Layouts.CheckRange("indexed rows", 0, source.Count, MemoryMarshal.Read<int>(bytes[8..]));
         int dimension =
             Layouts.CheckRange("dimension", source.Space.Dimension, source.Space.Dimension, MemoryMarshal.Read<int>(bytes[16..]));
         long expected = HeaderBytes + (sizeof(float) * dimension) + (rows * ((2L * sizeof(ulong)) + (sizeof(int) * slots)));
         if (bytes.Length != expected) throw Layouts.Malformed("bytes of links", expected, bytes.Length);
-        int entryRows = Layouts.CheckRange("rows at the choice of entry points", 0, rows, MemoryMarshal.Read<int>(bytes[20..]));
+        int entryRows = Layouts.CheckRange("rows sampled for entry points", 0, rows, MemoryMarshal.Read<int>(bytes[20..]));
         (float[] centroid, float[] numbers) = (new float[dimension], new float[3]);
         bytes = ReadInto(ReadInto(bytes[24..], numbers), centroid);
         if (centroid.Concat(numbers).Any(value => !float.IsFinite(value)))
-            throw Layouts.Malformed("statistics", "finite numbers", "others");
+            throw Layouts.Malformed("statistics", "finite numbers", "NaN or infinity");
         var result = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, numbers[0], numbers[1], numbers[2]));
         ReadInto(ReadInto(ReadInto(bytes, result.Selected), result.Permanent), result._links);
         for (int i = 0; i < result._links.Length; i++)

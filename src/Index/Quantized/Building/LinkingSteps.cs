@@ -8,26 +8,26 @@ internal static class LinkingSteps
 {
     /// <param name="graph">Must have capacity for the rows.</param>
     /// <param name="end">The exclusive end of the rows to insert.</param>
-    /// <param name="onProgress">Called after each batch with the number of linked rows.</param>
+    /// <param name="onProgress">Called after each batch with the number of inserted rows.</param>
     /// <param name="ct">Checked between rows. Completed batches are kept.</param>
     public static void Run<TKernels>(GraphAssembly<TKernels> graph, int end, Action<int> onProgress, CancellationToken ct)
         where TKernels : struct, IGraphKernels
     {
         graph.EnsureWorkers(1);
         graph.BeginEncoding(end);
-        graph.Encode(0, end, ct);
+        graph.Encode(worker: 0, end, ct);
         if (graph.RowsToImport > 0)
         {
             graph.BeginImport();
-            graph.ImportLinks(0, ct);
+            graph.ImportLinks(worker: 0, ct);
             graph.EndImport();
         }
 
         while (graph.BeginBatch(end))
         {
-            graph.FindNeighbors(0, ct);
+            graph.FindNeighbors(worker: 0, ct);
             graph.GroupReverseLinks();
-            graph.AddReverseLinks(0);
+            graph.AddReverseLinks(worker: 0);
             graph.EndBatch();
             onProgress(graph.LinkedCount);
         }

@@ -24,7 +24,7 @@ public sealed unsafe class MergedLinks
     public MergedLinks(VectorSource source, HnswOptions options)
     {
         (Source, Options) = (source, options);
-        _slots = QuantizedLayout.Of(source.Space, options, 1).Slots;
+        _slots = QuantizedLayout.Of(source.Space, options, rows: 1).Slots;
         (_links, _origins) = (new int[(long)source.Count * _slots], new int[source.Count]);
         Equal.Add(source, source.Count, CooperativeYield.Of(source.Space.Dimension));
     }
@@ -119,7 +119,7 @@ public sealed unsafe class MergedLinks
             }
 
             if (filled < slots * 31 / 32) break;
-            if (removed <= _largest.Rows / 1000) return isReused;
+            if (removed <= _largest.Rows / 1000) return isReused; // Converged: this pass disqualified at most 0.1% of the lists.
         }
 
         return new bool[isReused.Length];

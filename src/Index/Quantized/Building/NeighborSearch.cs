@@ -35,7 +35,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
 
     public ReadOnlySpan<ulong> Walk(int row, int width, in EntryPoints entries, QuantizedScratch scratch, out QuantizedQuery query)
     {
-        scratch.Prepare(records, width, 0);
+        scratch.Prepare(records, width, frontier: 0);
         query = QuantizedQuery.Of(row, records, scratch);
         var unused = default(SearchStats);
         int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
@@ -52,7 +52,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     private ReadOnlySpan<ulong> SearchFromOldNeighbors(
         int row, int batchStart, ReadOnlySpan<int> oldNeighbors, in EntryPoints entries, QuantizedScratch scratch)
     {
-        scratch.Prepare(records, _width, 0);
+        scratch.Prepare(records, _width, frontier: 0);
         QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
         // Also use an entry point: the old neighbors inserted so far may all be distant.
         int entry = entries.Nearest<TKernels>(query, scratch.Estimates), pendingCount = 0;

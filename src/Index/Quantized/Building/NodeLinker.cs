@@ -44,7 +44,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         ChosenCount = 0;
         foreach (ulong key in sorted)
         {
-            if (key == ulong.MaxValue || (ChosenCount == m && ChosenCount + fillerCount >= records.Slots)) break;
+            if (key == BeamKey.None || (ChosenCount == m && ChosenCount + fillerCount >= records.Slots)) break;
             // Continue even with enough fillers: a farther candidate may add a new direction.
             if (ChosenCount < m && IsDiverse(BeamKey.Node(key), BeamKey.Distance(key))) Choose(BeamKey.Node(key));
             else if (fillerCount < records.Slots) _fillers[fillerCount++] = BeamKey.Node(key);
@@ -129,7 +129,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         return found;
     }
 
-    /// <summary>Writes a neighbor's ID and code. A concurrent search sees the old neighbor, none, or the new one.</summary>
+    /// <summary>Writes a neighbor's ID and sign bits. A concurrent search sees the old neighbor, none, or the new one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Write(int node, int slot, int neighbor)
     {

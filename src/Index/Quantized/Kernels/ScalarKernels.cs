@@ -15,6 +15,8 @@ internal readonly unsafe struct ScalarKernels : IGraphKernels
     public static Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length) =>
         Vector128.Create(Dot(a, query, length), Dot(b, query, length), Dot(c, query, length), Dot(d, query, length));
 
+    // A block holds the 32 first factors, the 32 second factors, and then 16 bytes of sign bits per group of four dimensions. Byte i of
+    // a group holds the four bits of slot i in its low nibble, and those of slot i + 16 in its high nibble.
     public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
     {
         float* first = (float*)block, second = first + QuantizedRecords.BlockSlots;

@@ -87,7 +87,7 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         {
             int half = (rest + 1) >> 1;
             bool isBelow = keys[index + half - 1] < key;
-            index += -Unsafe.As<bool, byte>(ref isBelow) & half;
+            index += -Unsafe.As<bool, byte>(ref isBelow) & half; // Adds half if isBelow, otherwise 0.
             rest = isBelow ? rest - half : half - 1;
         }
 
