@@ -40,7 +40,7 @@ public sealed class DurableLog : IAsyncDisposable
     /// A folder, <c>s3://BUCKET/PATH?region=REGION</c> or <c>s3://BUCKET/PATH?endpoint=URL</c>. The bucket must exist. Its credentials come
     /// from the AWS default chain, such as <c>AWS_ACCESS_KEY_ID</c> and <c>AWS_SECRET_ACCESS_KEY</c>.
     /// </param>
-    /// <param name="name">The log's name: 1 to 200 letters, digits, '.', '_' or '-'.</param>
+    /// <param name="name">The log's name: 1 to 200 letters, digits, '.', '_' or '-', but not "." or "..".</param>
     /// <param name="options">Limits and intervals, or null for the defaults.</param>
     /// <param name="ct">Cancels opening. The previous owner may already be fenced.</param>
     /// <exception cref="MiniMilvusException">

@@ -54,5 +54,5 @@ public static class ObjectFences
 
     private static ObjectFence FenceOf(StoreCapabilities found) => found.NeedsLock ? ObjectFence.Lock : ObjectFence.ConditionalPut;
 
-    private static string DescribeSupport(StoreCapabilities found) => found.NeedsLock ? "unknown to it (501)" : "honoured";
+    private static string DescribeSupport(StoreCapabilities found) => found.NeedsLock ? "unsupported (501)" : "honoured";
 }

@@ -149,7 +149,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         }
 
         MiniMilvusException OpenTimedOut(Exception? inner) => MiniMilvusException.Unavailable(
-            $"log '{log}': expected it to open in term {term} within {_options.OpenTimeMax}, but its disk or store does not answer", inner);
+            $"log '{log}': opening in term {term} timed out after {_options.OpenTimeMax}: its disk or store does not answer", inner);
     }
 
     private async ValueTask<LogWriter> OpenAsync(string log, Term term, CancellationToken ct)
@@ -238,7 +238,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         if (until > watermarks.Confirmed)
         {
             throw MiniMilvusException.Invalid(
-                $"truncation of log '{log}': expected a position up to {watermarks.Confirmed}, which is confirmed; found {until}");
+                $"truncation of log '{log}': position {until} is beyond the confirmed position {watermarks.Confirmed}");
         }
 
         // Update the metadata first so that no new reader starts in the truncated range. The data is deleted later, when readers and
@@ -348,7 +348,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         {
             while (true)
             {
-                var read = await reader.NextAsync(long.MaxValue, ct);
+                var read = await reader.NextAsync(fromEntry: long.MaxValue, ct);
                 var reported = read.Kind == BlockReadKind.Footer ? read.Header.First : read.Header.Confirmed;
                 lowerBound = reported > lowerBound ? reported : lowerBound;
                 if (read.Kind != BlockReadKind.Skipped)

@@ -138,7 +138,7 @@ public sealed partial record WoodpeckerOptions
     [Range(0.01, 1.0)]
     public double DiskUsedFractionMax { get; init; } = 0.98;
 
-    /// <summary>Whether appends are rejected at the given free space.</summary>
+    /// <summary>Whether the disk is too full to accept appends. A <paramref name="totalBytes"/> of 0 disables the usage check.</summary>
     public bool RefusesWith(long freeBytes, long totalBytes) =>
         freeBytes < Math.Max(DiskFreeBytesMin, totalBytes > 0 ? 1 : 0)
         || (totalBytes > 0 && 1 - ((double)freeBytes / totalBytes) > DiskUsedFractionMax);

@@ -213,7 +213,7 @@ public sealed class DamageTests
         var e = await Assert.ThrowsAsync<MiniMilvusException>(
             () => test.Start().OpenWriterAsync(TestLog.Name, new Term(2), Never).AsTask());
         Assert.Equal(ErrorKind.Corrupted, e.Kind);
-        Assert.Contains($"segment 0: expected 4 entries or more, as it was truncated up to there, found {(isFileLost ? 0 : 3)}", e.Message,
+        Assert.Contains($"segment 0: expected at least 4 entries (the truncation point), found {(isFileLost ? 0 : 3)}", e.Message,
             StringComparison.Ordinal);
     }
 

@@ -33,7 +33,10 @@ internal interface ILogBackend : IAsyncDisposable
     /// <param name="logRecord">The log's metadata record, with the new epoch.</param>
     ValueTask<IEpochGuard> FenceAsync(string log, LogRecord logRecord, CancellationToken ct);
 
-    /// <summary>Creates the compactor; null if compaction is unnecessary or disabled.</summary>
+    /// <summary>
+    /// A factory for the sealer, which does the I/O of log compaction: it rewrites a completed segment as a few large objects, the
+    /// segment's sealed copy. Null if compaction is unnecessary or disabled.
+    /// </summary>
     Func<CompactionMetrics, ISegmentSealer>? Sealer => null;
 
     /// <summary>Makes the recoverable prefix of an unfinished segment durable (W16) and returns its entry count. Deletes nothing.</summary>

@@ -12,7 +12,10 @@ internal interface ISegmentReader : IAsyncDisposable
     {
     }
 
-    /// <summary>Reads the next block. It is <see cref="BlockReadKind.Skipped"/> if it ends before <paramref name="fromEntry"/>.</summary>
+    /// <summary>
+    /// Reads the next block. If the block ends before <paramref name="fromEntry"/>, the result is <see cref="BlockReadKind.Skipped"/> and
+    /// has only the header. A reader may also seek past such blocks.
+    /// </summary>
     ValueTask<BlockRead> NextAsync(long fromEntry, CancellationToken ct);
 
     /// <summary>Frees the buffers of completed prefetches. Called when no further read is expected soon.</summary>

@@ -85,7 +85,7 @@ internal readonly record struct BlockHeader(
 
     private static uint HeaderCrc(ReadOnlySpan<byte> header, string log, long offset)
     {
-        Span<byte> offsetAndName = stackalloc byte[8 + 200];
+        Span<byte> offsetAndName = stackalloc byte[8 + 200]; // A log name has at most 200 ASCII characters.
         BinaryPrimitives.WriteInt64LittleEndian(offsetAndName, offset);
         var nameBytes = Encoding.ASCII.GetBytes(log, offsetAndName[8..]);
         return Crc32C.Finish(Crc32C.Append(Crc32C.Append(Crc32C.Start, offsetAndName[..(8 + nameBytes)]), header[..60]));

@@ -32,7 +32,7 @@ internal sealed class EncodedBlock
         IReadOnlyList<ReadOnlyMemory<byte>> entries, int from, int count, LogPosition first, long epoch, LogPosition confirmed)
     {
         BlockBuffer? unsharedBuffer = null;
-        return Encode(entries, from, count, first, epoch, confirmed, ref unsharedBuffer, 0);
+        return Encode(entries, from, count, first, epoch, confirmed, ref unsharedBuffer, totalBytes: 0);
     }
 
     /// <param name="buffer">The previous block's buffer, or null for the first block.</param>
@@ -85,7 +85,7 @@ internal sealed class EncodedBlock
     }
 
     public static BlockHeader Footer(long segment, long endEntry, long epoch, LogPosition confirmed) =>
-        new(BlockType.Footer, 0, 0, epoch, segment, endEntry, confirmed, Crc32C.Finish(Crc32C.Start));
+        new(BlockType.Footer, PayloadBytes: 0, EntryCount: 0, epoch, segment, endEntry, confirmed, Crc32C.Finish(Crc32C.Start));
 
     /// <summary>Encodes the header for a file offset and returns it together with the first payload part.</summary>
     public ArraySegment<byte> WriteHeader(string log, long offset)
@@ -109,7 +109,7 @@ internal sealed class EncodedBlock
     {
         if (IsContiguous)
         {
-            _buffer = null;
+            _buffer = null; // Keep the buffer out of the pool: this reference is never released.
             return Payload[0];
         }
 

@@ -12,6 +12,7 @@ internal static class SegmentHeader
 {
     public const int Bytes = 64;
 
+    /// <summary>The last byte is the format version.</summary>
     private static ReadOnlySpan<byte> Magic => "WPSEG\0\0\u0001"u8;
 
     public static byte[] Encode(string log, long segment, long epoch)

@@ -95,7 +95,7 @@ internal sealed class SealedIndex
             $"{bytes.Length} invalid bytes");
         Require(bytes[7] == Version, where, $"version {Version}", $"version {bytes[7]}");
         var crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[^ChecksumBytes..]);
-        Require(crc == Crc(bytes[..^ChecksumBytes], log), where, "bytes that match their checksum", $"others (checksum {crc:x8})");
+        Require(crc == Crc(bytes[..^ChecksumBytes], log), where, $"checksum {crc:x8}", "a different checksum");
         var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[44..]);
         Require(count >= 0 && HeaderBytes + ((long)count * IndexEntryBytes) + ChecksumBytes == bytes.Length, where, $"{count} blocks",
             $"{bytes.Length} bytes");

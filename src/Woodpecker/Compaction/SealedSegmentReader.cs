@@ -31,6 +31,7 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
         for (var i = 0; i < index.Blocks.Count; i++)
         {
             var block = index.Blocks[i];
+            // Adjacent blocks share a range request. A block at offset 0 starts a new object, and therefore a new range.
             if (_ranges.Count > 0 && block.Offset > 0 && _ranges[^1].Bytes + block.Bytes <= rangeBytes)
             {
                 _ranges[^1] = (_ranges[^1].First, _ranges[^1].Count + 1, _ranges[^1].Bytes + block.Bytes);
@@ -128,13 +129,13 @@ internal sealed class SealedSegmentReader : ISegmentReader, IPrefetchSource
     {
         if (number == _index.Blocks.Count)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"log '{_log}', segment {_index.Segment}, its sealed form '{_copyName}'");
+            return string.Create(CultureInfo.InvariantCulture, $"log '{_log}', segment {_index.Segment}, its sealed copy '{_copyName}'");
         }
 
         var block = _index.Blocks[number];
         return string.Create(
             CultureInfo.InvariantCulture,
             $"log '{_log}', segment {_index.Segment}, block {number}, "
-                + $"offset {block.Offset} of part {block.Part} of its sealed form '{_copyName}'");
+                + $"offset {block.Offset} of part {block.Part} of its sealed copy '{_copyName}'");
     }
 }

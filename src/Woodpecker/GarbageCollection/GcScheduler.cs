@@ -54,9 +54,9 @@ internal sealed class GcScheduler : IAsyncDisposable
     /// <summary>Runs passes over one log until no work is due.</summary>
     public async ValueTask CollectAsync(string log, CancellationToken ct)
     {
-        while (await RunPassAsync(
-            new(log, TimeSpan.Zero, -1, ImmutableDictionary<long, long>.Empty, ScansForOrphans: true), ct) is { DueIn: { } due }
-            && due <= TimeSpan.Zero)
+        // No log has a schedule count of -1, so these passes do not reschedule the background loop.
+        var pass = new GcBacklog.Pass(log, TimeSpan.Zero, ScheduleCount: -1, ImmutableDictionary<long, long>.Empty, ScansForOrphans: true);
+        while (await RunPassAsync(pass, ct) is { DueIn: { } due } && due <= TimeSpan.Zero)
         {
             await Task.Delay(_options.CollectionPause, _time, ct);
         }

@@ -80,7 +80,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         if (marked.IsEmpty)
         {
             _ages.Forget(log);
-            return new([], null, null, 0, false);
+            return new(Remaining: [], DueIn: null, Collected: null, Bytes: 0, IsOrphan: false);
         }
 
         // Check the readers only after reading the truncation point. A reader that registers too late for this check sees the same
@@ -91,7 +91,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         {
             return new(
                 await ListRetainedAsync(log, marked, cachedSizes, ct),
-                dueIn > TimeSpan.Zero ? dueIn : options.CollectionRetryInterval, null, 0, false);
+                dueIn > TimeSpan.Zero ? dueIn : options.CollectionRetryInterval, Collected: null, Bytes: 0, IsOrphan: false);
         }
 
         var bytes = cachedSizes.TryGetValue(oldest.Number, out var measured)
@@ -99,7 +99,7 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
             : await backend.GetSegmentSizeAsync(log, oldest.Number, ct);
         await backend.DeleteSegmentAsync(log, oldest.Number, ct);
         await metadata.RemoveTruncatedAsync(log, oldest.Number, ct);
-        return new(await ListRetainedAsync(log, marked.RemoveAt(0), cachedSizes, ct), TimeSpan.Zero, oldest.Number, bytes, false);
+        return new(await ListRetainedAsync(log, marked.RemoveAt(0), cachedSizes, ct), TimeSpan.Zero, oldest.Number, bytes, IsOrphan: false);
     }
 
     /// <summary>

@@ -12,14 +12,21 @@ internal sealed class TruncationAges(TimeProvider time)
     private readonly Dictionary<string, Dictionary<Truncation, Observation>> _observations = new(StringComparer.Ordinal);
 
     /// <summary>The time since the lowest-numbered segment was truncated.</summary>
-    /// <param name="marked">All truncated segments of the log. Any others are dropped from the cache.</param>
-    public TimeSpan AgeOfOldest(string log, IReadOnlyCollection<LogSegmentRecord> marked)
+    /// <param name="truncatedSegments">All truncated segments of the log. Any others are dropped from the cache.</param>
+    public TimeSpan AgeOfOldest(string log, IReadOnlyCollection<LogSegmentRecord> truncatedSegments)
     {
         lock (_lock)
         {
             var previous = _observations.GetValueOrDefault(log);
-            var current = _observations[log] = marked.Select(m => new Truncation(m.Number, m.TruncatedAt!.Value)).ToDictionary(
-                mark => mark, mark => previous is not null && previous.TryGetValue(mark, out var seen) ? seen : Observe(mark));
+            var current = new Dictionary<Truncation, Observation>();
+            foreach (var segment in truncatedSegments)
+            {
+                var truncation = new Truncation(segment.Number, segment.TruncatedAt!.Value);
+                var observation = previous is not null && previous.TryGetValue(truncation, out var seen) ? seen : Observe(truncation);
+                current.Add(truncation, observation);
+            }
+
+            _observations[log] = current;
             var oldest = current.MinBy(s => s.Key.Segment).Value;
             return oldest.Age + time.GetElapsedTime(oldest.Timestamp);
         }
@@ -33,13 +40,14 @@ internal sealed class TruncationAges(TimeProvider time)
         }
     }
 
-    private Observation Observe(Truncation mark)
+    private Observation Observe(Truncation truncation)
     {
-        var age = time.GetUtcNow() - mark.TruncatedAt;
+        var age = time.GetUtcNow() - truncation.TruncatedAt;
         return new Observation(age > TimeSpan.Zero ? age : TimeSpan.Zero, time.GetTimestamp());
     }
 
     private readonly record struct Truncation(long Segment, DateTimeOffset TruncatedAt);
 
+    /// <summary>A truncation's age by the wall clock when it was first seen, and the monotonic timestamp of that moment.</summary>
     private readonly record struct Observation(TimeSpan Age, long Timestamp);
 }

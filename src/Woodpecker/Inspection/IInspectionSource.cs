@@ -27,6 +27,9 @@ internal interface IInspectionSource
     /// </summary>
     ValueTask<LogPosition> ReadConfirmedAsync(string log, long segment, CancellationToken ct);
 
-    /// <summary>Describes any damage to the log's epoch file; null if there is none.</summary>
-    ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct);
+    /// <summary>
+    /// Checks the epoch file, which fences a local log's old writers. Returns a description of the problem if the file is missing or
+    /// damaged, or null if it is intact or the log does not need one.
+    /// </summary>
+    ValueTask<string?> FindEpochFileProblemAsync(string log, CancellationToken ct);
 }

@@ -59,7 +59,7 @@ internal sealed class LocalInspectionSource(IDisk disk) : IInspectionSource
     /// Reports a missing or damaged epoch file. A writer creates that file before its first segment, so a log that has segments must have
     /// one unless it is being deleted.
     /// </summary>
-    public async ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct)
+    public async ValueTask<string?> FindEpochFileProblemAsync(string log, CancellationToken ct)
     {
         if (await ListSegmentsAsync(log, ct) is not { Count: > 0 })
         {
@@ -78,7 +78,7 @@ internal sealed class LocalInspectionSource(IDisk disk) : IInspectionSource
                 : null;
         }
 
-        var bytes = new byte[EpochFile.Bytes + 1];
+        var bytes = new byte[EpochFile.Bytes + 1]; // The extra byte detects a file that is too long.
         var read = await TranslateErrorsAsync($"read of {path}", () => file.ReadAtAsync(0, bytes, ct));
         return file.FindUnreadableOffset(0, bytes.Length) is not null ? $"log '{log}', file {path}: the disk cannot read it"
             : EpochFile.Decode(bytes.AsSpan(0, read)) is null

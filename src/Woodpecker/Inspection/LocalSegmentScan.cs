@@ -28,7 +28,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             var isDamaged = isUnreadable || _confirmed > new LogPosition(segment, 0);
             yield return await DescribeAsync(default, isDamaged ? BlockVerdict.Damaged : BlockVerdict.TornTail,
                 isUnreadable ? "the disk cannot read the header of the segment's file" : "the header of the segment's file is corrupt",
-                0, ct);
+                offset: 0, ct);
             if (!isDamaged)
             {
                 yield break;
@@ -74,7 +74,7 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
             else if (read.Kind == BlockReadKind.Bad)
             {
                 yield return await DescribeAsync(
-                    read, BlockVerdict.TornTail, "is corrupt, and there is no evidence that it was confirmed", offset, ct);
+                    read, BlockVerdict.TornTail, "the block is corrupt, and there is no evidence that it was confirmed", offset, ct);
             }
 
             if (_confirmed <= next || !await _reader.SkipDamageAsync(ct))
@@ -100,7 +100,9 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
         return (number, offset, read);
     }
 
-    private ValueTask<BlockRead> ReadBlockAsync(CancellationToken ct) => _reader.NextAsync(request.ReadPayloads ? 0 : long.MaxValue, ct);
+    /// <summary>The reader skips the payloads of blocks before <c>fromEntry</c>, so <c>long.MaxValue</c> reads only headers.</summary>
+    private ValueTask<BlockRead> ReadBlockAsync(CancellationToken ct) =>
+        _reader.NextAsync(fromEntry: request.ReadPayloads ? 0 : long.MaxValue, ct);
 
     private async ValueTask AdvanceConfirmedAsync(CancellationToken ct)
     {
@@ -116,13 +118,11 @@ internal sealed class LocalSegmentScan(BadSectorFile file, string log, long segm
         var header = read.Header;
         var hasHeader = header.Type is BlockType.Data or BlockType.Footer && header.Segment == segment;
         return new BlockInspection(
-            log, segment, _reader.BlockNumber, offset, verdict, problem, header.Type == BlockType.Footer,
-            hasHeader ? header.PayloadBytes : 0,
-            hasHeader
-                ? header.First
-                : new LogPosition(segment, _reader.NextEntry), hasHeader
-                ? header.EntryCount
-                : 0, header.Epoch, header.Confirmed,
-            bytes.AsMemory(0, count), read.Block is { } block ? [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])] : []);
+            log, segment, _reader.BlockNumber, offset, verdict, problem, IsFooter: header.Type == BlockType.Footer,
+            PayloadBytes: hasHeader ? header.PayloadBytes : 0,
+            First: hasHeader ? header.First : new LogPosition(segment, _reader.NextEntry),
+            EntryCount: hasHeader ? header.EntryCount : 0,
+            header.Epoch, header.Confirmed, Header: bytes.AsMemory(0, count),
+            Entries: read.Block is { } block ? [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])] : []);
     }
 }

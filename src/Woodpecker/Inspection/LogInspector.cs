@@ -101,11 +101,11 @@ public sealed class LogInspector
             else if (confirmed.Entry > 0 && !await IsDiscardedAsync(log, segment, ct))
             {
                 yield return new BlockInspection(
-                    log.Name, segment.Number, 0, 0, BlockVerdict.Damaged,
+                    log.Name, segment.Number, Number: 0, Offset: 0, BlockVerdict.Damaged,
                     $"expected {_storage.SegmentStorageName}, found none; metadata says {segment.State}, "
                     + $"and entries below {confirmed} had been confirmed",
-                    false, 0,
-                    new LogPosition(segment.Number, 0), 0, 0, LogPosition.Beginning, default, []);
+                    IsFooter: false, PayloadBytes: 0, First: new LogPosition(segment.Number, 0), EntryCount: 0, Epoch: 0,
+                    Confirmed: LogPosition.Beginning, Header: default, Entries: []);
             }
 
             yield break;
@@ -184,11 +184,11 @@ public sealed class LogInspector
         }
 
         var recorded = await ReadNewestConfirmedAsync(log, found, confirmed, ct);
-        var problems = new[] { records.Problem, records.Log is { Deleted: true } ? null : await _storage.FindFenceProblemAsync(log, ct) };
+        confirmed = recorded > confirmed ? recorded : confirmed;
+        var epochFileProblem = records.Log is { Deleted: true } ? null : await _storage.FindEpochFileProblemAsync(log, ct);
+        var problems = new[] { records.Problem, epochFileProblem };
         return new LogInspection(
-            log, records.Log?.Epoch, records.Log?.WriterId, records.Log?.Deleted ?? false, records.Log?.TruncatedUntil, recorded > confirmed
-                ? recorded
-                : confirmed, found,
+            log, records.Log?.Epoch, records.Log?.WriterId, records.Log?.Deleted ?? false, records.Log?.TruncatedUntil, confirmed, found,
             [.. problems.OfType<string>()]) { LockTerm = records.Lock?.Epoch, Readers = records.Readers };
     }
 

@@ -48,8 +48,8 @@ internal sealed record LogRecords(
             }
         }
 
-        return new LogRecords(record, segments, lockRecord, problem ?? FindLockInconsistency(
-            log, record, segments, lockRecord)) { Readers = readers };
+        problem ??= FindLockInconsistency(log, record, segments, lockRecord);
+        return new LogRecords(record, segments, lockRecord, problem) { Readers = readers };
     }
 
     /// <summary>Detects a lock that is inconsistent with its log, as after a partial restore or a lost record.</summary>

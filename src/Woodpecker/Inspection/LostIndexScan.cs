@@ -13,8 +13,9 @@ internal sealed class LostIndexScan(string log, long segment, string key, string
         await ValueTask.CompletedTask;
         ct.ThrowIfCancellationRequested();
         yield return new BlockInspection(
-            log, segment, 0, 0, BlockVerdict.Damaged, problem, true, 0, new LogPosition(segment, 0), 0, 0, LogPosition.Beginning,
-            bytes[..Math.Min(bytes.Length, 64)], []) { Key = key };
+            log, segment, Number: 0, Offset: 0, BlockVerdict.Damaged, problem, IsFooter: true, PayloadBytes: 0,
+            First: new LogPosition(segment, 0), EntryCount: 0, Epoch: 0, Confirmed: LogPosition.Beginning,
+            Header: bytes[..Math.Min(bytes.Length, 64)], Entries: []) { Key = key };
     }
 
     public ValueTask DisposeAsync() => default;

@@ -93,7 +93,7 @@ internal sealed class ObjectInspectionSource(IObjectStore store, WoodpeckerOptio
         return LogPosition.Beginning;
     }
 
-    public ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct) => default;
+    public ValueTask<string?> FindEpochFileProblemAsync(string log, CancellationToken ct) => default;
 
     /// <summary>Gets a block or only its header; null if it is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, bool payload, CancellationToken ct) =>

@@ -48,7 +48,8 @@ internal sealed class ObjectSegmentScan(
                     yield break;
                 }
 
-                (_isPreviousLost, number) = (true, next - 1);
+                _isPreviousLost = true;
+                number = next - 1; // The loop's increment moves on to the first block after the gap.
                 continue;
             }
 
@@ -88,15 +89,21 @@ internal sealed class ObjectSegmentScan(
                     $"expected entry {_nextEntry}, found no object; entries below {_confirmed} had been confirmed", default, default)];
         }
 
-        return request.IsFinished
-            ? _isPreviousLost
-                ? []
-                : [
-                    Describe(number, BlockVerdict.Damaged, "expected a block or the footer, found no object; the segment was finished",
-                        default, default)]
-            : blocks.Numbers.Where(k => k > number).Select(unacked =>
+        if (!request.IsFinished)
+        {
+            return blocks.Numbers.Where(k => k > number).Select(unacked =>
                 Describe(unacked, BlockVerdict.TornTail,
                     $"follows the missing block {number}; there is no evidence that either was confirmed", default, default));
+        }
+
+        if (_isPreviousLost)
+        {
+            return []; // The lost object, which is already reported, may have been the footer.
+        }
+
+        return [
+            Describe(number, BlockVerdict.Damaged, "expected a block or the footer, found no object; the segment was finished",
+                default, default)];
     }
 
     private BlockInspection Classify(long number, ReadOnlyMemory<byte> bytes)
@@ -132,7 +139,7 @@ internal sealed class ObjectSegmentScan(
             ? Describe(number, BlockVerdict.Intact, null, header,
                 bytes) with { Entries = [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])] }
             : Describe(
-                number, BlockVerdict.Damaged, $"expected a payload with checksum {header.PayloadCrc:x8}, found other bytes", header, bytes);
+                number, BlockVerdict.Damaged, $"the payload is corrupt (expected checksum {header.PayloadCrc:x8})", header, bytes);
     }
 
     /// <summary>

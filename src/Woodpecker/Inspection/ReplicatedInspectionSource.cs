@@ -42,7 +42,7 @@ internal sealed class ReplicatedInspectionSource(
         {
             try
             {
-                var end = (await _health.CallOnceAsync(store, 1, (s, token) => s.ReadAsync(id, 0, 1, token), ct)).End;
+                var end = (await _health.CallOnceAsync(store, bytes: 1, (s, token) => s.ReadAsync(id, 0, 1, token), ct)).End;
                 size = Math.Max(size ?? 0, end);
             }
             catch (MiniMilvusException)
@@ -83,6 +83,6 @@ internal sealed class ReplicatedInspectionSource(
     }
 
     /// <summary>Only unreplicated segments need an epoch file, because log stores fence each replica separately.</summary>
-    public async ValueTask<string?> FindFenceProblemAsync(string log, CancellationToken ct) =>
-        (await unreplicated.ListSegmentsAsync(log, ct))?.Count > 0 ? await unreplicated.FindFenceProblemAsync(log, ct) : null;
+    public async ValueTask<string?> FindEpochFileProblemAsync(string log, CancellationToken ct) =>
+        (await unreplicated.ListSegmentsAsync(log, ct))?.Count > 0 ? await unreplicated.FindEpochFileProblemAsync(log, ct) : null;
 }

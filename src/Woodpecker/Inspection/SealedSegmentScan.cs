@@ -36,13 +36,11 @@ internal sealed class SealedSegmentScan(
         var end = new LogPosition(index.Segment, index.Entries);
         var endsEarly = request.Confirmed > end && request.Confirmed.Segment == index.Segment;
         yield return new BlockInspection(
-            log, index.Segment, index.Blocks.Count, 0, endsEarly
-                ? BlockVerdict.Damaged
-                : BlockVerdict.Intact, endsEarly
-                ? $"expected entries up to {request.Confirmed}, found an index that ends at {end}"
-                : null,
-            true, 0, end, 0, index.Epoch, end, indexBytes[..BlockHeader.Bytes],
-            []) { Key = LogObjectKeys.SealedIndex(log, index.Segment, copyName) };
+            log, index.Segment, Number: index.Blocks.Count, Offset: 0,
+            Verdict: endsEarly ? BlockVerdict.Damaged : BlockVerdict.Intact,
+            Problem: endsEarly ? $"expected entries up to {request.Confirmed}, found an index that ends at {end}" : null,
+            IsFooter: true, PayloadBytes: 0, First: end, EntryCount: 0, index.Epoch, Confirmed: end,
+            Header: indexBytes[..BlockHeader.Bytes], Entries: []) { Key = LogObjectKeys.SealedIndex(log, index.Segment, copyName) };
     }
 
     public async ValueTask DisposeAsync()
@@ -87,8 +85,8 @@ internal sealed class SealedSegmentScan(
             return Describe(number, null, header, found, null);
         }
 
-        var block = SealedSegmentReader.TryDecode(index, log, number, found, number);
-        return Describe(number, block is null ? $"expected a payload with checksum {header.PayloadCrc:x8}, found other bytes" : null,
+        var block = SealedSegmentReader.TryDecode(index, log, number, found, firstBlock: number);
+        return Describe(number, block is null ? $"the payload is corrupt (expected checksum {header.PayloadCrc:x8})" : null,
             header, found, block);
     }
 
@@ -96,12 +94,10 @@ internal sealed class SealedSegmentScan(
     {
         var expected = index.Blocks[number];
         return new BlockInspection(
-            log, index.Segment, number, expected.Offset, problem is null
-                ? BlockVerdict.Intact
-                : BlockVerdict.Damaged, problem, false, header.PayloadBytes,
-            new LogPosition(index.Segment, expected.FirstEntry), problem is null
-                ? header.EntryCount
-                : 0, header.Epoch, header.Confirmed, bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)],
+            log, index.Segment, number, expected.Offset, problem is null ? BlockVerdict.Intact : BlockVerdict.Damaged, problem,
+            IsFooter: false, header.PayloadBytes, First: new LogPosition(index.Segment, expected.FirstEntry),
+            EntryCount: problem is null ? header.EntryCount : 0,
+            header.Epoch, header.Confirmed, Header: bytes[..Math.Min(bytes.Length, BlockHeader.Bytes)],
             block is null ? [] : [.. Enumerable.Range(0, header.EntryCount).Select(i => block[i])]) { Key = KeyOf(expected) };
     }
 

@@ -35,6 +35,7 @@ internal sealed class SegmentObjects(string log, long segment)
 
         if (block.FencingToken > 0 && block.FencingToken < _originalWriter.FencingToken)
         {
+            // The original writer has the lowest fencing token. Its keys end with ".EPOCH.TOKEN".
             _originalWriter = (key[key.IndexOf('.', key.LastIndexOf('/'))..], block.FencingToken);
         }
 

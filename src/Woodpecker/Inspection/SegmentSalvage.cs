@@ -119,7 +119,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         string path, LogInspection log, SegmentInspection segment, Func<LogPosition, byte[]?> replace, CancellationToken ct)
     {
         var epoch = segment.Epoch ?? throw MiniMilvusException.Unavailable(
-            $"log '{log.Name}': expected the epoch of segment {segment.Number} in the metadata, found no record");
+            $"log '{log.Name}': cannot rewrite segment {segment.Number}: it has no metadata record, so its epoch is unknown");
         await using var file = await disk.OpenAsync(path, DiskOpenMode.OpenOrCreate, ct);
         await file.SetLengthAsync(0, ct); // An interrupted run may have left the file.
         await file.WriteAtAsync(0, SegmentHeader.Encode(log.Name, segment.Number, epoch), ct);
@@ -168,7 +168,7 @@ public sealed class SegmentSalvage(LogInspector logs, IDisk disk)
         {
             entries += block.Verdict == BlockVerdict.Intact
                 ? block.EntryCount
-                : throw MiniMilvusException.Unavailable($"{path}: expected what was just written, found {block.Where}: {block.Problem}");
+                : throw MiniMilvusException.Unavailable($"{path}: the rewritten file is invalid: {block.Where}: {block.Problem}");
         }
 
         if (entries != end.Entry)

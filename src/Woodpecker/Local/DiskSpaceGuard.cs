@@ -43,7 +43,8 @@ internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, Time
         try
         {
             var (free, total) = disk.Space();
-            var rejection = options.RefusesWith(free, total)
+            var isNearlyFull = options.RefusesWith(free, total);
+            var rejection = isNearlyFull
                 ? $"the log's disk is nearly full: expected at least {options.DiskFreeBytesMin} bytes free and at most "
                     + $"{options.DiskUsedFractionMax:P0} used, found {free} of {total} free; retry when space is available"
                 : null;
@@ -51,7 +52,7 @@ internal sealed class DiskSpaceGuard(IDisk disk, WoodpeckerOptions options, Time
         }
         catch (IOException e)
         {
-            return new DiskHeadroom(1, $"the log's disk did not report its free space; retry later: {e.Message}");
+            return new DiskHeadroom(Pressure: 1, $"the log's disk did not report its free space; retry later: {e.Message}");
         }
     }
 

@@ -37,10 +37,11 @@ internal sealed class EpochFile : IEpochGuard
     private static ReadOnlySpan<byte> Magic => "WPEPOCH\u0001"u8;
 
     /// <summary>Writes the epoch durably and in place, so that a process that has the file open sees it.</summary>
+    /// <param name="firstSegment">The number of the log's first segment, which determines the file's name.</param>
     public static async ValueTask<EpochFile> WriteAsync(
-        IDisk disk, LogMetadata metadata, string log, long first, Term epoch, CancellationToken ct)
+        IDisk disk, LogMetadata metadata, string log, long firstSegment, Term epoch, CancellationToken ct)
     {
-        var path = LocalPaths.Epoch(log, first);
+        var path = LocalPaths.Epoch(log, firstSegment);
         var file = await disk.OpenAsync(path, DiskOpenMode.OpenOrCreate, ct);
         try
         {

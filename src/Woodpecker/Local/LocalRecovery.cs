@@ -30,7 +30,7 @@ internal static class LocalRecovery
     {
         var entries = await RecoverAsync(disk, log, segment, options, isReplica, ct);
         return truncated.Segment != segment.Number || truncated.Entry <= entries ? entries : throw MiniMilvusException.Corrupted(
-            $"log '{log}', segment {segment.Number}: expected {truncated.Entry} entries or more, as it was truncated up to there, "
+            $"log '{log}', segment {segment.Number}: expected at least {truncated.Entry} entries (the truncation point), "
             + $"found {entries}; later entries may be lost too");
     }
 
@@ -114,7 +114,7 @@ internal static class LocalRecovery
 
         while (reader.NextEntry < segment.End.Entry)
         {
-            if ((await reader.NextAsync(long.MaxValue, ct)).Kind != BlockReadKind.Skipped)
+            if ((await reader.NextAsync(fromEntry: long.MaxValue, ct)).Kind != BlockReadKind.Skipped)
             {
                 return; // The file was damaged after recovery. Its readers will get an error, but the log can still open.
             }

@@ -128,6 +128,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
     {
         // This method allocates a buffer for each damaged region, so limit its size to the rest of the file.
         var chunk = new byte[Math.Max(BlockHeader.Bytes, Math.Min(Math.Max(readBytes, 1024 * 1024), file.Length - from))];
+        // Chunks overlap, so that a header that spans a chunk boundary is found.
         for (var at = from; ; at += chunk.Length - BlockHeader.Bytes + 1)
         {
             var read = await file.ReadAtAsync(at, chunk, ct);

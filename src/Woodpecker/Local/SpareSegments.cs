@@ -25,6 +25,7 @@ internal sealed class SpareSegments(IDisk disk, int count)
         }
 
         var spares = await ListCompleteAsync(LocalPaths.Folder(log), ct);
+        // Fill up to count + 1 spares, because one is used immediately.
         var names = Enumerable.Range(0, count + 1).Select(i => $"{LocalPaths.Folder(log)}/{segment}-{i}{Suffix}");
         foreach (var name in names.Except(spares).Take(count + 1 - spares.Count).ToList())
         {

@@ -171,7 +171,7 @@ public sealed class DiskLogStore(IDisk disk, WoodpeckerOptions options, TimeProv
     {
         using var gateLock = await _openGate.EnterAsync(ct);
         var folder = ReplicaPaths.Folder(replica.Log);
-        await MarkerFile.WriteAsync(disk, folder, ReplicaPaths.Fence(replica), long.MaxValue, CancellationToken.None);
+        await MarkerFile.WriteAsync(disk, folder, ReplicaPaths.Fence(replica), Replica.DeletedFence, CancellationToken.None);
         await disk.DeleteFileAsync(ReplicaPaths.Segment(replica), CancellationToken.None);
         await disk.FlushDirectoryAsync(folder, CancellationToken.None);
         return true;

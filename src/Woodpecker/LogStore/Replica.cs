@@ -11,6 +11,9 @@ namespace MiniMilvus.Woodpecker.LogStore;
 /// </summary>
 internal sealed class Replica : IAsyncDisposable
 {
+    /// <summary>The fence of a deleted replica. It is higher than any writer's epoch.</summary>
+    public const long DeletedFence = long.MaxValue;
+
     private readonly AsyncGate _gate = new();
     private readonly Lock _lock = new();
     private readonly AsyncSignal _arrived = new();
@@ -41,7 +44,7 @@ internal sealed class Replica : IAsyncDisposable
         IDisk disk, ReplicaId id, WoodpeckerOptions options, FlushScheduler flushes, TimeProvider time, CancellationToken ct)
     {
         var fence = await MarkerFile.ReadAsync(disk, ReplicaPaths.Fence(id), ct);
-        var recovered = fence == long.MaxValue ? default : await ReplicaRecovery.RecoverAsync(disk, id, options, ct);
+        var recovered = fence == DeletedFence ? default : await ReplicaRecovery.RecoverAsync(disk, id, options, ct);
         return new(disk, id, new ReplicaFile(disk, id, options, flushes), options.StoreTimeMax, time, fence, recovered);
     }
 
@@ -49,6 +52,7 @@ internal sealed class Replica : IAsyncDisposable
     {
         using var gateLock = await _gate.EnterAsync(ct);
         RaiseFence(epoch);
+        // An existing replica has at least a file header, so an end of 0 means that it must be created.
         if (_ledger.AcceptedEnd == 0)
         {
             await _file.CreateAsync(epoch);
@@ -188,11 +192,11 @@ internal sealed class Replica : IAsyncDisposable
         using var gateLock = await _gate.EnterAsync(ct);
         lock (_lock)
         {
-            _ledger = new ReplicaLedger(long.MaxValue, 0);
+            _ledger = new ReplicaLedger(DeletedFence, 0);
             _entryCount = 0;
         }
 
-        await MarkerFile.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), long.MaxValue, CancellationToken.None);
+        await MarkerFile.WriteAsync(_disk, ReplicaPaths.Folder(_id.Log), ReplicaPaths.Fence(_id), DeletedFence, CancellationToken.None);
         await _file.DeleteAsync();
     }
 
@@ -212,7 +216,7 @@ internal sealed class Replica : IAsyncDisposable
         catch (TimeoutException e)
         {
             throw MiniMilvusException.Unavailable(
-                $"log segment {_id}, offset {offset}: expected the preceding bytes within {_gapTimeout}, received none", e);
+                $"log segment {_id}, offset {offset}: the preceding blocks did not arrive within {_gapTimeout}", e);
         }
     }
 
@@ -261,7 +265,7 @@ internal sealed class Replica : IAsyncDisposable
             var admission = _ledger.Admit(epoch, offset, offset + blocks.Length);
             if (admission == Admission.Accepted)
             {
-                _file.Write(blocks[(int)(next - offset)..]);
+                _file.Write(blocks[(int)(next - offset)..]); // Skip any prefix that was accepted earlier.
                 _index.Add(new ReplicaEnd(first, offset));
                 _entryCount = end;
                 flushed = hasMore ? _file.WaitForNextFlushAsync() : null;
@@ -272,7 +276,7 @@ internal sealed class Replica : IAsyncDisposable
     }
 
     private MiniMilvusException FencedError(long epoch) => MiniMilvusException.Fenced(
-        _ledger.Fence == long.MaxValue ? $"log segment {_id}: it has been deleted"
-        : _ledger.Fence > epoch ? $"log segment {_id}: expected term {_ledger.Fence}, which has fenced it, or a newer one, found {epoch}"
-        : $"log segment {_id}: expected an open segment, found a finished one");
+        _ledger.Fence == DeletedFence ? $"log segment {_id}: it has been deleted"
+        : _ledger.Fence > epoch ? $"log segment {_id}: term {epoch} has been fenced by term {_ledger.Fence}"
+        : $"log segment {_id}: cannot append to a finished segment");
 }

@@ -22,8 +22,9 @@ internal static class ReplicaBlocks
                     + $"expected a whole block of the segment, found {bytes.Length - at} invalid bytes");
             }
 
-            (firstEntry, endEntry, at) =
-                (firstEntry < 0 ? header.FirstEntry : firstEntry, header.EndEntry, at + BlockHeader.Bytes + header.PayloadBytes);
+            firstEntry = firstEntry < 0 ? header.FirstEntry : firstEntry;
+            endEntry = header.EndEntry;
+            at += BlockHeader.Bytes + header.PayloadBytes;
         }
 
         return (firstEntry, endEntry);

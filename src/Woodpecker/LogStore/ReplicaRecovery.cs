@@ -28,7 +28,8 @@ internal static class ReplicaRecovery
             return default;
         }
 
-        var record = new LogSegmentRecord(replica.Segment, LogSegmentState.Active, -1, 0, "");
+        // A placeholder record: recovery uses only its segment number.
+        var record = new LogSegmentRecord(replica.Segment, LogSegmentState.Active, LastEntry: -1, Epoch: 0, WriterId: "");
         var entries = await LocalRecovery.RecoverAsync(disk, replica.Log, record, LogPosition.Beginning, options, ct, isReplica: true);
         var file = await disk.OpenAsync(path, DiskOpenMode.ReadWrite, ct);
         var budget = new MemoryQuota(options.ReadAheadBytesMax);
@@ -42,13 +43,13 @@ internal static class ReplicaRecovery
         while (reader.NextEntry < entries)
         {
             index.Add(new ReplicaEnd(reader.NextEntry, reader.Offset));
-            if ((await reader.NextAsync(long.MaxValue, ct)).Kind != BlockReadKind.Skipped)
+            if ((await reader.NextAsync(fromEntry: long.MaxValue, ct)).Kind != BlockReadKind.Skipped)
             {
-                throw MiniMilvusException.Corrupted($"{reader.Where()}: expected entry {reader.NextEntry}, which was there a moment ago");
+                throw MiniMilvusException.Corrupted($"{reader.Where()}: entry {reader.NextEntry} became unreadable during recovery");
             }
         }
 
-        var isFinished = (await reader.NextAsync(long.MaxValue, ct)).Kind == BlockReadKind.Footer;
+        var isFinished = (await reader.NextAsync(fromEntry: long.MaxValue, ct)).Kind == BlockReadKind.Footer;
         if (!isFinished)
         {
             await file.SetLengthAsync(reader.Offset, ct);

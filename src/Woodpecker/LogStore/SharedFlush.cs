@@ -22,7 +22,9 @@ internal sealed class SharedFlush(Func<Task> flush)
                 return (_nextFlush ??= NewCompletion()).Task;
             }
 
-            (_isRunning, waiters, _nextFlush) = (true, _nextFlush, null);
+            _isRunning = true;
+            waiters = _nextFlush; // The callers of JoinAsync share this flush.
+            _nextFlush = null;
         }
 
         return RunFirstAsync(waiters);
@@ -81,7 +83,9 @@ internal sealed class SharedFlush(Func<Task> flush)
                 return null;
             }
 
-            (_isNextRequested, var next, _nextFlush) = (false, _nextFlush, null);
+            _isNextRequested = false;
+            var next = _nextFlush;
+            _nextFlush = null;
             return next;
         }
     }

@@ -56,6 +56,7 @@ public sealed class StoreIdentity
         }
 
         var registered = await FindAsync(meta, file.Id, ct);
+        // Epoch 1 without a record is allowed: the store may have crashed during its first registration, after writing to its disk.
         if (registered is null && file.Epoch > 1)
         {
             throw MiniMilvusException.Invalid($"log store {file.Id}: no longer registered in the metadata: "

@@ -45,9 +45,10 @@ public sealed class StoreRemoval(IMetaStore meta)
         return (await meta.TransactAsync([.. unchanged], [new MetaOperation.Delete(key)], ct)).Succeeded ? [] : throw StillRunningError(id);
     }
 
+    /// <summary>Whether the segment still has a replica on the store. Its replica set has the form <c>ACKS/ID,ID,ID</c>.</summary>
     private static bool References(LogSegmentRecord segment, string store) =>
         segment is { Replicas: { } replicas, IsSwept: false } && replicas.Split('/')[^1].Split(',').Contains(store);
 
     private static MiniMilvusException StillRunningError(string id) => MiniMilvusException.Conflict(
-        ErrorReason.NotReady, $"log store {id}: expected a stopped store, found it running; drain it (LogStore:Drains) and stop it first");
+        ErrorReason.NotReady, $"log store {id} is still running; drain it (LogStore:Drains) and stop it first");
 }

@@ -33,7 +33,7 @@ internal abstract record DurableRecord
         }
         catch (JsonException e)
         {
-            throw MiniMilvusException.Corrupted($"metadata {key}: expected a record of a log, found {e.Message}", e);
+            throw MiniMilvusException.Corrupted($"metadata {key}: not a valid Woodpecker record: {e.Message}", e);
         }
     }
 }

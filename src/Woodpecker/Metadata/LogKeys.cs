@@ -34,9 +34,18 @@ internal static partial class LogKeys
     /// <summary>Returns the log name for the key of a log record, otherwise null.</summary>
     public static string? NameOf(string key) => key.IndexOf('/', Logs.Length) < 0 ? key[Logs.Length..] : null;
 
-    public static string Check(string log) => log.Length <= 200 && ValidNamePattern().IsMatch(log) && log is not "." and not ".."
-        ? log
-        : throw MiniMilvusException.Invalid($"log name: expected 1 to 200 letters, digits, '.', '_' or '-', found '{log}'");
+    /// <summary>Returns the name, or throws Invalid if it is not safe to use as a folder name and in keys.</summary>
+    public static string Check(string log)
+    {
+        if (log is "." or "..")
+        {
+            throw MiniMilvusException.Invalid($"log name: '{log}' is not allowed, because it has a special meaning in paths");
+        }
+
+        return log.Length <= 200 && ValidNamePattern().IsMatch(log)
+            ? log
+            : throw MiniMilvusException.Invalid($"log name: expected 1 to 200 letters, digits, '.', '_' or '-', found '{log}'");
+    }
 
     [GeneratedRegex(@"\A[A-Za-z0-9._-]+\z")]
     private static partial Regex ValidNamePattern();

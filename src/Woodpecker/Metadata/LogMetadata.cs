@@ -99,7 +99,10 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         while (true)
         {
             var counter = await ReadSegmentCounterAsync(ct);
-            var record = new LogRecord(0, writerId, counter.First, 0, false) { First = counter.First };
+            var record = new LogRecord(Epoch: 0, writerId, TruncatedSegment: counter.First, TruncatedEntry: 0, Deleted: false)
+            {
+                First = counter.First,
+            };
             if ((await SendAsync(retry, [MetaCompare.IsAbsent(LogKeys.Log(log)), counter.Unchanged],
                 [new MetaOperation.Put(LogKeys.Log(log), RecordJson.Write(record))], ct)).Succeeded)
             {
@@ -154,18 +157,18 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         await RetryAsync($"lookup of the owner of log '{log}'", async _ => await RequireOwnedAsync(log, term, ct), ct);
 
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, CancellationToken ct) =>
-        CreateSegmentAsync(log, term, segment, null, null, ct);
+        CreateSegmentAsync(log, term, segment, fencingToken: null, replicas: null, ct);
 
     /// <param name="fencingToken">The <see cref="LogLockRecord.FencingToken"/>, if the log is fenced by a lock.</param>
     /// <param name="replicas">The replica set, if the segment is written to log stores.</param>
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, long? fencingToken, string? replicas,
         CancellationToken ct) => RetryAsync($"create of log segment {log}/{segment}", async _ =>
         {
-            var record = new LogSegmentRecord(segment, LogSegmentState.Active, -1, term.Value, writerId)
+            var record = new LogSegmentRecord(segment, LogSegmentState.Active, LastEntry: -1, term.Value, writerId)
             {
-                FencingToken = fencingToken, Replicas = replicas, Version = replicas is null
-                    ? DurableRecord.DefaultVersion
-                    : RecordJson.VersionWithReplicas
+                FencingToken = fencingToken,
+                Replicas = replicas,
+                Version = replicas is null ? DurableRecord.DefaultVersion : RecordJson.VersionWithReplicas,
             };
             while (true)
             {
@@ -308,9 +311,8 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
                     return current?.Record;
                 }
 
-                var (key, marked) =
-                    (LogKeys.Segment(log, segment), current.Value.Record with { State = LogSegmentState.Truncated,
-                        TruncatedAt = time.GetUtcNow() });
+                var key = LogKeys.Segment(log, segment);
+                var marked = current.Value.Record with { State = LogSegmentState.Truncated, TruncatedAt = time.GetUtcNow() };
                 if ((await store.TransactAsync([new MetaCompare.ModRevision(key, current.Value.ModRevision)],
                     [new MetaOperation.Put(key, RecordJson.Write(marked))], ct)).Succeeded)
                 {

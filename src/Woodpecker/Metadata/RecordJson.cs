@@ -22,8 +22,10 @@ internal sealed partial class RecordJson : JsonSerializerContext
     public static LogSegmentRecord ReadSegment(string key, ReadOnlySpan<byte> bytes)
     {
         var record = DurableRecord.Read(key, bytes, Default.LogSegmentRecord, VersionWithReplicas);
-        return record.Version == VersionWithReplicas == record.Replicas is not null ? record : throw MiniMilvusException.Corrupted(
-            $"metadata {key}: expected the segment's log stores in a record of version {VersionWithReplicas} and in no other, "
+        var mustHaveReplicas = record.Version == VersionWithReplicas;
+        var hasReplicas = record.Replicas is not null;
+        return hasReplicas == mustHaveReplicas ? record : throw MiniMilvusException.Corrupted(
+            $"metadata {key}: a segment record must list replicas if and only if its version is {VersionWithReplicas}; "
             + $"found version {record.Version} with '{record.Replicas}'");
     }
 }

@@ -34,6 +34,8 @@ internal sealed class BlockPrefetch : IAsyncDisposable
 {
     /// <summary>The number of consecutive hits that allows one more speculative request.</summary>
     private const int HitsPerProbe = 16;
+
+    private const long NoMiss = long.MaxValue;
     private readonly IPrefetchSource _source;
     private readonly Reservation _memory;
     private readonly int _windowMax;
@@ -44,7 +46,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
     private int _window;
     private int _probeDistance;
     private int _hitStreak;
-    private long _firstMiss = long.MaxValue;
+    private long _firstMiss = NoMiss;
 
     /// <param name="budget">The memory budget of all readers. When it is exhausted, readers fetch on demand instead of waiting.</param>
     /// <param name="windowMax">The maximum number of requests in flight or buffered.</param>
@@ -67,7 +69,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
         if (unit >= _firstMiss)
         {
             // This may be the end of the log, so reset the estimates.
-            (_firstMiss, _expectedUnits, _probeDistance, _hitStreak) = (long.MaxValue, 0, 0, 0);
+            (_firstMiss, _expectedUnits, _probeDistance, _hitStreak) = (NoMiss, 0, 0, 0);
         }
 
         var isPrefetched = _requests.TryGetValue(unit, out var request);
@@ -167,6 +169,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
             }
         }
 
+        // If no probe is outstanding, send one at the probe distance. A distance of 0 suspends probing until two consecutive hits.
         var probes = _requests.Keys.Count(n => n >= _knownUnits);
         until = Math.Min(until, _firstMiss); // A missed unit is fetched again only on demand.
         _probeDistance = Math.Min(_probeDistance == 0 && _hitStreak > 1 ? 1 : _probeDistance, _window);
@@ -176,6 +179,7 @@ internal sealed class BlockPrefetch : IAsyncDisposable
             probes++;
         }
 
+        // A long run of hits suggests that the end of the log is far away, so more probes are allowed.
         for (var n = Math.Max(_knownUnits, from); probes > 0 && n < until && probes < 1 + (_hitStreak / HitsPerProbe); n++)
         {
             if (!_requests.ContainsKey(n) && TryPrefetch(n))

@@ -21,7 +21,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
     {
         if (segment.FencingToken is null)
         {
-            throw FencingMismatch(log, segment.Number, "under a lock, as this process does", "by conditional puts");
+            throw FencingMismatch(log, segment.Number, expected: "a lock", found: "conditional puts");
         }
 
         if (await metadata.FindLockAsync(log, ct) is not { } found || found.Record.Epoch != epoch.Value)
@@ -49,7 +49,7 @@ internal sealed class LockFence(BlockObjects objects, LogMetadata metadata, Func
 
     public static MiniMilvusException FencingMismatch(string log, long segment, string expected, string found) =>
         MiniMilvusException.Invalid(ErrorReason.NotSupported,
-            $"log '{log}', segment {segment}: expected it to be written {expected}, found it written {found}: "
+            $"log '{log}', segment {segment}: the segment uses {found} for fencing, but this process uses {expected}; "
             + "the two methods do not fence each other. Use the object store on which the log was created");
 
     /// <summary>A missing or invalid object below the confirmed position is corruption, not the end of the segment (W16).</summary>

@@ -68,7 +68,7 @@ internal sealed class LockedSegmentReader(ObjectSegmentReader objects, LogMetada
                 }
 
                 return read.Header.FirstEntry < _confirmed.Entry && _confirmed.Segment == segment.Number
-                    ? throw CorruptionError(read.Where, read.Header.FirstEntry, $"a block up to {read.Header.EndEntry} across it")
+                    ? throw CorruptionError(read.Where, read.Header.FirstEntry, $"a partly confirmed block up to {read.Header.EndEntry}")
                     : new(BlockReadKind.NotYet, read.Header with { Confirmed = _confirmed }, null, read.Where);
             }
 

@@ -63,7 +63,7 @@ internal sealed class ObjectBackend : ILogBackend
     {
         if (segment.FencingToken is not null)
         {
-            throw LockFence.FencingMismatch(log, segment.Number, "by conditional puts, as this process does", "under a lock");
+            throw LockFence.FencingMismatch(log, segment.Number, expected: "conditional puts", found: "a lock");
         }
 
         await using var reader = NewReader(BlockKeys.Of(log, segment), isFinished: false);
@@ -131,6 +131,7 @@ internal sealed class ObjectBackend : ILogBackend
         }
 
         var reader = NewReader(BlockKeys.Of(log, segment), segment.State != LogSegmentState.Active);
+        // The refresh interval is one poll shorter than that of LogReader, so a refresh is due by the time LogReader checks the metadata.
         return segment.FencingToken is null ? reader : new LockedSegmentReader(
             reader, _metadata, log, segment, _options.ForeignPollInterval * (_options.ForeignPollsPerMetadataLook - 1), _time);
     }

@@ -69,6 +69,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
             return new(BlockReadKind.NotYet, default, null, where);
         }
 
+        // A decaying maximum: it shrinks by an eighth per block, so that one large block is soon forgotten.
         _recentBytesMax = Math.Max(bytes.Length, _recentBytesMax - (_recentBytesMax / 8));
         if (!BlockHeader.TryRead(bytes.Span, _keys.Log, BlockNumber, out var header) || header.Segment != _keys.Segment
             || header.FirstEntry != NextEntry)
@@ -94,6 +95,10 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
             : new(BlockReadKind.Block, header, block, where);
     }
 
+    /// <summary>
+    /// Returns the maximum position if the current block's object exists. An object cannot be torn, so the caller must treat an invalid
+    /// one as corrupt whether or not it was confirmed.
+    /// </summary>
     public async ValueTask<LogPosition> FindConfirmedAheadAsync(CancellationToken ct) =>
         await _objects.ExistsAsync(_keys[BlockNumber], ct) ? LogPosition.Max : LogPosition.Beginning;
 

@@ -46,6 +46,6 @@ internal sealed class ObjectSegmentWriter(BlockObjects objects, string log, long
     }
 
     private MiniMilvusException Fenced(long number) => MiniMilvusException.Fenced(
-        $"log '{log}', segment {segment}, block {number}: expected to be free for the writer of epoch {epoch}, "
+        $"log '{log}', segment {segment}, block {number}: the writer of epoch {epoch} is fenced: "
         + "found an object from another writer");
 }

@@ -78,8 +78,8 @@ internal sealed class QuorumBackend(
         var entries = await new QuorumRecovery(_health, time).RecoverAsync(log, segment, epoch, ct);
         var truncated = (await metadata.GetLogAsync(log, ct)).Record.TruncatedUntil;
         return truncated.Segment != segment.Number || truncated.Entry <= entries ? entries : throw MiniMilvusException.Corrupted(
-            $"log '{log}', segment {segment.Number}: expected {truncated.Entry} entries or more at its log stores, "
-            + $"as it was truncated up to there, found {entries}");
+            $"log '{log}', segment {segment.Number}: expected at least {truncated.Entry} entries (the truncation point) "
+            + $"on its log stores, found {entries}");
     }
 
     public ValueTask EndSegmentAsync(string log, LogSegmentRecord segment, Term epoch, CancellationToken ct)
@@ -196,7 +196,7 @@ internal sealed class QuorumBackend(
         if ((await metadata.FindSegmentAsync(log, segment, ct))?.Record.Replicas is { } replicas)
         {
             var responsive = ReplicaSet.Parse(log, segment, replicas).Stores.Where(store => !_health.IsSuspected(store));
-            var calls = responsive.Select(store => _health.CallOnceAsync(store, 0, async (s, token) =>
+            var calls = responsive.Select(store => _health.CallOnceAsync(store, bytes: 0, async (s, token) =>
             {
                 await call(s, new ReplicaId(log, segment), token);
                 return true;
@@ -211,7 +211,7 @@ internal sealed class QuorumBackend(
 
     private async Task CallAsync(string store, Func<ILogStore, CancellationToken, ValueTask> call, CancellationToken ct)
     {
-        await _health.CallAsync(store, 0, async (s, token) =>
+        await _health.CallAsync(store, bytes: 0, async (s, token) =>
         {
             await call(s, token);
             return true;

@@ -108,7 +108,7 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
         {
             try
             {
-                return (replica, await health.CallAsync(store, 0, (s, token) => s.FenceAsync(id, epoch.Value, token), ct), "");
+                return (replica, await health.CallAsync(store, bytes: 0, (s, token) => s.FenceAsync(id, epoch.Value, token), ct), "");
             }
             catch (MiniMilvusException e) when (e.Kind != ErrorKind.Fenced)
             {
@@ -136,9 +136,10 @@ internal sealed class QuorumRecovery(StoreHealth health, TimeProvider time)
 
             if (completeBytes == 0)
             {
+                // If the next block is larger than the chunk, read again with the block's size.
                 bytes = nextBlockBytes > found.Bytes.Length ? nextBlockBytes : throw MiniMilvusException.Corrupted(
                     $"log segment {id}, offset {at}: expected a valid block at log store {source}, "
-                    + $"found {found.Bytes.Length} other bytes");
+                    + $"found {found.Bytes.Length} invalid bytes");
                 continue;
             }
 

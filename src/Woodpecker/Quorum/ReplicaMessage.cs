@@ -69,8 +69,8 @@ internal sealed class ReplicaMessage
         while (next < blocks.Count && !blocks[next].IsContiguous && length + blocks[next].Bytes <= BlockBuffer.BytesMax);
 
         BlockBuffer? buffer = null;
-        var bytes = BlockBuffer.Take(ref buffer, checked((int)length), 0);
-        buffer!.Hold(replicas - 1);
+        var bytes = BlockBuffer.Take(ref buffer, checked((int)length), totalBytes: 0);
+        buffer!.Hold(replicas - 1); // One reference per replica; Take has added the first.
         var at = 0;
         for (var i = first; i < next; i++)
         {

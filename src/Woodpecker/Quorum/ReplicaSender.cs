@@ -28,7 +28,7 @@ internal sealed class ReplicaSender(
     {
         try
         {
-            await health.CallAsync(store, 0, async (s, ct) =>
+            await health.CallAsync(store, bytes: 0, async (s, ct) =>
             {
                 await s.CreateAsync(replica, epoch, ct);
                 return true;
@@ -59,7 +59,7 @@ internal sealed class ReplicaSender(
         if (getLag() is var bytes && bytes > options.StoreBacklogBytesMax)
         {
             Exclude(MiniMilvusException.Unavailable(
-                $"log store {store}: {bytes} bytes behind; at most {options.StoreBacklogBytesMax} are kept for it"));
+                $"log store {store}: {bytes} bytes behind; the limit is {options.StoreBacklogBytesMax} (StoreBacklogBytesMax)"));
         }
 
         SendQueued();
@@ -88,7 +88,7 @@ internal sealed class ReplicaSender(
             await changed;
         }
 
-        await health.CallAsync(store, 0, async (s, ct) =>
+        await health.CallAsync(store, bytes: 0, async (s, ct) =>
         {
             await s.FinishAsync(replica, epoch, offset, footer, ct);
             return true;

@@ -35,7 +35,7 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
     {
         foreach (var store in set.Stores.Where(store => !health.IsSuspected(store)))
         {
-            _locateCalls[store] = health.CallOnceAsync(store, 0, (s, token) => s.LocateAsync(id, entry, token), ct).AsTask();
+            _locateCalls[store] = health.CallOnceAsync(store, bytes: 0, (s, token) => s.LocateAsync(id, entry, token), ct).AsTask();
             Replies.IgnoreFailure(_locateCalls[store]);
         }
 
@@ -56,8 +56,9 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
     /// <summary>Tries each replica once, and retries only if too few of them respond.</summary>
     public async ValueTask<int> ReadAtAsync(long offset, Memory<byte> buffer, CancellationToken ct) =>
         await ReadAtAsync(offset, buffer, health.CallOnceAsync, ct) ?? await ReadAtAsync(offset, buffer, health.CallAsync, ct)
-        ?? throw MiniMilvusException.Unavailable($"log segment {id}, offset {offset}: expected {set.Size.FenceReplies} of its log stores "
-            + $"{string.Join(", ", set.Stores)} to report no data there, found fewer");
+        ?? throw MiniMilvusException.Unavailable(
+            $"log segment {id}, offset {offset}: fewer than {set.Size.FenceReplies} of its log stores "
+            + $"{string.Join(", ", set.Stores)} replied, too few to tell whether the segment ends here");
 
     private async ValueTask<int?> ReadAtAsync(long offset, Memory<byte> buffer, StoreCall call, CancellationToken ct)
     {

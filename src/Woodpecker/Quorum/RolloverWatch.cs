@@ -119,7 +119,7 @@ internal sealed class RolloverWatch : IAsyncDisposable
 
         try
         {
-            await _health.CallOnceAsync(store, 0, (s, token) => s.ReadAsync(_id, 0, 0, token), ct);
+            await _health.CallOnceAsync(store, bytes: 0, (s, token) => s.ReadAsync(_id, 0, 0, token), ct);
             return true;
         }
         catch (MiniMilvusException)

@@ -74,7 +74,7 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
 
         async Task<StoreCandidate> ProbeAsync(StoreCandidate store)
         {
-            await CallAsync(store.Id, 0, (s, token) => s.ReadAsync(segment, 0, 0, token), ct);
+            await CallAsync(store.Id, bytes: 0, (s, token) => s.ReadAsync(segment, 0, 0, token), ct);
             return store;
         }
     }
@@ -104,6 +104,7 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
     }
 
     /// <summary>Makes a single attempt, for callers that can fall back to another store.</summary>
+    /// <param name="bytes">The size of the transfer, which extends the timeout.</param>
     public async ValueTask<T> CallOnceAsync<T>(
         string id, long bytes, Func<ILogStore, CancellationToken, ValueTask<T>> call, CancellationToken ct)
     {

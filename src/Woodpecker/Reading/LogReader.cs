@@ -67,8 +67,9 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
                     continue;
                 }
 
-                for (var i = (int)Math.Max(0, block.First.Segment == _position.Segment ? _position.Entry - block.First.Entry
-                    : 0); i < block.Header.EntryCount; i++)
+                // A read may start in the middle of a block.
+                var firstIndex = block.First.Segment == _position.Segment ? (int)Math.Max(0, _position.Entry - block.First.Entry) : 0;
+                for (var i = firstIndex; i < block.Header.EntryCount; i++)
                 {
                     var entry = block[i];
                     if (entry.Position >= until)
@@ -124,14 +125,14 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
         if (tail is null)
         {
             await leases.LeaseAsync(log, Segment, ct); // Without a local writer, another process may run garbage collection.
-            return await NextFromSegmentAsync(null, trusted, ct);
+            return await NextFromSegmentAsync(tail: null, trusted, ct);
         }
 
         var moved = tail.Moved;
         _confirmed = tail.End;
         if (tail.IsClosed)
         {
-            return await NextFromSegmentAsync(null, trusted, ct);
+            return await NextFromSegmentAsync(tail: null, trusted, ct);
         }
 
         if (tail.Find(_position) is { } block)
@@ -200,7 +201,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
             }
 
             throw MiniMilvusException.Corrupted($"log '{log}', segment {cursor.Number}: expected its end at entry "
-                + $"{cursor.Record.End.Entry}, found a block of entries {block.First.Entry} to {block.End.Entry - 1} across it");
+                + $"{cursor.Record.End.Entry}, found a block of entries {block.First.Entry} to {block.End.Entry - 1} that crosses it");
         }
 
         if (_cursor is null)
@@ -208,7 +209,8 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
             return null; // The segment was sealed in the meantime.
         }
 
-        if (cursor.Record.State == LogSegmentState.Active && !(tail is not null && _position < confirmed && !cursor.SawFooter))
+        var hasUnreadLocalEntries = tail is not null && _position < confirmed && !cursor.SawFooter;
+        if (cursor.Record.State == LogSegmentState.Active && !hasUnreadLocalEntries)
         {
             await WaitForRemoteWriterAsync(cursor, trusted, ct);
         }
@@ -309,7 +311,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
 
         if (hasNewerSegment)
         {
-            throw MiniMilvusException.Corrupted($"log '{log}': segment {number} has no metadata, though newer segments have");
+            throw MiniMilvusException.Corrupted($"log '{log}': segment {number} has no metadata, although newer segments do");
         }
 
         // A segment's metadata is created before its file, so polling for the file is sufficient and reduces load on the metadata store.

@@ -97,7 +97,8 @@ internal sealed class LogWriter : ILogWriter
 
         if (isRefusable)
         {
-            _admission.Admit(Log);
+            // Admit throws if memory or disk is full. The delay that it returns is ignored: callers wait in AdmitAsync instead.
+            _ = _admission.Admit(Log);
         }
 
         var enqueuing = _queue.EnqueueBatchAsync(entries);
@@ -120,9 +121,11 @@ internal sealed class LogWriter : ILogWriter
         return queued;
     }
 
+    /// <summary>Obsolete: appends an entry without backpressure.</summary>
     public async ValueTask<PendingAppend> EnqueueOwedAsync(ReadOnlyMemory<byte> entry, CancellationToken ct) =>
         (await AppendBatchAsync([entry], isRefusable: false, ct))[0];
 
+    /// <summary>Obsolete: throws if a batch would be rejected for lack of memory or disk space.</summary>
     public void RequireRoom() => _admission.Admit(Log);
 
     public ValueTask AdmitAsync(CancellationToken ct)

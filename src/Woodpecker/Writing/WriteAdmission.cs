@@ -46,7 +46,7 @@ internal sealed class WriteAdmission : IDisposable
     {
         var diskPressure = CheckDiskPressure(log);
         var unacked = UnackedBytes;
-        return unacked >= _memoryWatermarks.High && unacked > 0 ? throw MemoryRejection(log, 0) : ThrottleDelay(diskPressure);
+        return unacked >= _memoryWatermarks.High && unacked > 0 ? throw MemoryRejection(log, bytes: 0) : ThrottleDelay(diskPressure);
     }
 
     /// <summary>Returns the disk pressure, or throws Unavailable (DiskFull).</summary>
@@ -99,7 +99,7 @@ internal sealed class WriteAdmission : IDisposable
     {
         _metrics.RecordRejected("memory");
         return MiniMilvusException.Unavailable(ErrorReason.RateLimited,
-            $"log '{log}': expected at most {_memoryWatermarks.High} bytes in all logs of this process that are not durable yet, "
+            $"log '{log}': expected at most {_memoryWatermarks.High} bytes of unacknowledged entries in this process, "
             + $"found {UnackedBytes} and an entry of {bytes}; retry when the log's storage has caught up");
     }
 
