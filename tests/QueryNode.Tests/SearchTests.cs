@@ -240,6 +240,24 @@ public sealed class SearchTests
     }
 
     [Fact]
+    public async Task Query_beyond_the_row_maximum_is_rejected_not_truncated() // Q6
+    {
+        await using var world = await World.ReadyAsync(options: new QueryNodeOptions { RetrieveRowsMax = 3 });
+        world.Insert(10, [1, 2, 3, 4]);
+        world.Tick(11);
+        foreach (var (offset, limit) in ((long, long?)[])[(0, null), (0, 4), (0, 1_000_001), (2, 2)])
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(
+                () => world.KeysAsync(11, change: r => r with { Offset = offset, Limit = limit }));
+            Assert.Contains("QueryNode:RetrieveRowsMax", error.Message, StringComparison.Ordinal);
+        }
+
+        Assert.Equal([1L, 2, 3], await world.KeysAsync(11, change: r => r with { Limit = 3 }));
+        Assert.Equal([2L, 3, 4], await world.KeysAsync(11, "id > 1", r => r with { Limit = 100 }));
+        Assert.Equal([1L, 2, 3], await world.KeysAsync(11, change: r => r with { Limit = 100, PageBytes = 1 << 20 }));
+    }
+
+    [Fact]
     public async Task Answer_larger_than_a_message_is_refused_before_it_is_built()
     {
         await using var world = await World.ReadyAsync(options: new QueryNodeOptions { ResultBytesMax = 4096 });

@@ -25,9 +25,12 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
 
     private readonly ImmutableArray<PrimaryKey>? _keys = FilterExpression.TryGetPrimaryKeys(view.Filter, view.Schema);
 
-    /// <summary>The number of keys to find. The newest row of a key may be in any segment, so the offset applies after merging.</summary>
-    private readonly long _keyLimit =
-        request.Limit is { } limit ? Math.Min(request.Offset + limit, node.Options.RetrieveRowsMax) : node.Options.RetrieveRowsMax + 1L;
+    /// <summary>
+    /// The number of keys to find. The newest row of a key may be in any segment, so the offset applies after merging. One key beyond the
+    /// node's maximum reveals that the result would be incomplete (Q6). A paged scan instead returns the rest on its next page.
+    /// </summary>
+    private readonly long _keyLimit = Math.Min(
+        (request.Offset + request.Limit) ?? long.MaxValue, node.Options.RetrieveRowsMax + (request.PageBytes > 0 ? 0L : 1L));
 
     public async Task<RetrieveResult> RunAsync(CancellationToken ct)
     {
@@ -52,7 +55,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         if (rows.Count > node.Options.RetrieveRowsMax)
         {
             throw MiniMilvusException.Invalid(ErrorReason.CapacityExceeded,
-                $"query: expected at most {node.Options.RetrieveRowsMax} rows, found more; add a limit or a filter");
+                $"more than {node.Options.RetrieveRowsMax} rows match (QueryNode:RetrieveRowsMax); lower the limit or narrow the filter");
         }
 
         rows.RemoveRange(0, (int)Math.Min(request.Offset, rows.Count));
