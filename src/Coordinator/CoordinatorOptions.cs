@@ -33,9 +33,11 @@ public sealed record CoordinatorOptions
     public long IdWindow { get; init; } = 1_000_000;
 
     /// <summary>How long a DDL step may take to reach the logs of its shards.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan DdlTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a drop waits until what the collection leaves is gone, too.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan DropPatience { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>What a compaction that is asked for comes to; the sections <c>DataCoord</c> and <c>Common</c>.</summary>

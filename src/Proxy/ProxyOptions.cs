@@ -15,6 +15,7 @@ public sealed record ProxyOptions
     public long RequestBytesMax { get; init; } = 256L << 20;
 
     /// <summary>How long an append may take, retries included.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan AppendTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>How many owners may refuse an append or signal, each of which certainly had no effect, before it is given up.</summary>
@@ -24,12 +25,14 @@ public sealed record ProxyOptions
     public TimeSpan SignalRetryDelay { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How long a search or query may take.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a read waits for another query node when none of a shard's answers.</summary>
     internal TimeSpan ReplicaWait { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a DDL command may take, until the catalog shows it.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan DdlTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How far behind a Bounded read may be.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel.DataAnnotations;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Hnsw;
 
@@ -20,9 +21,11 @@ public sealed record QueryNodeOptions
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
     /// <summary>How long a read waits for its guarantee before it fails with a retriable error (Q6).</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan GuaranteeTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>How long a read waits for a collection that is being loaded, after a restart for example.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan LoadWait { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>A read is rejected if its guarantee timestamp is more than this far ahead of the timestamp oracle (Q1).</summary>
@@ -66,6 +69,7 @@ public sealed record QueryNodeOptions
     public float RefineKDefault { get; init; } = 3;
 
     /// <summary>Queries searched by one job of the compute pool.</summary>
+    [Range(1, int.MaxValue)]
     public int QueriesPerJob { get; init; } = 16;
 
     /// <summary>
@@ -77,6 +81,12 @@ public sealed record QueryNodeOptions
     /// <summary>The maximum number of threads per query.</summary>
     [Range(1, 1024)]
     public int SearchThreads { get; init; } = Environment.ProcessorCount;
+
+    /// <summary>
+    /// The maximum number of threads that scan an indexing backlog, for all searches together. Indexing has a lower priority than searches,
+    /// so these scans could otherwise saturate the CPU and keep the backlog from ever shrinking (decision 14).
+    /// </summary>
+    internal int BacklogScanThreads => Math.Max(1, SearchThreads / 2);
 
     /// <summary>Bytes of growing rows at which this node stops reading the log until a handoff frees some (Q8).</summary>
     public long GrowingBytesMax { get; init; } = 2L << 30;
@@ -90,6 +100,7 @@ public sealed record QueryNodeOptions
     public TimeSpan SegmentIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The number of a shard's sealed segments that are loaded concurrently.</summary>
+    [Range(1, int.MaxValue)]
     public int LoadConcurrency { get; init; } = 4;
 
     /// <summary>The maximum number of rows that this node returns for one scalar query, counting those that the offset skips.</summary>
@@ -115,6 +126,7 @@ public sealed record QueryNodeOptions
     internal TimeSpan ReplicaReportInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How often reader positions are reported to the coordinator, when they have changed (S3).</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan ReportInterval { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The initial backoff after a failed load or log read. It doubles up to <see cref="RetryDelayMax"/>.</summary>

@@ -13,6 +13,7 @@ public sealed record StreamingNodeOptions
     /// <summary>
     /// The limit on messages that the sequencer processes as one group. It bounds how long one range of timestamps is in use (T8).
     /// </summary>
+    [Range(1, int.MaxValue)]
     public int GroupMessagesMax { get; init; } = 1024;
 
     /// <summary>The limit on sequenced requests that await durability, per pchannel.</summary>
@@ -92,5 +93,6 @@ public sealed record StreamingNodeOptions
     public TimeSpan TimeTickInterval { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The interval between attempts to truncate each log.</summary>
+    [TimeRange("00:00:00", TimeRangeAttribute.TimerMax)]
     public TimeSpan TruncationInterval { get; init; } = TimeSpan.FromSeconds(10);
 }

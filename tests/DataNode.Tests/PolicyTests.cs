@@ -52,6 +52,20 @@ public sealed class PolicyTests
         }
     }
 
+    [Fact]
+    public async Task Sweep_delay_may_exceed_the_longest_timer()
+    {
+        await using var world = new World();
+        world.Options = world.Options with { CheckpointInterval = TimeSpan.FromDays(365) };
+        await using var node = world.Start();
+        var shard = await world.CreateCollectionAsync(10);
+        var segment = await world.CreateSegmentAsync(shard);
+        world.Log.Append(shard, World.Insert(shard, segment, 1));
+        await world.ManualFlushAsync(shard, segment);
+        var flushed = await world.UntilAsync(s => s.FindSegment(shard.Collection, segment)?.State == SegmentState.Flushed);
+        Assert.Equal(1, flushed.FindSegment(shard.Collection, segment)!.Rows);
+    }
+
     /// <summary>Each request seals whatever grows at the end of the log: more of them would make small segments there.</summary>
     [Fact]
     public async Task Shard_is_asked_to_seal_once_for_all_its_growing_segments()

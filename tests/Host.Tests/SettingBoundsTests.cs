@@ -40,6 +40,14 @@ public sealed class SettingBoundsTests
     }
 
     [Theory]
+    [InlineData("QueryNode:LoadConcurrency", "0")] // Reads would miss all flushed rows (Q6).
+    [InlineData("QueryNode:QueriesPerJob", "0")]
+    [InlineData("StreamingNode:GroupMessagesMax", "0")]
+    [InlineData("Proxy:ReadTimeout", "365d")]
+    public void Value_that_would_break_requests_is_rejected_at_startup(string key, string value) =>
+        Assert.StartsWith($"setting {key} (command line): expected", Assert.Throws<MiniMilvusException>(() => Load((key, value))).Message);
+
+    [Theory]
     [InlineData("60")]
     [InlineData("24:00:00")]
     [InlineData("00:00:90")]
@@ -123,7 +131,7 @@ public sealed class SettingBoundsTests
             {
                 yield return ((most + TimeSpan.FromMilliseconds(1)).ToString(), bounds);
             }
-            else if (range is not null)
+            else if (range is { Maximum: not int.MaxValue })
             {
                 var above = Convert.ToInt64(range.Maximum, CultureInfo.InvariantCulture) + 1;
                 yield return (above.ToString(CultureInfo.InvariantCulture), bounds);

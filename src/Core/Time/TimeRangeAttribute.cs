@@ -10,6 +10,9 @@ namespace MiniMilvus.Core.Time;
 public sealed class TimeRangeAttribute(string minimum, string maximum)
     : RangeAttribute(Parse(minimum).TotalSeconds, Parse(maximum).TotalSeconds)
 {
+    /// <summary>The longest delay that .NET timers accept, about 2³² milliseconds.</summary>
+    public const string TimerMax = "49.17:02:47.294";
+
     public TimeSpan Shortest { get; } = Parse(minimum);
 
     public TimeSpan Longest { get; } = Parse(maximum);

@@ -283,7 +283,8 @@ internal sealed class ChannelWorker
     /// <summary>Sets the timer to sweep after the delay, unless an earlier sweep is already scheduled.</summary>
     private void ScheduleSweep(TimeSpan delay, long now, ITimer timer)
     {
-        var wait = delay > TimeSpan.FromMilliseconds(1) ? delay : TimeSpan.FromMilliseconds(1);
+        // A timer accepts at most 49 days. A sweep that runs early schedules the next one.
+        var wait = new TimeSpan(Math.Clamp(delay.Ticks, TimeSpan.TicksPerMillisecond, TimeSpan.TicksPerDay));
         var at = now + (long)(wait.TotalSeconds * _context.Time.TimestampFrequency);
         if (_sweepAt is null || at < _sweepAt)
         {
