@@ -177,6 +177,7 @@ internal sealed class TestPool : IComputePool
     private readonly TaskCompletionSource _arrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _running;
     private int _jobs;
+    private int _jobsAtGates;
 
     /// <summary>While set, jobs wait for it before they begin.</summary>
     public TaskCompletionSource? Gate { get; set; }
@@ -190,12 +191,16 @@ internal sealed class TestPool : IComputePool
     /// <summary>That were begun.</summary>
     public int Jobs => Volatile.Read(ref _jobs);
 
+    /// <summary>The number of jobs that have ever reached a gate.</summary>
+    public int JobsAtGates => Volatile.Read(ref _jobsAtGates);
+
     public async Task<T> RunAsync<T>(Func<T> work, CancellationToken ct)
     {
         MostAtOnce = Math.Max(MostAtOnce, Interlocked.Increment(ref _running));
         Interlocked.Increment(ref _jobs);
         if (Gate is { } gate)
         {
+            Interlocked.Increment(ref _jobsAtGates);
             _arrived.TrySetResult();
             await gate.Task;
         }

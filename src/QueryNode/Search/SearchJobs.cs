@@ -3,6 +3,8 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Formats;
+using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
 
@@ -75,9 +77,13 @@ internal sealed class SearchJobs(
             var growing = visible.Count(v => v.Segment.IsGrowing);
             hits.Add(new SearchCost(0, visible.Sum(v => (long)v.Count), growing, visible.Length - growing));
             return request.ByteQueries.IsEmpty
-                ? new VectorSearch(hits, _field.Dim, visible, node, ct).Plan()
+                ? new VectorSearch(hits, _field.Dim, visible, node, ct).Plan(WillBeIndexed)
                 : new ByteVectorSearch(hits.Request, _field, visible, _bm25, node.Options, ct).Plan(hits);
         }, node, ct);
+
+    /// <summary>False for a FLAT index, and for the temporary copy of a cold segment, which is not part of the view.</summary>
+    private bool WillBeIndexed(Segment segment) =>
+        view.Segments.Contains(segment) && collection.Indexes.Any(i => i.Field == _field.Id && IndexFormat.Of(_field, i) is not null);
 
     /// <summary>Lays out the hits of all queries in parallel arrays. The result still lacks its output fields.</summary>
     private (List<FoundRow> Rows, SearchResult Result) Flatten(HitCollector hits)

@@ -15,6 +15,9 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
     /// <summary>Whether the work is known to need several threads, so that they should start at once.</summary>
     public bool IsParallel { get; init; }
 
+    /// <summary>Whether most of the work is a long scan of rows that are waiting to be indexed.</summary>
+    public bool IsBacklogScan { get; init; }
+
     private long Unclaimed => Math.Max(0, parts - Volatile.Read(ref _nextPart));
 
     /// <summary>
@@ -41,6 +44,7 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
         {
             for (; work.Unclaimed > 0; isShort = false)
             {
+                using var slot = work.IsBacklogScan ? await node.BacklogScanSlots.ReserveAsync(1, ct) : null;
                 await view.RunAsync(node.Pool, isShort, () => work.RunSlice(node.Options.SliceFloats, ct), ct);
             }
         }

@@ -28,15 +28,21 @@ internal sealed class VectorSearch(
     /// </summary>
     private const int DiscardedRowsMax = 1024;
 
+    /// <summary>A segment has a backlog if its unindexed rows fill this many indexing steps. Steady writes stay well below that.</summary>
+    private const int BacklogSteps = 8;
+
     private const int BlockRows = 64;
 
     private readonly SearchRequest _request = hits.Request;
     private readonly VectorSpace _space = new(hits.Request.Metric, dimension);
 
     /// <summary>Plans one work item for each combination of a row slice and a group of queries.</summary>
-    public TimeSlicedWork Plan()
+    /// <param name="willBeIndexed">Whether background indexing will eventually cover the rows of a segment.</param>
+    public TimeSlicedWork Plan(Func<Segment, bool> willBeIndexed)
     {
         var (tasks, parts, options) = (new List<SearchTask>(), new List<VectorPart>(), node.Options);
+        var backlogRowsMin = BacklogSteps * options.GraphStepOf(dimension);
+        var backlogCost = 0L;
         for (var i = 0; i < visible.Length; i++)
         {
             parts.Clear();
@@ -46,11 +52,17 @@ internal sealed class VectorSearch(
                 // An iterator uses no index, because a row that the index misses would never appear on any page.
                 SearchTask.Add(_request.Options.IsPage ? part with { Index = null } : part, visible[i].Slice(part.FirstRow, part.Rows),
                     ((long)i << 32) + part.FirstRow, SearchFor(_request.TopK), tasks);
+                if (part.Rows - (part.Index?.Count ?? 0) >= backlogRowsMin && willBeIndexed(visible[i].Segment))
+                {
+                    backlogCost += tasks[^1].Cost; // A part's last task scans its unindexed rows.
+                }
             }
         }
 
+        var isBacklogScan = backlogCost > 2L * options.SliceFloats && backlogCost > tasks.Sum(task => task.Cost) / 2;
+        var threads = isBacklogScan ? options.BacklogScanThreads : options.SearchThreads;
         var groups = (_request.QueryCount + options.QueriesPerJob - 1) / options.QueriesPerJob;
-        var slices = SearchTask.Slice(tasks, options.SliceFloats, Math.Max(1, options.SearchThreads / groups));
+        var slices = SearchTask.Slice(tasks, options.SliceFloats, Math.Max(1, threads / groups));
         return new TimeSlicedWork((long)groups * slices.Length, part =>
         {
             var first = (int)(part / slices.Length) * options.QueriesPerJob;
@@ -59,6 +71,7 @@ internal sealed class VectorSearch(
         })
         {
             IsShort = _request.QueryCount * slices.Max(s => s.Sum(task => task.Cost)) <= 2L * options.SliceFloats,
+            IsBacklogScan = isBacklogScan,
             IsParallel = groups * slices.Length > 1,
         };
     }

@@ -1,0 +1,55 @@
+using MiniMilvus.QueryNode.Tests.Cold;
+
+namespace MiniMilvus.QueryNode.Tests;
+
+/// <summary>Searches that scan an indexing backlog leave half of the threads idle, so that indexing can catch up.</summary>
+public sealed class BacklogScanTests
+{
+    private const int Rows = 2000, Searches = 3, Threads = 4;
+
+    [Theory]
+    [InlineData("HNSW", 16, false, Threads / 2)]
+    [InlineData("HNSW", 16, true, Threads / 2)]
+    [InlineData("FLAT", 16, false, Searches * Threads)]
+    [InlineData("FLAT", 16, true, Searches * Threads)]
+    [InlineData("HNSW", Rows + 1, false, Searches * Threads)] // No indexing step is due.
+    public async Task Concurrent_scans_are_limited_only_if_their_rows_await_indexing(
+        string indexType, int stepRows, bool isFlushed, int expectedScans)
+    {
+        var options = new QueryNodeOptions { GraphStepRows = stepRows, SliceFloats = 100 * World.Dim, SearchThreads = Threads };
+        await using var world = await World.StartAsync(options: options, run: false);
+        await world.PutAsync(world.Record with { Indexes = [world.Record.Indexes[0] with { IndexType = indexType }] });
+        world.Insert(10, [.. Enumerable.Range(0, Rows).Select(key => (long)key)]);
+        world.Tick(11);
+        if (isFlushed)
+        {
+            await world.FlushAsync(1);
+        }
+
+        TaskCompletionSource indexing = new(), planning = new(), scanning = new();
+        world.Building.Gate = indexing;
+        world.Run();
+        try
+        {
+            await world.Journal.WaitAsync(6001);
+            await world.SearchAsync(11, World.VectorOf(0));
+
+            // Each search runs one planning job, and then its scans.
+            world.Pool.Gate = planning;
+            var searches = Enumerable.Range(0, Searches).Select(key => world.SearchAsync(11, World.VectorOf(key), 1)).ToList();
+            await LazyNode.UntilAsync(() => world.Pool.JobsAtGates == Searches);
+            world.Pool.Gate = scanning;
+            planning.SetResult();
+            await LazyNode.UntilAsync(() => world.Pool.JobsAtGates - Searches >= expectedScans);
+            await Task.Delay(100); // Gives any excess scans time to start.
+            Assert.Equal(expectedScans, world.Pool.JobsAtGates - Searches);
+
+            scanning.SetResult();
+            Assert.Equal([0L, 1, 2], (await Task.WhenAll(searches)).SelectMany(result => World.Keys(result.Keys)));
+        }
+        finally
+        {
+            Array.ForEach([indexing, planning, scanning], gate => gate.TrySetResult());
+        }
+    }
+}
