@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Storage.Checksums;
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using System.Text;
 
 namespace MiniMilvus.Woodpecker.Quorum;
@@ -37,8 +38,7 @@ internal static class StoreSelection
                 + $"found {stores.Count} with {upCount} up{Describe(stores)}");
         }
 
-        var remaining = stores.OrderBy(s => Crc32C.Of(Encoding.UTF8.GetBytes($"{log}/{segment}/{s.Id}")))
-            .ThenBy(s => s.Id, StringComparer.Ordinal).ToList();
+        var remaining = stores.OrderBy(s => Hash($"{log}/{segment}/{s.Id}")).ThenBy(s => s.Id, StringComparer.Ordinal).ToList();
         var chosen = new List<StoreCandidate>(size.Replicas);
         while (chosen.Count < size.Replicas)
         {
@@ -58,6 +58,9 @@ internal static class StoreSelection
     public static IReadOnlyCollection<StoreCandidate> FilterByZones(
         IReadOnlyList<string> zones, IReadOnlyCollection<StoreCandidate> stores) =>
         zones.Count == 0 ? stores : [.. stores.Where(s => zones.Contains(s.Zone))];
+
+    // A CRC would not do: it is linear, so it ranks the stores in only a few orders and overloads some of them.
+    private static ulong Hash(string text) => BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
     private static string Describe(IReadOnlyCollection<StoreCandidate> stores)
     {

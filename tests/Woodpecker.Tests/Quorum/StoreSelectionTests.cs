@@ -26,6 +26,15 @@ public sealed class StoreSelectionTests
         Assert.All(uses.Values, n => Assert.InRange(n, 200, 400));
     }
 
+    [Theory, InlineData(5), InlineData(7), InlineData(9)]
+    public void Every_store_gets_an_equal_share_of_the_replicas(int count)
+    {
+        StoreCandidate[] stores = [.. Enumerable.Range(0, count).Select(i => new StoreCandidate($"logstore-{i}", "", true))];
+        var replicas = Enumerable.Range(0, 1000 * count)
+            .SelectMany(segment => StoreSelection.Select(s_twoOfThree, stores, [], "log", segment).Stores);
+        Assert.All(replicas.CountBy(id => id), store => Assert.InRange(store.Value, 2800, 3200));
+    }
+
     [Fact]
     public void Store_that_is_down_is_selected_last()
     {
