@@ -38,7 +38,6 @@ internal sealed class DeleteFlusher(
         }
 
         await WriteAsync(lease, damaged.Channel, batch, damaged.MaxTick, damaged, ct);
-        Log.DeletesRepaired(log, damaged.Channel, damaged.Path);
     }
 
     /// <param name="damaged">The record to replace, or null to create one.</param>
@@ -68,6 +67,11 @@ internal sealed class DeleteFlusher(
         }
 
         Log.DeletesCommitted(log, channel, batch.Count, id);
+        if (damaged is not null)
+        {
+            Log.DeletesRepaired(log, channel, damaged.Path);
+        }
+
         metrics.Flushed("delete", batch.Count, bytes, time.GetElapsedTime(startedAt));
     }
 
