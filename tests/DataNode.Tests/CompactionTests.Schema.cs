@@ -4,15 +4,18 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Segments;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Tests;
 
 public sealed partial class CompactionTests
 {
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Rows_from_before_and_after_a_new_field_become_one_segment_and_older_ones_have_null_there(bool newerAreDeleted)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public async Task Rows_that_predate_a_field_are_null_after_compaction_and_repair(bool newerAreDeleted, bool isRepaired)
     {
         var (added, vectors) = (new FieldId(200), new FieldId(201));
         await using var world = Compacting(Eager);
@@ -38,6 +41,13 @@ public sealed partial class CompactionTests
 
         await world.ManualFlushAsync(shard, older, newer);
         var output = Assert.Single(Flushed(await world.UntilAsync(s => Flushed(s).Count == 1 && Flushed(s)[0].CompactedFrom.Length > 1)));
+        if (isRepaired)
+        {
+            var damaged = output with { IsDamaged = true };
+            await world.Coordinator.PutAsync(CatalogKeys.Segment(Collection, output.Id), CatalogCodec.Encode(damaged));
+            output = Flushed(await world.UntilAsync(s => Flushed(s)[0].ManifestPath != damaged.ManifestPath))[0];
+        }
+
         var rows = await (await SegmentReader.OpenAsync(world.Objects, output.ManifestPath, default)).ReadRowsAsync(default);
         Assert.Equal(2, output.SchemaVersion);
         var values = Enumerable.Range(0, rows.Count).Select(i => (rows.KeyAt(i).Number, rows.Find(added)!.TextAt(i)));

@@ -39,13 +39,21 @@ internal sealed class SegmentReplay(ILogReader log, Retry retry)
                 + $"expected {expected} rows between {from} and {until}, found {rows} on replay (T4)");
         }
 
+        // The ancestors of a compaction output may have different schema versions. Fields are only ever added.
+        var newest = entries.Select(f => f.Rows?.Rows).MaxBy(batch => batch?.Columns.Length);
         foreach (var appliedUntil in deletesUntil.Values.Distinct())
         {
             DropDeleted(entries, appliedUntil);
         }
 
-        return [.. entries.Select(f => f.Rows).OfType<BufferedRows>().Where(b => b.Rows.Count > 0)];
+        return [.. entries.Select(f => f.Rows).OfType<BufferedRows>().Where(b => b.Rows.Count > 0)
+            .Select(b => b with { Rows = WithFieldsOf(newest!, b.Rows) })];
     }
+
+    /// <summary>Adds a column of nulls for each field that the rows predate, as compaction does.</summary>
+    private static RowBatch WithFieldsOf(RowBatch newest, RowBatch rows) => rows.Columns.Length == newest.Columns.Length
+        ? rows
+        : new(rows.PrimaryKeyColumn.Field, [.. newest.Columns.Select(c => rows.Find(c.Field) ?? Columns.Nulls(c, rows.Count))]);
 
     /// <summary>
     /// Repeats the purge done by compaction: in the segments whose DeletesUntil equals <paramref name="deletesUntil"/>, removes the rows
