@@ -15,6 +15,21 @@ namespace MiniMilvus.Maintenance.Tests;
 public sealed class BackupTests
 {
     [Theory]
+    [InlineData("60", 59, 3)]
+    [InlineData("60", 61, 0)]
+    [InlineData("60", null, 0)] // The world's ticks are in 1970.
+    [InlineData("3155760000", null, 3)]
+    public async Task Rows_that_expired_while_the_log_was_idle_are_omitted(string secondsToLive, int? atSecond, int expectedRows)
+    {
+        await using var world = await LoggedWorld.StartAsync(secondsToLive: secondsToLive);
+        await world.InsertAsync(await world.BeginSegmentAsync(), 1, 2, 3);
+        var store = new MemoryObjectStore();
+        await world.BackUpAsync(
+            store, atSecond is { } at ? new BackupPoint.AtTick(Timestamp.FromUnixMilliseconds(1000 * at)) : new BackupPoint.Latest());
+        Assert.Equal(expectedRows, (await LoggedWorld.RestoredAsync(store)).Count);
+    }
+
+    [Theory]
     [InlineData(1, true)]
     [InlineData(2, true)]
     [InlineData(3, false)]

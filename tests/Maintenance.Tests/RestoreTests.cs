@@ -150,7 +150,7 @@ public sealed class RestoreTests
         await world.ChangeAsync(change ?? (c => c));
         await world.InsertAsync(await world.BeginSegmentAsync(), 1, 2, 3, 4, 5);
         var store = new MemoryObjectStore();
-        await world.BackUpAsync(store, new BackupPoint.Latest());
+        await world.BackUpAsync(store, new BackupPoint.AtTick(new(world.Tick)));
         var target = new RestoreTarget(server, "here", "default", TimeProvider.System);
         var reader = await BackupReader.OpenAsync(store, default);
         var job = new RestoreJob(reader, target, "x", notes ?? TextWriter.Null, TimeProvider.System);

@@ -68,7 +68,14 @@ internal sealed class CollectionCut
         }
 
         cut._collection = CollectionHistory.At(cut.Collection, cut.Tick);
-        cut._deleted = new DeletesAtTick(cut.Tick, TimeToLive.ExpiredAt(cut.Collection, cut.Tick));
+        // The cut ends at the last stored tick, but rows continue to expire while the log is idle.
+        var readAt = point switch
+        {
+            BackupPoint.AtTick given => given.Tick,
+            BackupPoint.Latest => Timestamp.Later(cut.Tick, Timestamp.FromUnixMilliseconds(now.ToUnixTimeMilliseconds())),
+            _ => cut.Tick,
+        };
+        cut._deleted = new DeletesAtTick(cut.Tick, TimeToLive.ExpiredAt(cut.Collection, readAt));
         await cut.ReadDeletesAsync(ct);
         return cut;
     }
