@@ -135,6 +135,21 @@ public sealed class FieldDdlTests
         Assert.Equal((100, DataType.Int64, true, "new"), (field.Id.Value, field.Type, field.IsPrimaryKey, field.Description));
     }
 
+    [Fact]
+    public async Task Stale_alteration_does_not_lower_max_length()
+    {
+        using var world = new World();
+        var role = await world.StartAsync();
+        var note = s_note with { Type = DataType.VarChar, MaxLength = 100 };
+        await role.ExecuteAsync(World.Collection("books"), default);
+        await role.ExecuteAsync(new AddField("default", "books", note), default);
+        await role.ExecuteAsync(new AlterField("default", "books", note with { MaxLength = 1000 }), default);
+        var error = await Assert.ThrowsAsync<MiniMilvusException>(
+            async () => await role.ExecuteAsync(new AlterField("default", "books", note with { Description = "new" }), default));
+        Assert.True(error.IsRetriable);
+        Assert.Equal(1000, (await FindAsync(world)).Schema.Find("note")!.MaxLength);
+    }
+
     private static async Task<CollectionRecord> FindAsync(World world) =>
         CatalogSnapshot.Of(await world.Meta.RangeAsync("", default)).FindCollection("default", "books")!;
 }
