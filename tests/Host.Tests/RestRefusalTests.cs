@@ -121,7 +121,9 @@ public sealed class RestRefusalTests(RestServer server) : IClassFixture<RestServ
             using var answered = await SendAsync(server.Http, open, HttpMethod.Post, "http://example.org");
             Assert.Equal((HttpStatusCode.NoContent, HttpStatusCode.OK), (asked.StatusCode, answered.StatusCode));
             Assert.Equal(["http://example.org"], asked.Headers.GetValues("Access-Control-Allow-Origin"));
-            Assert.Contains("Authorization", asked.Headers.GetValues("Access-Control-Allow-Headers").Single(), StringComparison.Ordinal);
+            var allowedHeaders = asked.Headers.GetValues("Access-Control-Allow-Headers").Single().Split(", ");
+            Assert.Contains("Authorization", allowedHeaders);
+            Assert.Contains("Idempotency-Key", allowedHeaders);
             using var other = await SendAsync(server.Http, open, HttpMethod.Post, "http://example.com");
             Assert.Equal(HttpStatusCode.Forbidden, other.StatusCode);
         }

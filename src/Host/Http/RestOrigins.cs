@@ -33,7 +33,8 @@ internal sealed class RestOrigins(string allowed, OwnAddress own)
         var headers = context.Response.Headers;
         headers.AccessControlAllowOrigin = origin;
         headers.AccessControlAllowMethods = HttpMethods.Post;
-        headers.AccessControlAllowHeaders = "Authorization, Content-Type, Accept-Type-Allow-Int64, Request-Timeout, DB-Name";
+        headers.AccessControlAllowHeaders =
+            "Authorization, Content-Type, Accept-Type-Allow-Int64, Request-Timeout, DB-Name, Idempotency-Key";
         headers.Vary = "Origin";
         return null;
     }
