@@ -1,9 +1,29 @@
+using MiniMilvus.Conformance.Support;
 using MiniMilvus.Proxy.Access;
 
 namespace MiniMilvus.Proxy.Tests;
 
 public sealed class PasswordCheckTests
 {
+    [Fact]
+    public async Task Cached_password_skips_the_queue_only_for_a_sender_that_has_logged_in()
+    {
+        var time = new ManualTime();
+        var check = new PasswordCheck(time);
+        var hash = PasswordHash.Of("correct");
+        Assert.True(await check.IsRightAsync("correct", hash, "owner", default));
+
+        using var disconnect = new CancellationTokenSource();
+        var wrongGuess = check.IsRightAsync("wrong", hash, "stranger", disconnect.Token).AsTask();
+        await disconnect.CancelAsync();
+        var correctGuess = check.IsRightAsync("correct", hash, "stranger", default).AsTask();
+        Assert.False(correctGuess.IsCompleted);
+        Assert.True(check.IsRightAsync("correct", hash, "owner", default).AsTask().IsCompleted);
+
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal((false, true), (await wrongGuess, await correctGuess));
+    }
+
     /// <summary>As after a start, when all clients come back together: a hash takes a tenth of a second on purpose.</summary>
     [Fact]
     public async Task Calls_that_come_at_once_with_one_password_are_let_in_by_one_comparison()

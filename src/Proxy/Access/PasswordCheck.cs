@@ -6,13 +6,13 @@ using MiniMilvus.Core.Concurrency;
 namespace MiniMilvus.Proxy.Access;
 
 /// <summary>
-/// Compares passwords with their hashes. Every call brings its password, so one that was right is known again at once; a wrong one costs
-/// its sender a second, and he has one try at a time.
+/// Verifies passwords against their hashes. Every call carries its password, so correct ones are cached. A sender's attempts are
+/// serialized, and each wrong one takes a second.
 /// </summary>
 internal sealed class PasswordCheck(TimeProvider time)
 {
     private const int Gates = 64;
-    private const int WrongMax = 10_000;
+    private const int CacheEntriesMax = 10_000;
     private static readonly TimeSpan s_penalty = TimeSpan.FromSeconds(1);
 
     /// <summary>For a user who does not exist: finding that out takes as long.</summary>
@@ -20,7 +20,13 @@ internal sealed class PasswordCheck(TimeProvider time)
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly ConcurrentDictionary<string, byte[]> _right = new(StringComparer.Ordinal);
 
-    /// <summary>Who goes on with an old password waits his second, and nobody who comes from the same address waits behind him.</summary>
+    /// <summary>
+    /// Only a sender that has logged in as a user may skip the queue. Otherwise, it could send many guesses at once and see which one is
+    /// answered immediately.
+    /// </summary>
+    private readonly ConcurrentDictionary<(string? Kept, string Sender), bool> _loggedIn = new();
+
+    /// <summary>A client that keeps sending an old password is delayed outside the queue, so that it blocks no other client.</summary>
     private readonly ConcurrentDictionary<(string Kept, string Mark), bool> _wrong = new();
     private readonly AsyncGate[] _gates = [.. Enumerable.Range(0, Gates).Select(_ => new AsyncGate())];
 
@@ -32,7 +38,7 @@ internal sealed class PasswordCheck(TimeProvider time)
     public ValueTask<bool> IsRightAsync(string password, string? kept, string sender, CancellationToken ct)
     {
         var mark = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
-        return IsKnown(kept, mark)
+        return _loggedIn.ContainsKey((kept, sender)) && IsKnown(kept, mark)
             ? ValueTask.FromResult(true)
             : new ValueTask<bool>(CompareAsync(password, kept, mark, sender, ct));
     }
@@ -44,14 +50,17 @@ internal sealed class PasswordCheck(TimeProvider time)
         {
             using var turn = await _gates[(uint)sender.GetHashCode(StringComparison.Ordinal) % Gates].EnterAsync(ct);
             // Many calls may have come at once with the same password: the first one has found out for all.
-            if (IsKnown(kept, mark))
-            {
-                return true;
-            }
-
             if (!_wrong.ContainsKey(wrong))
             {
-                return await HashAsync(password, kept, mark, wrong, ct);
+                if (IsKnown(kept, mark) || MatchesHash(password, kept, mark))
+                {
+                    Remember(_loggedIn, (kept, sender));
+                    return true;
+                }
+
+                Remember(_wrong, wrong);
+                await Task.Delay(s_penalty, time, CancellationToken.None); // Disconnecting must not shorten the penalty.
+                return false;
             }
         }
 
@@ -59,8 +68,7 @@ internal sealed class PasswordCheck(TimeProvider time)
         return false;
     }
 
-    private async Task<bool> HashAsync(
-        string password, string? kept, byte[] mark, (string Kept, string Mark) wrong, CancellationToken ct)
+    private bool MatchesHash(string password, string? kept, byte[] mark)
     {
         Compared?.Invoke();
         if (PasswordHash.Matches(password, kept ?? s_nobody.Value) && kept is not null)
@@ -69,14 +77,18 @@ internal sealed class PasswordCheck(TimeProvider time)
             return true;
         }
 
-        if (_wrong.Count >= WrongMax)
+        return false;
+    }
+
+    private static void Remember<TKey>(ConcurrentDictionary<TKey, bool> cache, TKey key)
+        where TKey : notnull
+    {
+        if (cache.Count >= CacheEntriesMax)
         {
-            _wrong.Clear();
+            cache.Clear();
         }
 
-        _wrong[wrong] = true;
-        await Task.Delay(s_penalty, time, ct);
-        return false;
+        cache[key] = true;
     }
 
     private bool IsKnown(string? kept, byte[] mark) =>
