@@ -30,6 +30,26 @@ public sealed class FullTextTests
         Assert.True(sent.ByteQueries.Single().Span.SequenceEqual(vectors.Values.Span[0].Span));
     }
 
+    [Theory]
+    [InlineData("true", new[] { 1, 1 })]
+    [InlineData("false", new[] { 2 })]
+    public async Task Iterator_in_a_cluster_scores_each_shard_separately(string isIterator, int[] shardsPerRequest)
+    {
+        await using var nodes = await ReplicaTests.Nodes.StartAsync(1);
+        var (world, create, search) = (nodes.World, Create("texts", shards: 2), Search("be"));
+        await world.LoadedAsync(create, "BM25", "sparse");
+        Ok((await world.Service.Insert(InsertOf("texts", 1, Longs("id", 1), Texts("text", "to be")), world.Call())).Status);
+        foreach (var channel in world.Catalog.Current.FindCollection("default", "texts")!.Channels)
+        {
+            await nodes.AssignAsync(channel, (1, Core.Catalog.ReplicaState.Ready));
+        }
+
+        search.CollectionName = "texts";
+        search.SearchParams.Add(Pair("search_iter_v2", isIterator));
+        Assert.Equal([1L], (await world.Service.Search(search, world.Call())).Results.Ids.IntId.Data);
+        Assert.Equal(shardsPerRequest, nodes[1].Searches.Select(s => s.Channels.Length));
+    }
+
     [Fact]
     public async Task A_key_may_be_the_text()
     {
@@ -118,12 +138,12 @@ public sealed class FullTextTests
         return request;
     }
 
-    private static CreateCollectionRequest Create()
+    private static CreateCollectionRequest Create(string name = "c", int shards = 1)
     {
         var text = VarChar("text", 100);
         text.TypeParams.Add([Pair("enable_analyzer", "true"), Pair("enable_match", "true")]);
         var sparse = new FieldSchema { Name = "sparse", DataType = DataType.SparseFloatVector };
-        var request = Wire.Create("c", fields: [Int64Key(), text, sparse]);
+        var request = Wire.Create(name, shards: shards, fields: [Int64Key(), text, sparse]);
         var schema = CollectionSchema.Parser.ParseFrom(request.Schema);
         schema.Functions.Add(new FunctionSchema
         {

@@ -9,6 +9,11 @@ namespace MiniMilvus.Proxy.Reading;
 internal readonly record struct ReadPoint(Timestamp Guarantee, bool IsExact, ReadCut Cut)
 {
     public bool IsExact { get; init; } = IsExact || !Cut.IsNone;
+
+    /// <summary>
+    /// Whether the result must not depend on which shards share a query node. In a cluster, each shard then gets its own request.
+    /// </summary>
+    public bool IsIndependentOfRouting { get; init; }
 }
 
 /// <summary>
@@ -102,9 +107,14 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
     private static bool ShouldFailOver(MiniMilvusException e, ReadPoint at) =>
         (e.IsRetriable && !(at.IsExact && e.Reason == ErrorReason.NotRetained)) || e.Kind == ErrorKind.Corrupted;
 
-    private static async Task<T[]> ReadAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
+    private async Task<T[]> ReadAsync<T>(CollectionRecord collection, IReadOnlyList<QueryTarget> targets, ReadPoint at,
         Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<T>> read, HashSet<IQueryNode> failed, CancellationToken ct)
     {
+        if (at.IsIndependentOfRouting && router is not SingleQueryNode)
+        {
+            targets = [.. targets.SelectMany(t => t.Channels.Select(channel => t with { Channels = [channel] }))];
+        }
+
         if (targets.Count > 1 && !at.IsExact)
         {
             var reached = await AskAllAsync(

@@ -39,8 +39,13 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             Options = plan.Options,
         };
         Report(Station.SearchSent, collection, guarantee, collection.Channels.Length);
+        var point = new ReadPoint(guarantee, isExact, search.Cut)
+        {
+            // An iterator resumes after a score, and BM25 scores depend on the statistics of all shards in a request.
+            IsIndependentOfRouting = plan.Options.IsPage && plan.Metric == Core.Schema.MetricType.BM25,
+        };
         var results = await reader.ReadAsync(
-            collection, new ReadPoint(guarantee, isExact, search.Cut), (target, at, token) => target.Node.SearchAsync(
+            collection, point, (target, at, token) => target.Node.SearchAsync(
                 request with { Channels = target.Channels, Guarantee = at.Guarantee, IsExact = at.IsExact }, token), ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
         search.Budget.Charge(reduced);
