@@ -166,7 +166,7 @@ internal sealed class Indexer(
         }
         if (content.Exclusion is not null)
         {
-            return new(new(known.Path, Problem: content.Exclusion, Stamp: content.Stamp), [], []);
+            return Exclude(content.Exclusion);
         }
         if (content.Hash == known.Hash)
         {
@@ -182,10 +182,12 @@ internal sealed class Indexer(
         }
         catch (UnreadableFileException e)
         {
-            return Keep(e.Message, content.Stamp);
+            return e.Message == DocumentReader.WithoutText ? Exclude(e.Message) : Keep(e.Message, content.Stamp);
         }
 
         Change Keep(string? problem, FileStamp? stamp) => new(known with { Problem = problem, Stamp = stamp, BusySince = null }, [], []);
+
+        Change Exclude(string reason) => new(new(known.Path, Problem: reason, Stamp: content.Stamp), [], []);
 
         Change Defer()
         {

@@ -10,6 +10,7 @@ internal static class DocumentReader
     public const int Version = 10;
 
     public const long BytesMax = 100 * 1024 * 1024;
+    public const string WithoutText = "without text";
 
     private static readonly FrozenSet<string> Names = new[]
     {
@@ -32,7 +33,7 @@ internal static class DocumentReader
         try
         {
             var document = read();
-            return string.IsNullOrWhiteSpace(document.Text) ? throw new UnreadableFileException("without text") : document;
+            return string.IsNullOrWhiteSpace(document.Text) ? throw new UnreadableFileException(WithoutText) : document;
         }
         catch (Exception e) when (e is not (UnreadableFileException or OutOfMemoryException))
         {

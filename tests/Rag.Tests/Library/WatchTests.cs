@@ -107,6 +107,16 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     }
 
     [Fact]
+    public async Task Document_that_has_only_markup_left_is_removed()
+    {
+        await StartAsync();
+        Write("page.html", $"<html><body><p>{New}</p></body></html>");
+        await UntilTextAsync("page.html", New);
+        Write("page.html", "<html><body></body></html>");
+        await UntilTextAsync("page.html", null);
+    }
+
+    [Fact]
     public async Task Edit_overtakes_a_checkout()
     {
         var count = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 10_000 : 200;
