@@ -12,6 +12,19 @@ public sealed class HelmTests
     private const int DefaultPods = 15;
 
     [LongFact("helm")]
+    public async Task Cache_volume_is_one_GiB_larger_than_the_cache_in_any_unit()
+    {
+        await using var tools = new ControlPlane();
+        (string Json, long Bytes)[] sizes = [("\"32GiB\"", 32L << 30), ("\"1.5 GB\"", 1_500_000_000), ("34359738368", 32L << 30), ("0", 0)];
+        foreach (var (json, bytes) in sizes)
+        {
+            var (_, output) = await tools.TryAsync(
+                "helm", "template", "db", ControlPlane.Chart, "--set-json", $"settings.Cache:DiskBytesMax={json}");
+            Assert.Contains($"sizeLimit: \"{bytes + (1L << 30)}\"", output, StringComparison.Ordinal);
+        }
+    }
+
+    [LongFact("helm")]
     public async Task Bad_values_are_rejected_by_name()
     {
         (string Values, string Error)[] cases =
@@ -37,6 +50,7 @@ public sealed class HelmTests
             ("settings.AlternateRoleSecret=plain", "found AlternateRoleSecret"),
             ("internalTls.sni=My_Cluster", "/internalTls/sni"),
             ("proxy.settings.HttpPort=80", "found HttpPort"),
+            ("settings.Cache:DiskBytesMax=32G", "expected a size such as 32GiB, found '32G'"),
             ("settings.Proxy.ShardsMax=8", "/settings/Proxy"),
         ];
         await using var tools = new ControlPlane();

@@ -13,6 +13,16 @@ name: {{ (first .).Release.Name }}-{{ last . }}
 labels: {{- include "minimilvus.labels" . | nindent 2 }}
 {{- end }}
 
+{{/* Converts a size setting, such as 1024 or "32GiB", to a number of bytes. */}}
+{{- define "minimilvus.bytes" -}}
+{{- $text := kindIs "string" . | ternary . (int64 .) | toString | nospace | lower }}
+{{- $number := regexFind `^\d+(\.\d+)?` $text }}
+{{- $unit := trimPrefix $number $text | replace "ib" "i" }}
+{{- $units := dict "" 1 "b" 1 "kb" 1e3 "mb" 1e6 "gb" 1e9 "tb" 1e12 "ki" 0x1p10 "mi" 0x1p20 "gi" 0x1p30 "ti" 0x1p40 }}
+{{- if not (and $number (hasKey $units $unit)) }}{{ fail (printf "expected a size such as 32GiB, found '%v'" .) }}{{ end }}
+{{- mulf $number (get $units $unit) | ceil | int64 }}
+{{- end }}
+
 {{- define "minimilvus.secretName" -}}
 {{ .Values.existingSecret | default (printf "%s-secrets" .Release.Name) }}
 {{- end }}

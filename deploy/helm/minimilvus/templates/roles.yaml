@@ -109,7 +109,7 @@ spec:
         {{- if eq $role "querynode" }}
         {{- /* The cache's limit plus 1 GiB, because a pod that exceeds sizeLimit is evicted. */}}
         {{- $cacheBytes := pluck "Cache:DiskBytesMax" ($values.settings | default dict) ($.Values.settings | default dict) }}
-        - { name: data, emptyDir: { sizeLimit: {{ append $cacheBytes 17179869184 | first | int64 | add 1073741824 | quote }} } }
+        - { name: data, emptyDir: { sizeLimit: {{ append $cacheBytes 17179869184 | first | include "minimilvus.bytes" | add 1073741824 | quote }} } }
         {{- end }}
         {{- with $.Values.internalTls.secretName }}
         - { name: internal-tls, secret: { secretName: {{ quote . }} } }
