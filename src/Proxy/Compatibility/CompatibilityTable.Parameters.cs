@@ -55,14 +55,14 @@ internal static partial class CompatibilityTable
         Applied(IndexType, "HNSW_SQ", "An HNSW graph of int8 vectors."),
         Applied(IndexType, "IVF_FLAT IVF_SQ8 IVF_PQ IVF_RABITQ SCANN", "Inverted lists of full-precision vectors."),
         Applied(IndexType, "SPARSE_INVERTED_INDEX SPARSE_WAND", "Exact search of an inverted index."),
-        Applied(IndexType, "INVERTED STL_SORT TRIE BITMAP NGRAM RTREE", "Scalar indexes never change a result."),
+        Applied(IndexType, "INVERTED STL_SORT TRIE BITMAP NGRAM RTREE", "The index structure never changes a result."),
         Rejected(IndexType, "AISAQ MINHASH_LSH GPU_CAGRA GPU_IVF_FLAT GPU_IVF_PQ GPU_BRUTE_FORCE", "Not implemented."),
 
         Applied(IndexParameter, "index_type metric_type params M efConstruction nlist sq_type bm25_k1 bm25_b json_path json_cast_type"),
         NoEffect(IndexParameter, "m nbits nrq sub_dim refine refine_type with_raw_data max_degree search_list_size "
             + "pq_code_budget_gb_ratio search_cache_budget_gb_ratio", "They tune quantizers and disk layouts that are not used here."),
         NoEffect(IndexParameter, "drop_ratio_build inverted_index_algo", "Sparse search is exact."),
-        NoEffect(IndexParameter, "min_gram max_gram bitmap_cardinality_limit", "Scalar indexes never change a result."),
+        NoEffect(IndexParameter, "min_gram max_gram bitmap_cardinality_limit", "The index structure never changes a result."),
         NoEffect(IndexParameter, $"mmap.enabled indexoffsetcache.enabled warmup {Warmup}", MemoryHint),
         Applied(IndexParameter, "json_cast_function", "`STRING_TO_DOUBLE`."),
 
