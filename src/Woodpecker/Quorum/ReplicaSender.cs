@@ -40,7 +40,12 @@ internal sealed class ReplicaSender(
             throw;
         }
 
-        _isOpen = true;
+        lock (_lock)
+        {
+            _isOpen = true;
+        }
+
+        _changed.Pulse(); // If the segment is empty, no send will wake FinishAsync.
         SendQueued();
     }
 

@@ -1,5 +1,6 @@
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
+using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.LogStore;
 using MiniMilvus.Woodpecker.Quorum;
 
@@ -80,6 +81,21 @@ public sealed partial class QuorumLogTests
         Stores.Start(1);
         time.Advance(s_options.StoreRetryDelay);
         Assert.Equal([false, true, true], (await listing.WaitAsync(TimeSpan.FromMinutes(1))).Select(s => s.IsUp));
+    }
+
+    [Fact]
+    public async Task Replica_that_opens_after_its_empty_segment_ended_gets_the_footer() // W13
+    {
+        var id = new ReplicaId(TestLog.Name, 0);
+        var health = new StoreHealth(Stores, s_options, new ManualTime());
+        var sender = new ReplicaSender("store-0", id, epoch: 1, health, s_options, () => 0, _ => { }, _ => { });
+        var footer = new byte[BlockHeader.Bytes];
+        EncodedBlock.Footer(segment: 0, endEntry: 0, epoch: 1, confirmed: default).WriteTo(footer, id.Log, SegmentHeader.Bytes);
+
+        var finishing = sender.FinishAsync(SegmentHeader.Bytes, footer);
+        await sender.OpenAsync();
+        await finishing.WaitAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(footer, (await Stores[0].ReadAsync(id, SegmentHeader.Bytes, footer.Length, default)).Bytes.ToArray());
     }
 
     private static async Task UntilAsync(Func<Task<bool>> condition)
