@@ -88,7 +88,7 @@ internal sealed class FieldDdl(DdlContext context)
         var field = record.Schema.PartsOf(given.Name).FirstOrDefault() ?? Field(record.Schema, given.Name);
         if (given.MaxCapacity < field.MaxCapacity || (given.Name == field.Name && given.MaxLength < field.MaxLength))
         {
-            throw MiniMilvusException.Unavailable($"field '{given.Name}': its max_length or max_capacity was raised concurrently; try again");
+            throw MiniMilvusException.Unavailable($"field '{given.Name}': max_length or max_capacity was raised concurrently; try again");
         }
 
         var changed = record.Schema with { Fields = [.. record.Schema.Fields.Select(f => Altered(f, given))] };

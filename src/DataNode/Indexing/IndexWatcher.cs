@@ -172,11 +172,12 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
     }
 
     /// <summary>
-    /// Whether query nodes need this compaction output's index before they can release its inputs. Such a build is never deferred for a
-    /// purge, because the segment is not compacted again until it is indexed.
+    /// Indexing is deferred for a segment with many deletes, which a compaction will probably rewrite soon. The exception is a compaction
+    /// output in a loaded collection: query nodes keep its inputs, and it is not compacted again, until it has an index.
     /// </summary>
-    private static bool BlocksHandoff(CollectionRecord collection, SegmentRecord segment) =>
-        collection.IsLoaded && !segment.CompactedFrom.IsEmpty;
+    private bool IsDeferred(CatalogSnapshot snapshot, CollectionRecord collection, SegmentRecord segment) =>
+        options.Compaction.IsAutomatic && (!collection.IsLoaded || segment.CompactedFrom.IsEmpty)
+        && _dying.Contains(segment, snapshot.DeleteFilesOf(segment.Channel).Values);
 
     private IEnumerable<MissingIndex> FindMissingIndexes(CatalogSnapshot snapshot)
     {
@@ -192,9 +193,7 @@ internal sealed class IndexWatcher(CatalogView catalog, LeaseSet leases, IndexBu
                 foreach (var index in indexes)
                 {
                     if (lease is not null && MissingIndex.IsMissing(collection.Schema, segment, index)
-                        && !_excluded.ContainsKey((segment.ManifestPath, index.Id))
-                            && !(options.Compaction.IsAutomatic && !BlocksHandoff(collection, segment)
-                                && _dying.Contains(segment, snapshot.DeleteFilesOf(segment.Channel).Values)))
+                        && !_excluded.ContainsKey((segment.ManifestPath, index.Id)) && !IsDeferred(snapshot, collection, segment))
                     {
                         yield return new MissingIndex(lease, collection, segment, index);
                     }

@@ -25,7 +25,7 @@ internal sealed unsafe class QuantizedSnapshot
     /// <summary>How many rows ahead reranking prefetches.</summary>
     private const int PrefetchRows = 4;
 
-    /// <summary>The traversal runs unfiltered if the row limit hides at most 1/64 of the rows.</summary>
+    /// <summary>The traversal runs unfiltered if at most 1/64 of the rows are too new to be visible.</summary>
     private const int RowsPerHiddenRow = 64;
 
     private readonly VectorSource _source;
@@ -60,9 +60,11 @@ internal sealed unsafe class QuantizedSnapshot
     public float Growth { get; init; }
 
     /// <summary>
-    /// Writes the k nearest allowed rows, best first, or fewer if the last is beyond <see cref="IndexSearch.Cutoff"/>. Returns 0 if the
-    /// caller should scan instead: a scan is cheaper (few rows or large k), or int8 distances are too coarse.
+    /// Writes the k nearest allowed rows, best first. It may stop after writing a row beyond <see cref="IndexSearch.Cutoff"/>. Returns 0
+    /// if the caller should run an exact scan instead, because that is cheaper (few rows or large k) or int8 distances are too coarse.
     /// </summary>
+    /// <param name="limit">Only rows below this offset are visible.</param>
+    /// <param name="allowed">The number of visible rows that pass the filter.</param>
     public int Search(
         InstructionSet kernels, ReadOnlySpan<float> query, in IndexSearch search, int k, int limit, int allowed, HnswScratchPool pool,
         Span<Neighbor> results, ref SearchStats stats) => kernels switch

@@ -83,7 +83,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
 
         Volatile.Write(ref segment.IsQueued, 0);
-        if (!segment.NeedsGraphs || (segment.IsReleased && Memory.Pressure > 0) || !segment.TryAcquire())
+        if (!segment.NeedsGraphs || (segment.IsRetired && Memory.Pressure > 0) || !segment.TryAcquire())
         {
             return;
         }

@@ -92,18 +92,18 @@ internal sealed class GrowingSegment : Segment
     internal int IsQueued;
     private int _unindexedRows;
     private Reservation? _graphMemory;
-    private bool _isReleased;
+    private bool _isRetired;
 
     public Reservation? RowMemory { get; private set; }
 
     /// <summary>Whether the segment has been removed from all future snapshots.</summary>
-    public bool IsReleased => Volatile.Read(ref _isReleased);
+    public bool IsRetired => Volatile.Read(ref _isRetired);
 
     /// <summary>Set while this segment's graphs serve as the interim index of its sealed form.</summary>
     public volatile InterimIndex? Interim;
 
     /// <summary>Whether a search may still use one of its graphs.</summary>
-    public bool NeedsGraphs => !IsReleased || Interim is not null;
+    public bool NeedsGraphs => !IsRetired || Interim is not null;
 
     /// <summary>The memory used by its graphs and by the quantized copies of unindexed rows.</summary>
     public long GraphBytes => _vectors.Sum(v => v.IndexBytes);
@@ -181,10 +181,10 @@ internal sealed class GrowingSegment : Segment
         Interim?.ChargeGraphs();
     }
 
-    /// <summary>Marks the segment as released and frees its reservations.</summary>
+    /// <summary>Marks the segment as retired and frees its reservations. Running searches may still hold references.</summary>
     public void Retire()
     {
-        Volatile.Write(ref _isReleased, true);
+        Volatile.Write(ref _isRetired, true);
         RowMemory?.Dispose();
         _graphMemory?.Dispose();
         Postings.Release();

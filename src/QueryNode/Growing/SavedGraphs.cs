@@ -21,7 +21,7 @@ internal sealed class SavedGraphs(
 {
     private readonly ConcurrentDictionary<string, TrackedGraph> _tracked = [];
 
-    /// <summary>Saves the segment's graphs periodically until it is released. Call this before adding rows.</summary>
+    /// <summary>Saves the segment's graphs periodically until it is retired. Call this before adding rows.</summary>
     /// <param name="isReplayed">Whether the segment is being replayed, and so may have a saved graph.</param>
     public void Follow(CollectionId collection, GrowingSegment segment, bool isReplayed)
     {
@@ -42,7 +42,7 @@ internal sealed class SavedGraphs(
         }
     }
 
-    /// <summary>Drops the references to a released segment at once, so that its graphs can be garbage-collected.</summary>
+    /// <summary>Drops the references to a retired segment at once, so that its graphs can be garbage-collected.</summary>
     public void Forget(GrowingSegment segment)
     {
         foreach (var tracked in _tracked.Where(f => f.Value.Segment == segment))
@@ -65,7 +65,7 @@ internal sealed class SavedGraphs(
             // Copy first, because sorting a dictionary fails if it grows concurrently.
             foreach (var (path, tracked) in _tracked.ToArray().OrderBy(f => f.Key, StringComparer.Ordinal))
             {
-                if (!tracked.Segment.IsReleased && tracked.Schedule.IsDue(tracked.Vectors.LinkedRows, tracked.Segment.Rows)
+                if (!tracked.Segment.IsRetired && tracked.Schedule.IsDue(tracked.Vectors.LinkedRows, tracked.Segment.Rows)
                     && memory.Pressure == 0)
                 {
                     await SaveAsync(path, tracked, ct);
@@ -93,7 +93,7 @@ internal sealed class SavedGraphs(
             builder.Offer(segment); // Indexing was suspended during the copy.
             await objects.PutAsync(path, GrowingGraphFile.Encode(segment.Id, vectors.Kind, graph), PutCondition.Always, ct);
             Log.GraphSaved(logger, segment.Id, graph.Rows);
-            if (segment.IsReleased)
+            if (segment.IsRetired)
             {
                 await objects.DeleteAsync(path, ct); // If the segment was dropped, its cleanup may have missed this file.
             }

@@ -13,7 +13,7 @@ namespace MiniMilvus.QueryNode.Loading;
 
 /// <summary>
 /// Moves the stored segments of one shard between cold and resident, in the background. It loads those that were read or prewarmed, and
-/// evicts those that are idle or released.
+/// evicts those that are idle or in a released partition.
 /// </summary>
 internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, CatalogView catalog, SegmentPublisher publisher,
     ShardParts parts, TimeProvider time, ILogger logger)
@@ -129,7 +129,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     private async Task PromoteAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
     {
         using var slot = await parts.Loads.ReserveAsync(1, ct);
-        var isTooLarge = true;
+        var mustStayCold = true;
         try
         {
             if (await parts.Store.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct)))
@@ -141,15 +141,15 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         catch (Exception e) when (e is not OperationCanceledException)
         {
             Log.LoadFailed(logger, e, shard.Channel, stored.Id, EvictionPolicy.Hysteresis);
-            isTooLarge = SealedBudget.IsShortage(e);
+            mustStayCold = SealedBudget.IsShortage(e);
         }
 
-        if (isTooLarge && IsPrewarming && (!parts.Sealed.HasTransientUse || ++stored.Shortages >= PrewarmAttemptsMax))
+        if (mustStayCold && IsPrewarming && (!parts.Sealed.HasTransientUse || ++stored.Shortages >= PrewarmAttemptsMax))
         {
             _prewarm = _prewarm with
             {
-                Failure = $"segment {stored.Id} cannot be held within Cache:DiskBytesMax, QueryNode:SealedBytesMax and "
-                    + "QueryNode:SegmentIdleTimeout; it is read on demand",
+                Failure = $"segment {stored.Id} cannot be held on this node and is read on demand: Cache:DiskBytesMax or "
+                    + "QueryNode:SealedBytesMax is too small, or QueryNode:SegmentIdleTimeout is zero",
             };
         }
 
@@ -157,7 +157,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         parts.ResidencyChanged.Pulse();
     }
 
-    /// <returns>False if the segment does not fit.</returns>
+    /// <returns>False if the segment must stay cold: it does not fit, its partition is released, or SegmentIdleTimeout is zero.</returns>
     private async Task<bool> TryPromoteAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
     {
         if (await TryLoadAsync(stored, record, ct) is not { } segment)

@@ -152,6 +152,6 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
     }
 
     private bool ShouldIndex(Segment segment) =>
-        options.SearchPath != SearchPath.Scan && segment is not GrowingSegment { IsReleased: true } && memory.Pressure == 0
+        options.SearchPath != SearchPath.Scan && segment is not GrowingSegment { IsRetired: true } && memory.Pressure == 0
         && (segment.IsGrowing ? growing.Used < growing.BytesMax : flushed.Used < flushed.BytesMax);
 }

@@ -70,7 +70,7 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
     {
         growing.Interim = null;
         memory.Dispose();
-        if (growing.IsReleased)
+        if (growing.IsRetired)
         {
             metrics.AddWaitingRows(-growing.SubtractUnindexed(int.MaxValue));
         }

@@ -145,6 +145,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
             await (key.MayBeRepeat ? archive.LoadAsync(ct) : Task.CompletedTask);
         }
 
+        // A retry is not delayed, because it may already be in the log. If it is not, the sequencer still checks for overload.
         if (request.IsSubjectToBackpressure && attempt.RepeatedSince is null)
         {
             // Wait before queuing the request. A wait in the sequencer would delay all callers and let its timestamps go stale (T8).
@@ -156,8 +157,10 @@ internal sealed class ChannelOwner : IAsyncDisposable
         return await done.Task.WaitAsync(ct);
     }
 
+    /// <summary>Publishes a tick of at least the given timestamp, once all earlier appends are durable.</summary>
     public ValueTask<Timestamp> SignalAsync(Timestamp atLeast, CancellationToken ct) => RequestTickAsync(atLeast, waitsForLog: true, ct);
 
+    /// <summary>Like <see cref="SignalAsync"/>, but returns the last published tick instead of waiting for pending appends.</summary>
     public ValueTask<Timestamp> GetConfirmedTickAsync(Timestamp wanted, CancellationToken ct) =>
         RequestTickAsync(wanted, waitsForLog: false, ct);
 

@@ -19,8 +19,8 @@ internal sealed class EqualRows
     private Dictionary<ulong, int>? _lastRowByHash;
 
     /// <summary>
-    /// Maps each row to the first row with the same vector, which is its graph node. A null vector that was left out of a chain maps to the
-    /// node of the preceding row.
+    /// Maps each row to the first row with the same vector, which is its graph node. A repeated null vector has no node. Callers expect one
+    /// for every row, so it gets that of the preceding row as a placeholder.
     /// </summary>
     public int[] First { get; private set; } = [];
 
