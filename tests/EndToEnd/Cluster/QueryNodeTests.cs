@@ -73,7 +73,7 @@ public sealed class QueryNodeTests(ITestOutputHelper output)
             Assert.True(await ledger.InsertAsync(client, 0), server.Log());
             await client.GetCollection(ledger.Collection).FlushAsync();
             await client.GetCollection(ledger.Collection).ReleaseAsync();
-            for (var began = Stopwatch.StartNew(); small.LogLines.Count(l => l.EndsWith(": left", StringComparison.Ordinal)) <= number;)
+            for (var began = Stopwatch.StartNew(); small.LogLines.Count(l => l.Contains("[6009]", StringComparison.Ordinal)) <= number;)
             {
                 Assert.True(began.Elapsed < s_patience, small.Log());
                 await Task.Delay(20); // else it goes on with the rows that it has

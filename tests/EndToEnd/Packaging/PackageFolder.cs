@@ -5,7 +5,8 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>All packages of this repository, made by one command.</summary>
 public sealed class PackageFolder : IAsyncLifetime
 {
-    private static readonly TimeSpan s_bound = TimeSpan.FromMinutes(Tools.IsLong ? 20 : 4); // A long test compiles natively.
+    // A long test compiles natively, which takes several CPU minutes, while the clusters of other tests compete for the cores.
+    private static readonly TimeSpan s_bound = TimeSpan.FromMinutes(Tools.IsLong ? 80 : 4);
     private static readonly (string Name, string Value)[] s_quiet = [("DOTNET_NOLOGO", "1"), ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"),
         ("MSBUILDDISABLENODEREUSE", "1"), ("DOTNET_CLI_UI_LANGUAGE", "en")];
     private readonly DataFolder _folder = new();
