@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace MiniMilvus.Storage;
 
 /// <summary>What time a server thinks it is, by the Date of its answer to any request: whole seconds, so to about one.</summary>
@@ -27,7 +29,7 @@ public static class ServerClock
             var end = date + TimeSpan.FromSeconds(1);
             return date > received ? date - received : end < sent ? end - sent : TimeSpan.Zero;
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace MiniMilvus.Host.Cluster;
 
@@ -46,7 +47,7 @@ internal sealed class PageLogin(Supervisor supervisor, TimeProvider time) : IDis
                     return response.StatusCode;
                 }
             }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
             {
                 // The next node may answer.
             }

@@ -50,7 +50,7 @@ internal sealed class ProcessLauncher(ClusterFolder folder) : INodeLauncher, IDi
                 : body.StartsWith("standby", StringComparison.Ordinal) ? NodeState.Standby
                 : NodeState.Starting;
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !ct.IsCancellationRequested)
+        catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException && !ct.IsCancellationRequested)
         {
             return NodeState.Starting;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Xml;
 using Amazon.Runtime;
 using MiniMilvus.Core.Errors;
@@ -31,7 +32,8 @@ internal static class S3Errors
         MiniMilvusException => null,
         AmazonServiceException { StatusCode: var status } answer when (int)status >= 300 =>
             OfAnswer(answer, options, operation, key, condition),
-        AmazonClientException or AmazonServiceException or HttpRequestException or IOException or TimeoutException
+        // HttpClient throws an unwrapped SocketException if the connection is reset just after it was established.
+        AmazonClientException or AmazonServiceException or HttpRequestException or SocketException or IOException or TimeoutException
             or OperationCanceledException =>
             MiniMilvusException.Unavailable($"{Text(operation, key, options)}: no answer ({Root(e)}){Doubt(condition)}", e),
         // The client reads the text of an answer without a net.

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Net.Sockets;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
@@ -45,6 +46,14 @@ public sealed class S3ErrorTests : IAsyncLifetime
         }
 
         Assert.Empty(_fake.Faults);
+    }
+
+    [Fact]
+    public void Unwrapped_socket_error_is_retriable()
+    {
+        var options = new S3Options { Profile = S3Profile.Generic, Bucket = "bucket", Endpoint = new Uri("http://127.0.0.1:1") };
+        var error = S3Errors.Translate(new SocketException((int)SocketError.NotConnected), options, "get", "key", condition: null, default);
+        Assert.Equal(ErrorKind.Unavailable, error?.Kind);
     }
 
     [Fact]

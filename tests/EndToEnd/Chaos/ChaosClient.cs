@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json;
 using Grpc.Core;
 using MiniMilvus.Client;
@@ -47,7 +48,8 @@ internal sealed class ChaosClient(string name, Uri proxy, bool usesRest) : IDisp
             var outcome = e.IsRetriable ? Outcome.Rejected : e.IsOutcomeUnknown ? Outcome.Unknown : Outcome.Unexpected;
             return operation with { Outcome = outcome, Error = e.Message };
         }
-        catch (Exception e) when (e is RpcException or HttpRequestException or OperationCanceledException or TimeoutException)
+        catch (Exception e)
+            when (e is RpcException or HttpRequestException or SocketException or OperationCanceledException or TimeoutException)
         {
             return operation with { Outcome = Outcome.Unknown, Error = e is RpcException rpc ? $"gRPC {rpc.StatusCode}" : e.Message };
         }

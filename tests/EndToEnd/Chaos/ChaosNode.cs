@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd.Chaos;
@@ -38,7 +39,7 @@ internal sealed class ChaosNode(string role, string name, ProcessStartInfo start
             using var reply = await http.GetAsync(health);
             return reply.IsSuccessStatusCode ? "ready" : await reply.Content.ReadAsStringAsync();
         }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
         {
             return e.Message;
         }
