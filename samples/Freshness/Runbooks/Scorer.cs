@@ -24,7 +24,8 @@ internal static class Scorer
     public static List<Score> ScoreAll(History history, VectorSet data, CancellationToken ct)
     {
         var versions = Versions([.. history.Writes]);
-        var rows = Math.Min(data.Rows.Length, versions.Select(v => v.RowOf(v.End)).DefaultIfEmpty().Max());
+        var rows = Math.Min(data.Rows.Length, versions.Select(v => v.Row + 1).DefaultIfEmpty().Max());
+        var byKey = versions.ToLookup(version => (long)version.Key);
         var blocks = history.Searches.GroupBy(search => search.Query).Chunk(QueriesPerBlock).ToList();
         return [.. blocks.AsParallel().WithCancellation(ct).SelectMany(block =>
         {
@@ -37,56 +38,40 @@ internal static class Scorer
                 }
             }
 
-            return block.SelectMany((searches, i) => searches.Select(search => ScoreOne(search, versions, distances[i])));
+            return block.SelectMany((searches, i) =>
+            {
+                var ranking = new Ranking(versions, distances[i]);
+                return searches.Select(search => ScoreOne(search, byKey, ranking));
+            });
         }).OrderBy(score => score.Search.Due)];
     }
 
-    private static Score ScoreOne(Search search, List<RowVersion> versions, float[] distances)
+    private static Score ScoreOne(Search search, ILookup<long, RowVersion> byKey, Ranking ranking)
     {
-        var possible = versions.FindAll(v => v.Created.Sent <= search.Answered && v.Removed.Acknowledged >= search.Sent);
-        var (nearest, returned) = (new List<float>(K + 1), new List<float>(K));
-        foreach (var version in possible.Where(IsRequired))
-        {
-            for (int row = version.RowOf(version.Start), end = version.RowOf(version.End); row < end; row++)
-            {
-                Offer(distances[row % distances.Length]);
-            }
-        }
-
+        var nearest = ranking.NearestFirst().Where(IsRequired).Take(K).Select(ranking.Distance).ToList();
+        var returned = new List<float>(K);
         long? resurrected = null;
         foreach (var key in search.Keys.Take(K).Distinct())
         {
-            var own = possible.FindAll(v => v.Start <= key && key < v.End);
+            var own = byKey[key].Where(v => v.Created.Sent <= search.Answered && v.Removed.Acknowledged >= search.Sent).ToList();
             if (own.Count == 0)
             {
                 resurrected = key;
                 continue;
             }
 
-            returned.Add(own.Min(v => distances[v.RowOf((int)key) % distances.Length]));
+            returned.Add(own.Min(ranking.Distance));
             if (!own.Exists(IsRequired))
             {
-                Offer(returned[^1]);
+                nearest.Add(returned[^1]);
             }
         }
 
+        nearest = [.. nearest.Order().Take(K)];
         var hits = returned.Count(distance => distance <= nearest[^1] + (Tie * Math.Abs(nearest[^1])));
         return new(search, nearest.Count == 0 ? 1 : (double)hits / nearest.Count, resurrected);
 
         bool IsRequired(RowVersion v) => v.Created.Acknowledged <= search.Sent && v.Removed.Sent >= search.Answered;
-
-        void Offer(float distance)
-        {
-            if (nearest.Count < K || distance < nearest[^1])
-            {
-                var at = nearest.BinarySearch(distance);
-                nearest.Insert(at < 0 ? ~at : at, distance);
-                if (nearest.Count > K)
-                {
-                    nearest.RemoveAt(K);
-                }
-            }
-        }
     }
 
     private static List<RowVersion> Versions(Write[] writes)
@@ -95,27 +80,43 @@ internal static class Scorer
         var versions = new List<RowVersion>();
         foreach (var write in writes.Append(new(0, latest.Length, null, double.PositiveInfinity, double.PositiveInfinity)))
         {
-            for (var key = write.Start; key < write.End;)
+            for (var key = write.Start; key < write.End; key++)
             {
-                var (start, previous) = (key, latest[key]);
-                while (key < write.End && ReferenceEquals(latest[key], previous))
+                if (latest[key] is { FirstRow: { } firstRow } previous)
                 {
-                    latest[key++] = write;
+                    versions.Add(new(key, firstRow + key - previous.Start, previous, write));
                 }
 
-                if (previous?.FirstRow is not null)
-                {
-                    versions.Add(new(start, key, previous, write));
-                }
+                latest[key] = write;
             }
         }
 
         return versions;
     }
 
-    /// <summary>Consecutive keys that one write created and another deleted or replaced.</summary>
-    private sealed record RowVersion(int Start, int End, Write Created, Write Removed)
+    /// <summary>A row that one write created and another deleted or replaced.</summary>
+    private sealed record RowVersion(int Key, int Row, Write Created, Write Removed);
+
+    /// <summary>All row versions by their distance from one query. They are sorted only as far as its searches read them.</summary>
+    private sealed class Ranking(List<RowVersion> versions, float[] distances)
     {
-        public int RowOf(int key) => Created.FirstRow!.Value + key - Created.Start;
+        private readonly List<RowVersion> _sorted = [];
+        private PriorityQueue<int, float>? _unsorted;
+
+        public float Distance(RowVersion version) => distances[version.Row % distances.Length];
+
+        public IEnumerable<RowVersion> NearestFirst()
+        {
+            _unsorted ??= new(Enumerable.Range(0, versions.Count).Select(i => (i, Distance(versions[i]))).ToArray());
+            for (var rank = 0; rank < versions.Count; rank++)
+            {
+                if (rank == _sorted.Count)
+                {
+                    _sorted.Add(versions[_unsorted.Dequeue()]);
+                }
+
+                yield return _sorted[rank];
+            }
+        }
     }
 }
