@@ -16,20 +16,66 @@ public sealed class RunbookInputTests : IDisposable
 
     [Theory]
     [InlineData("a.fbin")]
+    [InlineData("base.1B.fbin.crop_nb_3")]
+    [InlineData("wikipedia_base.bin")]
+    [InlineData("data_3_2")]
     [InlineData("a.fvecs")]
     [InlineData("a.npy")]
     [InlineData("a.parquet")]
     public async Task Vector_file_is_read_and_rejected_if_truncated(string name)
     {
         var path = WriteVectors(name, s_rows);
-        Assert.Equal(s_rows, await VectorFile.ReadAsync(path, int.MaxValue, default));
+        Assert.Equal(s_rows, await VectorFile.ReadAsync(path, RowSample.All, default));
         var bytes = await File.ReadAllBytesAsync(path);
         foreach (var length in new[] { 0, 3, 9, bytes.Length - 4 })
         {
             await File.WriteAllBytesAsync(path, bytes[..length]);
-            Assert.Contains(name, (await Assert.ThrowsAsync<MiniMilvusException>(() => VectorFile.ReadAsync(path, 1, default))).Message);
+            var e = await Assert.ThrowsAsync<MiniMilvusException>(() => VectorFile.ReadAsync(path, new(1), default));
+            Assert.Contains(name, e.Message);
         }
     }
+
+    [Theory]
+    [InlineData("base.1B.u8bin", "", 255)]
+    [InlineData("spacev1b_base.i8bin.crop_nb_2", "", -1)]
+    [InlineData("private_query_30k.bin", "spacev1b_base.i8bin.crop_nb_2", -1)]
+    public async Task Sign_of_bytes_follows_the_file_name_and_is_never_guessed(string name, string companion, float last)
+    {
+        var path = Path.Combine(_folder.Path, name);
+        await File.WriteAllBytesAsync(path, [2, 0, 0, 0, 2, 0, 0, 0, 1, 2, 3, 255]);
+        Assert.Equal([[1, 2], [3, last]], await VectorFile.ReadAsync(path, RowSample.All, default, companion));
+        File.Move(path, path = Path.Combine(_folder.Path, "a.bin"));
+        var e = await Assert.ThrowsAsync<MiniMilvusException>(() => VectorFile.ReadAsync(path, RowSample.All, default));
+        Assert.Contains("signed", e.Message);
+    }
+
+    [Theory]
+    [InlineData("a.fbin")]
+    [InlineData("a.fvecs")]
+    [InlineData("a.npy")]
+    [InlineData("a.parquet")]
+    public async Task Sample_spans_the_rows_of_the_full_runbook_or_a_shorter_file(string name)
+    {
+        var path = WriteVectors(name, [.. Enumerable.Range(0, 12).Select(n => new float[] { n, 0 })]);
+        Assert.Equal([0, 3, 6], (await VectorFile.ReadAsync(path, new(3, Among: 9), default)).Select(row => row[0]));
+        Assert.Equal([0, 4, 8], (await VectorFile.ReadAsync(path, new(3, Among: 900), default)).Select(row => row[0]));
+    }
+
+    [Fact]
+    public void Scaled_ranges_stay_adjacent_and_within_the_scaled_rows()
+    {
+        Step[] steps = [new(Operation.Insert, 0, 19), new(Operation.Insert, 19, 31), new(Operation.Replace, 19, 31) { FirstRow = 40 }];
+        Assert.Equal([(0, 1, 0), (1, 3, 1), (1, 3, 3)], steps.Select(s => s.Scale(0.1m)).Select(s => (s.Start, s.End, s.FirstRow)));
+    }
+
+    [Theory]
+    [InlineData("--scale=0.01", "found one that ends at 4;")]
+    [InlineData("--scale=0.001", "leaves no row")]
+    [InlineData("--scale=0,1", "expected a fraction")]
+    [InlineData("--scale=10", "expected a fraction")]
+    [InlineData("--rows=100", "applies only to burst")]
+    public async Task Bad_option_is_rejected_before_the_run(string option, string message) =>
+        Assert.Contains(message, await RejectAsync("2: {operation: insert, start: 2, end: 400}", s_rows, option));
 
     [Fact]
     public void Steps_of_the_chosen_data_set_are_read_in_numeric_order()
@@ -98,13 +144,13 @@ public sealed class RunbookInputTests : IDisposable
         Assert.All(runbook.Phases()[^1].GroupBy(s => s.Operation), steps => Assert.Equal(200, steps.Sum(s => s.Rate)));
     }
 
-    private async Task<string> RejectAsync(string step, float[][] queries)
+    private async Task<string> RejectAsync(string step, float[][] queries, params string[] options)
     {
         var output = Path.Combine(_folder.Path, "out");
         var parsed = new RootCommand { new Option<string>("--output") { Recursive = true }, new RunbookCommand() }.Parse(
         [
             "runbook", WriteRunbook($"data:\n  1: {{operation: insert, start: 0, end: 2}}\n  {step}"), "--output", output,
-            "--vectors", WriteVectors("a.fbin", s_rows), "--queries", WriteVectors("q.fvecs", queries), "--warm-up", "0",
+            "--vectors", WriteVectors("a.fbin", s_rows), "--queries", WriteVectors("q.fvecs", queries), "--warm-up", "0", .. options,
         ]);
         var e = await Assert.ThrowsAsync<MiniMilvusException>(() => parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false }));
         Assert.False(Directory.Exists(output));
@@ -139,7 +185,7 @@ public sealed class RunbookInputTests : IDisposable
         var header = Encoding.ASCII.GetBytes($"{{'descr': '<f8', 'fortran_order': False, 'shape': ({rows.Length}, {rows[0].Length}), }}\n");
         byte[] bytes = Path.GetExtension(name) switch
         {
-            ".fbin" => [.. BitConverter.GetBytes(rows.Length), .. dimension, .. values.SelectMany(BitConverter.GetBytes)],
+            not (".fvecs" or ".npy") => [.. BitConverter.GetBytes(rows.Length), .. dimension, .. values.SelectMany(BitConverter.GetBytes)],
             ".fvecs" => [.. rows.SelectMany(row => dimension.Concat(row.SelectMany(BitConverter.GetBytes)))],
             _ => [0x93, .. "NUMPY"u8, 1, 0, (byte)header.Length, 0, .. header, .. values.SelectMany(v => BitConverter.GetBytes((double)v))],
         };

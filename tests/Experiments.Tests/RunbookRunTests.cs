@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using MiniMilvus.Client;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Freshness.Runbooks;
 using MiniMilvus.Host;
@@ -35,6 +36,38 @@ public sealed class RunbookRunTests : IDisposable
         Assert.Equal(code, await PlayAsync(run));
         Assert.Contains(message, Read("report.html"));
         Assert.Contains($"worst round\",{worstRecall}\n", Read("summary.csv"));
+    }
+
+    [Fact]
+    public async Task Burst_counts_errors_without_retrying_and_orders_the_upserts_of_a_key()
+    {
+        var run = new RunbookRun
+        {
+            Targets = [new("fake", false, [])], SearchRate = 20, Output = _output.Path, CreateTarget = (_, _, _, _) => new BusyServer(),
+        };
+        Assert.Equal(0, await run.RunAsync([(BuiltInRunbooks.CreateBurst(rows: 31, rate: 200, seconds: 1), s_data)], default));
+        Assert.All(
+            ["answered searches,37", "rejected searches,1", "failed searches,2", "recall@10 at rest,1"],
+            figure => Assert.Contains($"{figure}\n", Read("summary.csv")));
+        Assert.Contains("too busy", Read("report.html"));
+    }
+
+    [Fact]
+    public void Burst_windows_count_from_the_load_and_one_without_answers_is_the_worst()
+    {
+        List<Sample> samples =
+        [
+            At(7, "schedule_s", 25), At(16, "search_ms", 8), At(16, "recall", 0.9), At(18, "failed", 1),
+            At(40, "schedule_s", 5, Player.AtRest), At(41, "search_ms", 2, Player.AtRest),
+        ];
+        Assert.Equal(double.PositiveInfinity, Figure("p99, worst 10 s / at rest"));
+        samples.AddRange(At(31, "search_ms", 4), At(31, "recall", 0.8));
+        Assert.Equal((4, 0.9, 0.8), (Figure("p99, worst 10 s / at rest"), Figure("recall@10, first 10 s"), Figure("recall@10, last 10 s")));
+
+        double Figure(string name) => BurstReport.Figures.Single(figure => figure.Name == name).Of(new(samples));
+
+        static Sample At(double time, string metric, double value, string series = Player.DuringUpdates) =>
+            new("burst", new("fake"), 1, series, time, metric, value);
     }
 
     [LinuxFact]
@@ -80,8 +113,48 @@ public sealed class RunbookRunTests : IDisposable
 
     private string Read(string name) => File.ReadAllText(Path.Combine(Directory.GetDirectories(_output.Path, "runbook-*").Single(), name));
 
+    /// <summary>Fails its first three searches, and delays the first upsert until the twentieth search.</summary>
+    private sealed class BusyServer() : ExactServer("nothing")
+    {
+        private readonly TaskCompletionSource _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly HashSet<int> _inFlight = [];
+        private int _searches, _writes;
+
+        public override async Task WriteAsync(int[] keys, float[][] vectors, bool mayExist, CancellationToken ct)
+        {
+            Assert.True(Locked(() => keys.All(_inFlight.Add)));
+            await (Interlocked.Increment(ref _writes) == 2 ? _resumed.Task : Task.CompletedTask);
+            await Locked(() => base.WriteAsync(keys, vectors, mayExist, ct));
+            Locked(() => _inFlight.RemoveWhere(key => keys.Contains(key)));
+        }
+
+        public override Task<IReadOnlyList<long>> SearchAsync(float[] query, CancellationToken ct)
+        {
+            if (++_searches == 20)
+            {
+                _resumed.SetResult();
+            }
+
+            return _searches switch
+            {
+                1 => throw new MilvusException(8, "too busy", isRetriable: true),
+                2 => throw new MilvusException(1, "timed out", isRetriable: true),
+                3 => throw new IOException("connection lost"),
+                _ => Locked(() => base.SearchAsync(query, ct)),
+            };
+        }
+
+        private T Locked<T>(Func<T> action)
+        {
+            lock (_inFlight)
+            {
+                return action();
+            }
+        }
+    }
+
     /// <summary>Searches exhaustively, and damages one row when it crashes.</summary>
-    private sealed class ExactServer(string damage) : Target
+    private class ExactServer(string damage) : Target
     {
         private readonly List<(int Key, float[] Vector)> _rows = [];
 

@@ -11,7 +11,7 @@ internal sealed class ExpectedRows(int keys, VectorSet data)
 
     public int Count => _rows.Count(row => row is not null);
 
-    public bool ContainsAny(int start, int end) => Array.FindIndex(_rows, start, end - start, row => row is not null) >= 0;
+    public bool Contains(int key) => _rows[key] is not null;
 
     public void Apply(Write write)
     {

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace MiniMilvus.Freshness.Runbooks;
 
 /// <summary>Plays a runbook against an empty collection, and records samples. <see cref="RunbookReport.Columns"/> defines them.</summary>
@@ -6,7 +8,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
 {
     public const int RequestSecondsMax = 300;
     public const string AfterUpdates = "after updates", DuringUpdates = "during updates", AtRest = "at rest", DuringFault = "fault";
-    private const int BatchRows = 500, PacedBatchesPerSecond = 50, SettleSecondsMax = 60;
+    private const int BatchRows = 500, PacedBatchesPerSecond = 50, SettleSecondsMax = 300, BackpressureCode = 8, LimitCode = 250;
     private const double IdleCores = 0.1;
     private readonly History _history = new();
     private readonly ExpectedRows _expected = new(runbook.KeyCount, data);
@@ -17,6 +19,9 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
 
     /// <summary>The first failed audit, and the first search that returned a deleted row.</summary>
     public List<string> Violations { get; } = [];
+
+    /// <summary>The error of the first rejected search, and of the first failed one.</summary>
+    public ConcurrentDictionary<string, string> SearchErrors { get; } = new();
 
     private double Now => Clock.Real.Now - _start;
 
@@ -85,8 +90,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
             Operation.Kill or Operation.Freeze => FaultAsync(step, ct),
             Operation.Rest => Task.CompletedTask,
             _ => WriteAsync(step, ct),
-        }).Append(new OpenLoop(Clock.Real, number + runbook.Steps.Count).RunAsync(new(searchRate, 0, seconds), request =>
-            SearchAsync(number, _nextQuery++ % data.Queries.Length, request.Start - _start, ct), ct)));
+        }).Append(SearchAtRateAsync(number, seconds, ct)));
         var (live, hasSearched) = (_expected.Count, _history.Searches.Count > searches);
         record(condition, Now, "cpu_s", target.CpuSeconds - cpu);
         record("", Now, "live_mb", live * 4e-6 * data.Dimension);
@@ -95,43 +99,75 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
             record(condition, Now, "step", number);
         }
 
-        if (restart != _restart || (hasSearched && await target.CountAsync(ct) != live))
+        await RetryAsync(async _ =>
         {
-            await AuditAsync(phase[^1], ct);
-        }
-
+            if (restart != _restart || (hasSearched && await target.CountAsync(ct) != live))
+            {
+                await AuditAsync(phase[^1], ct);
+            }
+        }, ct);
         return condition;
     }
 
     private async Task WriteAsync(Step step, CancellationToken ct)
     {
         var size = step.Rate > 0 ? (int)Math.Clamp(Math.Round(step.Rate / PacedBatchesPerSecond), 1, BatchRows) : BatchRows;
-        var batches = Enumerable.Range(step.Start, step.Count).Chunk(size).ToList();
-        var sent = 0;
+        size = Math.Clamp(step.End - step.Start, 1, size);
+        var (batches, sent) = (step.Keys().Chunk(size).ToList(), 0);
+        var latest = new Task?[step.End - step.Start];
         if (step.Rate > 0 && step.Count > 0)
         {
             var schedule = new Schedule(batches.Count / step.PlannedSeconds, 0, step.PlannedSeconds);
-            var load = await new OpenLoop(Clock.Real, step.Number).RunAsync(schedule, _ => SendAsync(batches[sent++]), ct);
+            var load = await new OpenLoop(Clock.Real, step.Number).RunAsync(schedule, _ => SendNextAsync(), ct);
             record("", Now, "rate_share", load.AchievedPerSecond / schedule.PerSecond);
         }
 
         // An overloaded open loop abandons its last requests, but later steps depend on every row.
-        foreach (var batch in batches.Skip(sent))
+        while (sent < batches.Count)
         {
-            await SendAsync(batch);
+            await SendNextAsync();
         }
 
-        async Task<bool> SendAsync(int[] keys)
+        Task<bool> SendNextAsync()
         {
-            var (start, end, time) = (keys[0], keys[^1] + 1, Now);
-            int? firstRow = step.Operation == Operation.Delete ? null : step.FirstRow + start - step.Start;
+            var (keys, firstRow) = (batches[sent], step.FirstRow + (size * sent++));
+            var write = SendAsync(keys, step.Operation == Operation.Delete ? null : firstRow);
+            Array.ForEach(keys, key => latest[key - step.Start] = write);
+            return write;
+        }
+
+        async Task<bool> SendAsync(int[] keys, int? firstRow)
+        {
+            // Concurrent writes to one key would leave its expected value undefined.
+            await Task.WhenAll(keys.Select(key => latest[key - step.Start]).OfType<Task>());
+            var time = Now;
             await RetryAsync(isRetry => firstRow is { } row
-                ? target.WriteAsync(keys, [.. keys.Select((_, i) => data[row + i])], isRetry || _expected.ContainsAny(start, end), ct)
+                ? target.WriteAsync(keys, [.. keys.Select((_, i) => data[row + i])], isRetry || keys.Any(_expected.Contains), ct)
                 : target.DeleteAsync(keys, ct), ct);
-            var write = new Write(start, end, firstRow, time, Now);
-            _history.Writes.Enqueue(write);
-            _expected.Apply(write);
+            var (acknowledged, consecutive) = (Now, step.RandomWrites is null ? keys.Length : 1);
+            for (var i = 0; i < keys.Length; i += consecutive)
+            {
+                var write = new Write(keys[i], keys[i] + consecutive, firstRow + i, time, acknowledged);
+                _history.Writes.Enqueue(write);
+                _expected.Apply(write);
+            }
+
             return true;
+        }
+    }
+
+    private async Task SearchAtRateAsync(int step, double seconds, CancellationToken ct)
+    {
+        var load = await new OpenLoop(Clock.Real, step + runbook.Steps.Count).RunAsync(new(searchRate, 0, seconds), request =>
+            SearchAsync(step, _nextQuery++ % data.Queries.Length, request.Start - _start, ct), ct);
+        if (seconds > 0)
+        {
+            record(_conditions[step], load.Start - _start, "schedule_s", seconds);
+        }
+
+        for (var unsent = load.Responses.Count; unsent < Math.Round(searchRate * seconds); unsent++)
+        {
+            CountError(step, load.Start - _start + ((double)unsent / searchRate), "failed", "not sent: too many were unanswered");
         }
     }
 
@@ -148,10 +184,25 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         await RetryAsync(async _ =>
         {
             var sent = Now;
-            var keys = await target.SearchAsync(data.Queries[query], ct);
-            _history.Searches.Enqueue(new(step, query, due, sent, Now, keys));
+            try
+            {
+                var keys = await target.SearchAsync(data.Queries[query], ct);
+                _history.Searches.Enqueue(new(step, query, due, sent, Now, keys));
+            }
+            catch (Exception e) when (runbook.IsBurst && !ct.IsCancellationRequested)
+            {
+                // A timeout is retriable too, but it is a failure.
+                var isRejected = e is MilvusException { IsRetriable: true, ErrorCode: BackpressureCode or LimitCode };
+                CountError(step, due, isRejected ? "rejected" : "failed", e.Message);
+            }
         }, ct);
         return true;
+    }
+
+    private void CountError(int step, double due, string outcome, string message)
+    {
+        record(_conditions[step], due, outcome, 1);
+        SearchErrors.TryAdd(outcome, message);
     }
 
     private async Task FaultAsync(Step step, CancellationToken ct)

@@ -43,9 +43,7 @@ internal static class RunbookFigures
             Subtitles = findings,
         };
 
-        List<Line> Lines(Func<TrialResult, IEnumerable<Point>> points) => targets.ConvertAll(target => Curve(
-            target.Label,
-            target.Trials.SelectMany(points).GroupBy(p => p.X, p => p.Y.Value).Select(g => new Point(g.Key, TrialResult.MedianOf(g)))));
+        List<Line> Lines(Func<TrialResult, IEnumerable<Point>> points) => targets.ConvertAll(target => MedianCurve(target, points));
 
         static IEnumerable<Point> Cpu(TrialResult trial)
         {
@@ -103,9 +101,10 @@ internal static class RunbookFigures
     private static IEnumerable<Point> PerRound(TrialResult trial, string metric, Func<IEnumerable<double>, double> summarize) =>
         trial.ByRound(metric).Select(round => new Point(round.Key, summarize(round)));
 
-    private static Axis RecallAxis(List<Line> lines) => new("recall")
+    public static Axis RecallAxis(List<Line> lines) => new("recall")
     {
-        Min = Math.Floor(lines.SelectMany(line => line.Points).Select(p => p.Y.Value).Append(0.95).Min() * 50) / 50, Max = 1.004,
+        Min = Math.Floor(lines.SelectMany(l => l.Points).Select(p => p.Y.Value).Where(double.IsFinite).Append(0.95).Min() * 50) / 50,
+        Max = 1.004,
     };
 
     private static Line Curve(string label, IEnumerable<Point> points)
@@ -114,8 +113,12 @@ internal static class RunbookFigures
         return new(sorted.Count == 0 ? "" : label, sorted) { HasMarkers = sorted.Count < 10 };
     }
 
+    public static Line MedianCurve(TargetResult target, Func<TrialResult, IEnumerable<Point>> points) => Curve(
+        target.Label,
+        target.Trials.SelectMany(points).GroupBy(p => p.X, p => p.Y.Value).Select(g => new Point(g.Key, TrialResult.MedianOf(g))));
+
     private static Line LiveVectors(IEnumerable<Point> points) => Curve("live vectors", points) with { Color = "", Dash = "reference" };
 
-    private static List<Panel> WithData(Panel[] panels) =>
+    public static List<Panel> WithData(Panel[] panels) =>
         [.. panels.Where(panel => panel.Marks.Any(mark => mark is Line { Points.Count: > 0, Dash: "" }))];
 }

@@ -10,6 +10,8 @@ internal static class RunbookReport
         ["series", "the condition: after updates (a search step), during updates, at rest or fault"],
         ["x", "seconds since the trial began"],
         ["recall, search_ms", "one search; its latency counts from when it was due"],
+        ["rejected, failed", "one search without a result, at the time when it was due"],
+        ["schedule_s", "the start of open-loop searches; the value is their planned duration"],
         ["step", "the end of a round; the value is the number of the step that searched"],
         ["cpu_s", "the server's CPU time during one step, or one group of concurrent steps"],
         ["rate_share", "the share of its arrival rate that a step achieved"],
@@ -38,8 +40,10 @@ internal static class RunbookReport
         ("ready after kill (s)", t => t.Values("kill_s").Max()),
     ];
 
-    public static void Write(string folder, RunRecord record, List<Sample> samples, VectorSet data, Dictionary<string, TargetInfo> infos)
+    public static void Write(
+        string folder, RunRecord record, List<Sample> samples, (Runbook Runbook, VectorSet Data) play, Dictionary<string, TargetInfo> infos)
     {
+        var (data, figures) = (play.Data, play.Runbook.IsBurst ? BurstReport.Figures : s_figures);
         RunFiles.Write(folder, record, samples);
         var (body, summary) = (new List<string>(), new List<object[]>());
         foreach (var runbook in samples.GroupBy(sample => sample.Experiment))
@@ -48,16 +52,25 @@ internal static class RunbookReport
             var targets = record.Settings.Backends.Where(byTarget.Contains).Select(label =>
                 new TargetResult(label, infos[label], [.. byTarget[label].GroupBy(s => s.Repeat).Select(g => new TrialResult(g))]))
                 .ToList();
-            var (overview, table) = (RunbookFigures.Overview(runbook.Key, targets), Table(runbook.Key, targets));
+            List<List<string[]>> tables = [Table(runbook.Key, targets, figures)];
             var live = targets[0].Median(t => t.Values("live_mb").Max()) / (4e-6 * data.Dimension);
             var setup = $"Up to {live:N0} live {data.Dimension}-dimensional vectors ({data.Name}), "
                 + $"ef {record.Settings.Options["--ef"][0]}, {record.Machine.Cores} cores.";
-            body.AddRange([Plot(overview, setup), Html.Table(table)]);
-            body.AddRange(targets.Select((t, i) => Plot(RunbookFigures.Timeline($"{runbook.Key}-{i + 1}", runbook.Key, t), setup)));
-            summary.AddRange(targets.SelectMany(t => s_figures.Select(f => new object[] { runbook.Key, t.Label, f.Name, t.Median(f.Of) })));
-            Console.WriteLine();
-            table.ForEach(row => Console.WriteLine(
-                string.Join("   ", row.Select((cell, column) => cell.PadRight(table.Max(r => r[column].Length)))).TrimEnd()));
+            if (play.Runbook.IsBurst)
+            {
+                tables.AddRange(targets.Select(BurstReport.WindowTable));
+                setup += $" {record.Settings.Options["--search-rate"][0]:N0} searches and "
+                    + $"{play.Runbook.Steps.Max(step => step.Rate):N0} upserts per second.";
+                body.AddRange([Plot(BurstReport.Plot(targets), setup), .. tables.Select(table => Html.Table(table))]);
+            }
+            else
+            {
+                body.AddRange([Plot(RunbookFigures.Overview(runbook.Key, targets), setup), Html.Table(tables[0])]);
+                body.AddRange(targets.Select((t, i) => Plot(RunbookFigures.Timeline($"{runbook.Key}-{i + 1}", runbook.Key, t), setup)));
+            }
+
+            summary.AddRange(targets.SelectMany(t => figures.Select(f => new object[] { runbook.Key, t.Label, f.Name, t.Median(f.Of) })));
+            tables.ForEach(Print);
         }
 
         RunFiles.WriteCsv(Path.Combine(folder, "summary.csv"), ["runbook", "target", "figure", "median"], summary);
@@ -84,11 +97,18 @@ internal static class RunbookReport
         }
     }
 
-    private static List<string[]> Table(string runbook, List<TargetResult> targets)
+    private static void Print(List<string[]> table)
+    {
+        Console.WriteLine();
+        table.ForEach(row => Console.WriteLine(
+            string.Join("   ", row.Select((cell, column) => cell.PadRight(table.Max(r => r[column].Length)))).TrimEnd()));
+    }
+
+    private static List<string[]> Table(string runbook, List<TargetResult> targets, (string Name, Func<TrialResult, double> Of)[] figures)
     {
         List<string[]> rows = [Row(runbook, t => t.Label), Row("durability", t => t.Info.Durability)];
-        rows.AddRange(s_figures.Select(figure => Row(figure.Name, target => Cell([.. target.Trials.Select(figure.Of)]))));
-        if (targets.Count > 1)
+        rows.AddRange(figures.Select(figure => Row(figure.Name, target => Cell([.. target.Trials.Select(figure.Of)]))));
+        if (targets.Count > 1 && figures == s_figures)
         {
             var reference = targets[0].Median(t => t.CpuSecondsBeforeFaults);
             rows.Add(Row("CPU before faults / first target", target => Cell([target.Median(t => t.CpuSecondsBeforeFaults) / reference])));
@@ -99,6 +119,6 @@ internal static class RunbookReport
         string[] Row(string name, Func<TargetResult, string> cell) => [name, .. targets.Select(cell)];
     }
 
-    private static string Cell(double[] values) => values.Any(double.IsNaN) ? "-"
+    public static string Cell(double[] values) => values.Any(double.IsNaN) ? "-"
         : Format(TrialResult.MedianOf(values)) + (values.Length > 1 ? $" [{Format(values.Min())}, {Format(values.Max())}]" : "");
 }

@@ -45,7 +45,7 @@ internal sealed class RunbookRun
         var status = await Terminal.ShowProgressAsync(progress => PlayAllAsync(plays, folder, progress, ct));
         var seconds = Math.Round((DateTimeOffset.UtcNow - record.Started).TotalSeconds);
         record = _log.Complete(record with { Status = status, ElapsedSeconds = seconds });
-        RunbookReport.Write(folder, record, _log.Samples, plays[0].Data, _described);
+        RunbookReport.Write(folder, record, _log.Samples, plays[0], _described);
         return record.Violations.Count > 0 ? SampleProgram.Violated
             : status == RunStatus.Failed ? SampleProgram.Failed
             : status == RunStatus.Interrupted ? SampleProgram.Interrupted
@@ -58,10 +58,12 @@ internal sealed class RunbookRun
         try
         {
             await target.OpenAsync(ct).WaitAsync(TimeSpan.FromSeconds(30), ct);
+            await target.ObserveAsync(ct).WaitAsync(TimeSpan.FromSeconds(30), ct);
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            throw MiniMilvusException.Invalid($"--targets: cannot use {spec.Address}: {Runner.Describe(e.GetBaseException())}");
+            var metrics = spec.Metrics is null ? "" : $" with --metrics {spec.Metrics}";
+            throw MiniMilvusException.Invalid($"--targets: cannot use {spec.Address}{metrics}: {Runner.Describe(e.GetBaseException())}");
         }
     }
 
@@ -92,6 +94,8 @@ internal sealed class RunbookRun
                         _log.Note($"warm-up of {spec.Label}", "not stable within --warm-up, so the results may include startup costs");
                     }
 
+                    // Otherwise the client would collect the garbage of earlier trials while it measures.
+                    GC.Collect();
                     player = new Player(runbook, data, target, SearchRate, Record);
                     await player.PlayAsync(Show, ct);
                 }
@@ -112,6 +116,7 @@ internal sealed class RunbookRun
             finally
             {
                 player?.Violations.ForEach(violation => _log.Violation($"{name}, {violation}"));
+                player?.SearchErrors.ToList().ForEach(error => _log.Note($"first {error.Key} search in {name}", error.Value));
                 scratch.Delete(recursive: true);
             }
 
@@ -121,7 +126,7 @@ internal sealed class RunbookRun
             void Show(Step step)
             {
                 at = $"step {step.Number}";
-                if (!Console.IsOutputRedirected || step.Number % 25 == 0)
+                if (!Console.IsOutputRedirected || runbook.IsBurst || step.Number % 25 == 0)
                 {
                     progress((done + ((double)step.Number / runbook.Steps[^1].Number)) / trials.Count, $"{name}, {at}");
                 }

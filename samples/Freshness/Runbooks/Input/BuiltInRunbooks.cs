@@ -1,16 +1,28 @@
 namespace MiniMilvus.Freshness.Runbooks;
 
 /// <summary>
-/// Each built-in runbook fills a window of live rows and turns it over at full speed. It then continues at an arrival rate, rests, and
-/// continues through a freeze and a kill. The runbooks differ in which rows leave the window.
+/// Except for the burst, each built-in runbook fills a window of live rows and turns it over at full speed. It then continues at an arrival
+/// rate, rests, and continues through a freeze and a kill. The runbooks differ in which rows leave the window.
 /// </summary>
 internal sealed record BuiltInRunbooks(int Window, int Turnovers, int Rate)
 {
     public const string SlidingWindow = "sliding-window", TopicDrift = "topic-drift", Expiry = "expiry", Replacement = "replacement";
+    public const string Burst = "burst";
     public const int WindowMin = 64;
     public static readonly string[] Names = [SlidingWindow, TopicDrift, Expiry, Replacement];
     private const int RoundsPerTurnover = 8, PacedRounds = 8, RestRounds = 4;
-    private const double RoundSecondsMax = 2.5;
+    private const double RoundSecondsMax = 2.5, BurstRestSecondsMax = 30;
+
+    /// <summary>The upserts are a single step, so that queued requests carry over from one second to the next.</summary>
+    public static Runbook CreateBurst(int rows, int rate, int seconds) => new(Burst,
+    [
+        new(Operation.Insert, 0, rows) { Number = 1 },
+        new(Operation.Replace, 0, rows) { Number = 2, FirstRow = rows, RandomWrites = rate * seconds, Rate = rate },
+        new(Operation.Rest) { Number = 3, Seconds = Math.Min(seconds, BurstRestSecondsMax) },
+    ])
+    {
+        IsBurst = true,
+    };
 
     public Runbook Create(string name)
     {

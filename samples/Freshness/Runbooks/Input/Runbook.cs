@@ -31,7 +31,10 @@ internal sealed record Step(Operation Operation, int Start = 0, int End = 0)
     /// <summary>Whether the step starts together with the previous one.</summary>
     public bool IsConcurrent { get; init; }
 
-    public int Count => End - Start;
+    /// <summary>If set, the step writes this many rows, and cycles through its keys in a random order.</summary>
+    public int? RandomWrites { get; init; }
+
+    public int Count => RandomWrites ?? End - Start;
 
     public int RowsNeeded => Math.Max(End, FirstRow + Count);
 
@@ -41,10 +44,32 @@ internal sealed record Step(Operation Operation, int Start = 0, int End = 0)
 
     /// <summary>Searches run in the background for this long.</summary>
     public double PlannedSeconds => Rate > 0 ? Count / Rate : After + Seconds;
+
+    /// <summary>The key of each row that the step writes, in order.</summary>
+    public IEnumerable<int> Keys()
+    {
+        int[] keys = [.. Enumerable.Range(Start, End - Start)];
+        if (RandomWrites is not null)
+        {
+            new Random(Number).Shuffle(keys);
+        }
+
+        return Enumerable.Range(0, Count).Select(i => keys[i % keys.Length]);
+    }
+
+    /// <summary>Scales the boundaries instead of the lengths, so that adjacent ranges stay adjacent.</summary>
+    public Step Scale(decimal factor)
+    {
+        var (start, end, endRow) = ((int)(Start * factor), (int)(End * factor), (int)((FirstRow + Count) * factor));
+        return this with { Start = start, End = end, FirstRow = Math.Max(0, endRow - (end - start)) };
+    }
 }
 
 internal sealed record Runbook(string Name, IReadOnlyList<Step> Steps)
 {
+    /// <summary>A burst counts the errors of searches instead of retrying them, and is reported by time instead of by round.</summary>
+    public bool IsBurst { get; init; }
+
     public int KeyCount => Steps.Max(step => step.End);
 
     public int RowsNeeded => Steps.Max(step => step.RowsNeeded);

@@ -37,7 +37,7 @@ internal static class RunbookFile
         if (runbook.Steps.FirstOrDefault(s => s.RowsNeeded > rows) is { } step)
         {
             throw MiniMilvusException.Invalid($"{runbook.Name}: step {step.Number}: expected a range within the {rows} vectors, "
-                + $"found one that ends at {step.RowsNeeded}");
+                + $"found one that ends at {step.RowsNeeded}; --scale shrinks a runbook");
         }
     }
 

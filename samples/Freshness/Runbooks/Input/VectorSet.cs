@@ -8,7 +8,8 @@ namespace MiniMilvus.Freshness.Runbooks;
 /// <summary>The vectors and queries of a run.</summary>
 internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
 {
-    private const int SyntheticDimension = 384, QueriesMax = 300, Topics = 32;
+    public const int QueriesMax = 300;
+    private const int SyntheticDimension = 384, Topics = 32;
 
     public SimilarityMetricType Metric { get; init; } = SimilarityMetricType.L2;
 
@@ -20,13 +21,13 @@ internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
     /// <summary>A built-in runbook that runs out of vectors reuses them under new keys.</summary>
     public float[] this[int row] => Rows[row % Rows.Length];
 
+    public static void RequireMemory(long rows, int dimension) => RunOptions.Require(
+        4.0 * rows * dimension <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2,
+        $"{rows:N0} vectors of dimension {dimension} need more than half of this machine's memory; --scale shrinks a runbook file");
+
     public static VectorSet Synthetic(int rows)
     {
-        if (4L * rows * SyntheticDimension > GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2)
-        {
-            throw MiniMilvusException.Invalid($"{rows:N0} synthetic vectors need more than half of this machine's memory");
-        }
-
+        RequireMemory(rows, SyntheticDimension);
         var source = new SyntheticVectors(seed: 1, SyntheticDimension);
         var all = Enumerable.Range(0, rows + QueriesMax).AsParallel().AsOrdered().Select(key => source.Of(key)).ToArray();
         Array.ForEach(all, Normalize);
@@ -34,12 +35,12 @@ internal sealed record VectorSet(string Name, float[][] Rows, float[][] Queries)
     }
 
     /// <summary>Without a file of queries, some of the vectors are held out as queries.</summary>
-    public static async Task<VectorSet> ReadAsync(string vectors, string? queries, int rowsMax, CancellationToken ct)
+    public static async Task<VectorSet> ReadAsync(string vectors, string? queries, RowSample sample, CancellationToken ct)
     {
-        var rows = await VectorFile.ReadAsync(vectors, queries is null ? int.MaxValue : rowsMax, ct);
+        var rows = await VectorFile.ReadAsync(vectors, queries is null ? sample with { Count = sample.Count + QueriesMax } : sample, ct);
         var asked = queries is null
             ? Spread(rows, Math.Clamp(rows.Length / 10, 1, QueriesMax))
-            : await VectorFile.ReadAsync(queries, int.MaxValue, ct);
+            : await VectorFile.ReadAsync(queries, RowSample.All, ct, companion: vectors);
         return asked[0].Length == rows[0].Length
             ? new(Path.GetFileName(vectors), [.. rows.Except(asked)], asked)
             : throw MiniMilvusException.Invalid($"{queries}: expected dimension {rows[0].Length} as in {vectors}, found {asked[0].Length}");

@@ -15,7 +15,7 @@ internal sealed class MilvusTarget(TargetSpec spec, VectorSet data, int ef, stri
 
     private readonly HttpClient _http = new() { Timeout = TimeLimit };
     private Server? _server;
-    private Uri? _metrics;
+    private Uri? _metrics = spec.Metrics;
 
     private MilvusCollection Writer => _server!.Writer.GetCollection(Name!);
 

@@ -9,6 +9,9 @@ internal sealed record TargetSpec(string Label, bool IsRedis, string[] Command, 
     public const string Forms = "minimilvus, redis, redis-aof, garnet, the minimilvus.dll or native server of another build, "
         + "http[s]://HOST:PORT (Milvus) or redis://HOST:PORT (Redis or Garnet)";
 
+    /// <summary>The /metrics page of a MiniMilvus at an address.</summary>
+    public Uri? Metrics { get; init; }
+
     public static TargetSpec Parse(string text) => text switch
     {
         _ when text.Split('=', 2) is [{ Length: > 0 } label, var rest] => Parse(rest) with { Label = label },
