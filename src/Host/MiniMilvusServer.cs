@@ -9,6 +9,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Host.ClusterView;
 using MiniMilvus.Host.Configuration;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Security;
@@ -156,6 +157,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             MapHttp(app, roles);
             app.MapTelemetry();
             app.MapGet(CacheMetrics.JsonPath, context => context.Response.WriteAsync(roles.Cluster.CacheJson, context.RequestAborted));
+            app.MapGet(RecallReports.JsonPath, context => context.Response.WriteAsync(roles.Cluster.RecallJson, context.RequestAborted));
             new WebUi(own.Refuse, own.IsLoopback).Map(app, roles.Events, roles.Cluster.ReadAsync);
             await roles.OpenAsync(app.Services.GetRequiredService<ILoggerFactory>(), ct);
             var logger = app.Services.GetRequiredService<ILogger<MiniMilvusServer>>();

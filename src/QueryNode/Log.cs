@@ -71,6 +71,9 @@ internal static partial class Log
     [LoggerMessage(6016, LogLevel.Warning, "segment {Segment}: the saved graph is unusable; rebuilding it: {Problem}")]
     public static partial void SavedGraphNotUsed(ILogger logger, SegmentId segment, string problem);
 
+    [LoggerMessage(6030, LogLevel.Warning, "collection {Collection}: measuring the recall of a sampled query failed")]
+    public static partial void RecallNotMeasured(ILogger logger, Exception failure, CollectionId collection);
+
     [LoggerMessage(6019, LogLevel.Error, "building the inverted indexes of segment {Segment} failed; scanning its rows instead")]
     public static partial void PostingsFailed(ILogger logger, Exception failure, SegmentId segment);
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Recall;
 
 namespace MiniMilvus.QueryNode;
 
@@ -61,6 +62,17 @@ internal sealed class QueryNodeMetrics : IDisposable
     public void ObserveLag(Func<double> seconds) =>
         _meter.CreateObservableGauge(
             "milvus_querynode_tsafe_lag_seconds", seconds, "s", "how far the slowest shard's tSafe is behind the clock");
+
+    public void ObserveRecall(Func<FieldRecall[]> fields)
+    {
+        _meter.CreateObservableGauge("minimilvus_querynode_recall", () => fields().Select(f => Of(f, f.Recall)),
+            "", "mean recall of recently sampled queries, compared with an exact scan");
+        _meter.CreateObservableGauge("minimilvus_querynode_recall_samples", () => fields().Select(f => Of(f, f.Samples)),
+            "{query}", "sampled queries in minimilvus_querynode_recall");
+
+        static Measurement<double> Of(FieldRecall field, double value) =>
+            new(value, new("collection_id", field.Collection), new("field_id", field.Field));
+    }
 
     public void Dispose() => _meter.Dispose();
 }

@@ -68,6 +68,9 @@ public sealed record QueryNodeOptions
     /// <summary>By default, an int8-quantized index reranks this multiple of k candidates at full precision.</summary>
     public float RefineKDefault { get; init; } = 3;
 
+    /// <summary>Whether the server measures its recall by repeating sampled queries exactly, within 1% of a core.</summary>
+    public bool MeasuresRecall { get; init; } = true;
+
     /// <summary>Queries searched by one job of the compute pool.</summary>
     [Range(1, int.MaxValue)]
     public int QueriesPerJob { get; init; } = 16;

@@ -15,6 +15,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Cold;
+using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
@@ -54,6 +55,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     /// <summary>This node's id, or 0 until it is registered.</summary>
     private long _node;
+
+    private RecallSampler? _recall;
 
     public QueryNodeRole(
         ILogReader log, CatalogView catalog, IObjectStore store, ICoordinator coordinator, IComputePool pool, IComputePool building,
@@ -165,6 +168,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         var result = await new SearchJobs(request, record, view, segments, _reads).RunAsync(ct);
         _metrics.Searches.Add(1);
         _metrics.Distances.Add(result.Cost.DistancesComputed);
+        _recall?.Offer(request, record, segments, result);
         if (_parts.Stations.IsEnabled)
         {
             _parts.Stations.Emit(new StationEvent(
@@ -231,6 +235,17 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     }
 
     public void Dispose() => _metrics.Dispose();
+
+    /// <summary>Starts sampling searches. The caller disposes the sampler before the pool.</summary>
+    internal RecallSampler MeasureRecall(IComputePool pool, Random random)
+    {
+        _recall = new RecallSampler(pool, FindServed, _time, random, _logger);
+        _metrics.ObserveRecall(_recall.Report);
+        return _recall;
+
+        CollectionRecord? FindServed(CollectionId id) => _catalog.Current.FindCollection(id) is { IsLoaded: true } record
+            && record.Channels.Any(c => _shards.Find(c) is not null) ? record : null;
+    }
 
     private ISegmentSource SourceOf(ReadView view, CollectionRecord record, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
     {

@@ -7,6 +7,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.LiveView.Cluster;
+using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
@@ -32,6 +33,11 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
 
     /// <summary>The cache's statistics; empty if this process has no cache.</summary>
     public string CacheJson => Cache is { } cache ? JsonSerializer.Serialize(cache.Statistics, StatisticsJson.Default.CacheStatistics) : "";
+
+    public RecallSampler? Recall { get; set; }
+
+    /// <summary>Empty if this process does not measure recall.</summary>
+    public string RecallJson => Recall is null ? "" : JsonSerializer.Serialize(Recall.Report(), StatisticsJson.Default.FieldRecallArray);
 
     public void Observe(StreamingNodeRole? streamingNode, TailingLogReader queryReads) =>
         (_streamingNode, _queryReads) = (streamingNode, queryReads);
@@ -73,6 +79,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     {
         Version = ProtocolVersion.Current,
         Cache = CacheJson,
+        Recall = RecallJson,
         Reads =
         {
             from read in _queryReads?.Reads ?? []
@@ -96,4 +103,5 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(CacheStatistics))]
+[JsonSerializable(typeof(FieldRecall[]))]
 internal sealed partial class StatisticsJson : JsonSerializerContext;

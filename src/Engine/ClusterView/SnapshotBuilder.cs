@@ -26,6 +26,8 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
             .. stores.OrderBy(s => s.Address, StringComparer.Ordinal).Select(ViewOf),
         ];
         var loaded = catalog.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created }).OrderBy(c => c.Id);
+        var measured = catalog.QueryNodes.DistinctBy(n => n.Address)
+            .SelectMany(n => RecallReports.Parse(reports.GetValueOrDefault(n.Address)?.Recall));
         return new(
             now,
             nodes,
@@ -36,6 +38,7 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
         {
             Leader = leader,
             Subscribers = Subscribers().ToList() is { Count: > 0 } subscribers ? subscribers : null,
+            Recall = RecallReports.Combine(catalog, measured).ToList() is { Count: > 0 } recall ? recall : null,
         };
     }
 

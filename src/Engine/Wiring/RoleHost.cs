@@ -273,6 +273,12 @@ internal sealed partial class RoleHost(
             {
                 ConnectToPeer = a => new RemoteQueryNode(ConnectToNode(a)),
             };
+            if (options.QueryNode.MeasuresRecall)
+            {
+                var scanning = _owned.Add(new ThreadComputePool("recall", 1, BackgroundThread.Graphs));
+                Cluster.Recall = _owned.Add(_queryNode.MeasureRecall(scanning, new Random(client.GetHashCode())));
+            }
+
             runner.Start("query node", _owned.Add(_queryNode).RunAsync);
         }
 

@@ -21,15 +21,15 @@ internal sealed class CacheCheck(HostOptions options, IClusterPeers peers)
         var what = $"cache of node {node.NodeId}";
         try
         {
-            var json = node.Address.Length > 0 ? (await peers.ReportAsync(node.Address)).Cache : await AskStandaloneAsync(ct);
+            var json = node.Address.Length > 0
+                ? (await peers.ReportAsync(node.Address)).Cache
+                : await AskStandaloneAsync(options, CacheMetrics.JsonPath, ct);
             return json.Length == 0 ? null : Describe(what, JsonSerializer.Deserialize(json, StatisticsJson.Default.CacheStatistics));
         }
         catch (Exception e) when (e is MiniMilvusException or HttpRequestException or JsonException or OperationCanceledException)
         {
             ct.ThrowIfCancellationRequested();
-            return HealthFinding.Warning(what, e.Message, "its statistics", node.Address.Length > 0
-                ? "pass the deployment's RoleSecret and InternalTls settings"
-                : "pass the server's --listen and --http-port");
+            return HealthFinding.Warning(what, e.Message, "its statistics", HowToReach(node));
         }
     }
 
@@ -52,11 +52,15 @@ internal sealed class CacheCheck(HostOptions options, IClusterPeers peers)
         };
     }
 
-    private async Task<string> AskStandaloneAsync(CancellationToken ct)
+    public static string HowToReach(NodeSession node) => node.Address.Length > 0
+        ? "pass the deployment's RoleSecret and InternalTls settings"
+        : "pass the server's --listen and --http-port";
+
+    public static async Task<string> AskStandaloneAsync(HostOptions options, string path, CancellationToken ct)
     {
         var listen = IPAddress.Parse(options.Listen);
         var host = listen.Equals(IPAddress.Any) ? IPAddress.Loopback : listen.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : listen;
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false }) { Timeout = s_timeout };
-        return await client.GetStringAsync(new Uri($"http://{new IPEndPoint(host, options.HttpPort)}{CacheMetrics.JsonPath}"), ct);
+        return await client.GetStringAsync(new Uri($"http://{new IPEndPoint(host, options.HttpPort)}{path}"), ct);
     }
 }

@@ -13,11 +13,15 @@ internal static class DoctorVerb
     {
         using var connections = new ProcessConnections(options);
         InstructionSets.Choose(options.SimdType);
-        var caches = new CacheCheck(options, connections.Peers);
+        var check = new HealthCheck(DeploymentSettings.Of(options), connections, time)
+        {
+            CheckCache = new CacheCheck(options, connections.Peers).RunAsync,
+            CheckRecall = new RecallCheck(options, connections.Peers).RunAsync,
+        };
         HealthFinding[] findings =
         [
             HealthFinding.Ok("instruction set", $"graphs use {InstructionSets.Chosen} of {string.Join(", ", InstructionSets.Available)}"),
-            .. await new HealthCheck(DeploymentSettings.Of(options), connections, time) { CheckCache = caches.RunAsync }.RunAsync(ct),
+            .. await check.RunAsync(ct),
         ];
         foreach (var line in json ? [HealthReportText.Json(findings)] : HealthReportText.Lines(findings))
         {

@@ -28,6 +28,9 @@ internal sealed record ClusterSnapshot(
     /// <summary>Null if there are none.</summary>
     public IReadOnlyList<SubscriberView>? Subscribers { get; init; }
 
+    /// <summary>Null if no search has been sampled.</summary>
+    public IReadOnlyList<RecallView>? Recall { get; init; }
+
     /// <summary>Whether the server of this snapshot can kill and pause nodes.</summary>
     public bool HasControls { get; init; }
 
@@ -43,6 +46,7 @@ internal sealed record ClusterSnapshot(
     {
         Shards = [.. Shards.Select(s => s with { Collection = null })],
         Subscribers = Subscribers?.Select(s => s with { Collection = null, Subscription = null }).ToList(),
+        Recall = Recall?.Select(r => r with { Collection = null, Field = null }).ToList(),
     };
 
     /// <summary>Keeps the last known assignments, but no state or lag that only a leader could confirm.</summary>
@@ -52,6 +56,7 @@ internal sealed record ClusterSnapshot(
         Leader = null,
         Error = error,
         Subscribers = null,
+        Recall = null,
         Nodes = [.. Nodes.Select(n => n with { State = NodeView.Unknown, Lag = null })],
         Channels = [.. Channels.Select(c => c with { State = ChannelView.Unknown, FlushLag = null, QueryLag = null })],
     };
@@ -102,6 +107,21 @@ internal sealed record ShardView(string Name, string State, NodeIdentity? Node =
 /// <summary>A named subscription, or a connected subscriber without one.</summary>
 /// <param name="Connected">The number of open streams.</param>
 internal sealed record SubscriberView(string? Collection, string? Subscription, int Connected, double LagSeconds);
+
+/// <summary>The mean recall of a vector field over the recent samples of all query nodes.</summary>
+internal sealed record RecallView(long CollectionId, long FieldId, int Samples, double Recall)
+{
+    public const double RecallMin = 0.9;
+
+    /// <summary>Even a good index misses the neighbors of an occasional query.</summary>
+    private const int SamplesMin = 5;
+
+    public string? Collection { get; init; }
+
+    public string? Field { get; init; }
+
+    public bool IsLow => Samples >= SamplesMin && Math.Round(Recall, 3) < RecallMin;
+}
 
 /// <summary>The entries of a log that a consumer has not processed.</summary>
 /// <param name="Seconds">The age of the oldest one; 0 if there is none.</param>

@@ -3,6 +3,7 @@
 import { drawDemo } from './demo.js';
 import { drawEvents } from './history.js';
 import { drawNodes, idleChannels, lagText, nameOf, stateLabel } from './nodes.js';
+import { drawRecall } from './recall.js';
 import { duration, element, plural } from './text.js';
 
 const POLL_MS = 400;
@@ -25,6 +26,7 @@ function draw(cluster) {
   drawDemo(at('demo'), cluster);
   drawNodes(at('roles'), cluster, control);
   drawEvents(at('events'), cluster);
+  drawRecall(at('recall'), cluster);
   at('subscriptions').hidden = !cluster.subscribers;
   at('subscribers').replaceChildren(...(cluster.subscribers ?? []).map(({ collection, subscription, connected, lag_seconds }) =>
     element('li', {}, element('b', {}, subscription ?? 'subscriber'), collection ? ` of ${collection}` : '',

@@ -28,6 +28,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     /// <summary>Called for each live query node of a deployment with a bucket.</summary>
     public Func<NodeSession, CancellationToken, Task<HealthFinding?>>? CheckCache { get; init; }
 
+    /// <summary>Called if a running deployment has a loaded collection.</summary>
+    internal Func<CatalogSnapshot, CancellationToken, Task<IReadOnlyList<HealthFinding>>>? CheckRecall { get; init; }
+
     public async Task<IReadOnlyList<HealthFinding>> RunAsync(CancellationToken ct)
     {
         await GuardAsync("bucket", LookAtBucketAsync, ct);
@@ -149,6 +152,11 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             {
                 Add(await CheckCache(node, ct));
             }
+        }
+
+        if (_isUp && CheckRecall is not null && catalog.Collections.Values.Any(c => c.IsLoaded))
+        {
+            _findings.AddRange(await CheckRecall(catalog, ct));
         }
 
         Add(NodeFindings.OfFiles(catalog, _isUp));

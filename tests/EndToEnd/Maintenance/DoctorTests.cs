@@ -19,7 +19,8 @@ public sealed class DoctorTests
             await ledger.CreateAsync(client);
             Assert.True(await ledger.InsertAsync(client, 0));
             Assert.True(await ledger.InsertAsync(client, Ledger.BatchRows));
-            (code, text) = await Verbs.RunAsync("doctor", "--data", folder.Data, "--common.simdType", "scalar");
+            (code, text) = await Verbs.RunAsync(
+                "doctor", "--data", folder.Data, "--common.simdType", "scalar", "--http-port", server.HttpAddress.Split(':')[^1]);
             Assert.True(code == 0, text);
             Assert.Matches(@"ok +instruction set +graphs use Scalar of .*Scalar", text);
             Assert.Matches(@"ok +lock of \S+/meta +held by process \d+", text);
