@@ -17,9 +17,8 @@ public sealed class IndexFileRowsTests
             foreach (var m in new[] { 2, 8, 16, 17, 32, 33, 64, 256 })
             {
                 var rows = IndexFileRows.MaxOf(dimension, m);
-                var bytes = dimension >= QuantizedLayout.DimensionMin && m <= QuantizedLayout.MMax
-                    ? QuantizedLayout.Of(new VectorSpace(MetricType.L2, dimension), new HnswOptions { M = m }, (int)rows).TotalBytes
-                    : FloatsOf(dimension, m, (int)rows);
+                var bytes = Math.Max(FloatsOf(dimension, m, (int)rows),
+                    QuantizedLayout.Of(new VectorSpace(MetricType.IP, dimension), new HnswOptions { M = m }, (int)rows).TotalBytes);
                 Assert.True(bytes <= Array.MaxLength, $"{rows} rows of {dimension} floats, M {m}: {bytes} bytes");
                 Assert.True(bytes > 0.5 * Array.MaxLength, $"{rows} rows of {dimension} floats, M {m}: only {bytes} bytes");
             }

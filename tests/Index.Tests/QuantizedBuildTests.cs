@@ -47,7 +47,7 @@ public sealed class QuantizedBuildTests
         Assert.Equal(0, stats.ExactScans);
     }
 
-    [Theory, InlineData(128, 1.7), InlineData(768, 0.9)]
+    [Theory, InlineData(128, 0.5), InlineData(768, 0.33)]
     public async Task Its_bytes_stay_within_a_share_of_those_of_a_graph_of_whole_vectors(int dimension, double shareMax)
     {
         ContiguousVectors source = Data.Flat(MetricType.L2, dimension, Data.Clustered(1, 1000, dimension));
@@ -103,7 +103,7 @@ public sealed class QuantizedBuildTests
     {
         float[] values = [.. Enumerable.Range(0, 128).Select(i => i < 64 ? 1f : 2f)];
         ContiguousVectors source = Data.Flat(MetricType.L2, 64, values);
-        byte[] golden = await File.ReadAllBytesAsync(Path.Combine(AppContext.BaseDirectory, "Golden", "graph-2.bin"));
+        byte[] golden = await File.ReadAllBytesAsync(Path.Combine(AppContext.BaseDirectory, "Golden", "graph-3.bin"));
         byte[] made = await BytesAsync(source, new HnswOptions { Seed = 0x0102030405060708 }, null, new Threads(), 1);
         Assert.Equal(Convert.ToHexString(golden[..128]), Convert.ToHexString(made[..128]));
         Assert.Equal(golden.Length, made.Length);
@@ -113,9 +113,23 @@ public sealed class QuantizedBuildTests
         Assert.Equal(
             2, graph.Search(values.AsSpan(64), new IndexSearch(2, 8) { Path = SearchPath.Walk }, new HnswScratchPool(), found, ref stats));
         Assert.Equal([new Neighbor(1, 0), new Neighbor(0, 64)], found);
-        golden[8] = 3;
-        Assert.Contains("version: expected 2, found 3",
+        golden[8] = 4;
+        Assert.Contains("version: expected 2..3, found 4",
             Assert.Throws<InvalidDataException>(() => QuantizedGraph.Open(golden, source)).Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Release 0.4.0 wrote the files. Above 512 dimensions, its links had fewer bits than dimensions.</summary>
+    [Theory, InlineData(MetricType.IP, 160, 64), InlineData(MetricType.L2, 30, 520)]
+    public async Task File_of_version_2_is_searched_and_merged(MetricType metric, int rows, int dimension)
+    {
+        ContiguousVectors source = Data.Flat(metric, dimension, Data.Uniform(1, rows, dimension));
+        byte[] golden = await File.ReadAllBytesAsync(Path.Combine(AppContext.BaseDirectory, "Golden", $"graph-2-{dimension}.bin"));
+        using QuantizedGraph graph = QuantizedGraph.Open(golden, source);
+        var stats = default(SearchStats);
+        var search = new IndexSearch(3, 8) { Path = SearchPath.Walk };
+        Assert.InRange(Data.Recall(graph, Data.Uniform(2, 50, dimension), search, ref stats), 0.95, 1);
+        Assert.Equal(0, stats.ExactScans);
+        Assert.Equal(rows, new MergedLinks(source, new HnswOptions()).Add(graph));
     }
 
     [Fact]
@@ -137,7 +151,7 @@ public sealed class QuantizedBuildTests
                 damaged[random.Next(4) switch
                 {
                     0 => random.Next(128), 1 =>
-                        list + random.Next(layout.BlocksOffset), 2 => (int)layout.DuplicatesOffset + random.Next(1200),
+                        list + random.Next(layout.ListBytes), 2 => (int)layout.DuplicatesOffset + random.Next(1200),
                         _ => random.Next(bytes.Length)
                 }] =
                     (byte)random.Next(256);
@@ -176,7 +190,7 @@ public sealed class QuantizedBuildTests
     {
         using var pinned = new PinnedBytes(bytes);
         QuantizedLayout layout = QuantizedLayout.Parse(bytes);
-        var records = new QuantizedRecords(layout, pinned.Pointer, layout.Rows, isGrowing: false);
+        var records = new QuantizedRecords(layout, pinned.Pointer, layout.Rows);
         return new ReadOnlySpan<int>(records.Links(row), records.Slots).ToArray();
     }
 

@@ -1,7 +1,7 @@
 using System.Runtime.Intrinsics;
 using MiniMilvus.Index.Distances;
-using MiniMilvus.Index.Quantized;
 using MiniMilvus.Index.Quantized.Kernels;
+using MiniMilvus.Index.Scan;
 
 namespace MiniMilvus.Index.Tests;
 
@@ -86,58 +86,30 @@ public sealed unsafe class QuantizedKernelTests
         where TKernels : struct, IGraphKernels
     {
         var random = new Random(seed);
-        int padded = 64 * random.Next(1, 20), coded = Math.Min(padded, 64 * random.Next(1, 17)), blockBytes = 256 + (4 * coded);
-        byte[] node = Node(random, padded), expected = new byte[blockBytes], found = new byte[blockBytes];
-        random.NextBytes(expected); // what stood there before
-        expected.CopyTo(found, 0);
-        fixed (byte* n = node, e = expected, f = found)
+        int padded = seed == 0 ? 32768 : 64 * random.Next(1, 20);
+        var bytes = new byte[256 + (4 * padded)];
+        random.NextBytes(bytes);
+        fixed (byte* block = bytes, entries = new byte[4 * padded])
         {
-            for (int slot = 0; slot < 32; slot++)
+            byte* a = block + 256, b = a + padded, c = b + padded, d = c + padded;
+            fixed (sbyte* query = Extremes(random, padded))
             {
-                fixed (byte* neighbor = slot == 5 ? node : Node(random, padded))
-                {
-                    ScalarKernels.EncodeLink(n, neighbor, padded, coded, e, slot);
-                    TKernels.EncodeLink(n, neighbor, padded, coded, f, slot);
-                    fixed (sbyte* query = Extremes(random, padded))
-                    {
-                        Assert.Equal(ScalarKernels.Dot(neighbor, query, padded), TKernels.Dot(neighbor, query, padded));
-                        Assert.Equal(
-                            ScalarKernels.Dot4(n, neighbor, neighbor, n, query, padded),
-                            TKernels.Dot4(n, neighbor, neighbor, n, query, padded));
-                    }
-                }
+                Assert.Equal(ScalarKernels.Dot(a, query, padded), TKernels.Dot(a, query, padded));
+                Assert.Equal(ScalarKernels.Dot4(a, b, c, d, query, padded), TKernels.Dot4(a, b, c, d, query, padded));
+                Assert.Equal(ScalarKernels.MaskedSums((ulong*)a, (ulong*)b, (ulong*)c, (ulong*)d, query, padded),
+                    TKernels.MaskedSums((ulong*)a, (ulong*)b, (ulong*)c, (ulong*)d, query, padded));
             }
 
-            Assert.Equal(expected[256..], found[256..]);
-            for (int i = 0; i < 64; i++) Assert.Equal(((float*)e)[i], ((float*)f)[i], 3e-3f * (1 + Math.Abs(((float*)e)[i])));
-
-            float[] values = [.. Enumerable.Range(0, coded).Select(_ => (random.NextSingle() * 2) - 1)], estimates = new float[64];
-            fixed (float* v = values, to = estimates)
+            Data.Uniform(seed, 1, 64).CopyTo(new Span<float>(block, 64));
+            fixed (float* values = Data.Uniform(seed, 1, padded))
             {
-                fixed (byte* entries = new byte[4 * coded])
-                {
-                    ScanTable table = ScanTable.Fill(v, coded, entries);
-                    uint near = ScalarKernels.EstimateNeighbors(e, table, 3, 5, to),
-                        same = TKernels.EstimateNeighbors(e, table, 3, 5, to + 32);
-                    for (int i = 0; i < 32; i++)
-                    {
-                        Assert.Equal(to[i], to[32 + i], 1e-2f * (1 + Math.Abs(to[i])));
-                        if (Math.Abs(to[i] - 5) > 0.1f) Assert.Equal((near >> i) & 1, (same >> i) & 1);
-                    }
-                }
+                ScanTable table = ScanTable.Fill(values, padded, entries);
+                for (float limit = -8; limit < 8; limit += 0.5f)
+                    Assert.Equal(ScalarKernels.EstimateRows(block, table, limit), TKernels.EstimateRows(block, table, limit));
             }
         }
     }
 
     private static sbyte[] Extremes(Random random, int length) =>
         [.. Enumerable.Range(0, length).Select(_ => (sbyte)(random.Next(3) == 0 ? random.Next(-127, 128) : 127))];
-
-    private static byte[] Node(Random random, int padded)
-    {
-        var node = new byte[padded + NodeMetadata.Bytes];
-        for (int i = 0; i < padded; i++) node[i] = (byte)random.Next(1, 256);
-        fixed (byte* at = node) *(NodeMetadata*)(at + padded) =
-            new NodeMetadata { Scale = 0.001f + (random.NextSingle() / 100), Weight = random.Next(2) };
-        return node;
-    }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.Intrinsics.X86;
 using MiniMilvus.Index.Quantized;
+using MiniMilvus.Index.Scan;
 using Xunit;
 
 namespace MiniMilvus.Index.Tests;

@@ -111,7 +111,12 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
                 ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
                 : default;
             var finder = new ReusableGraphFinder(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
-            build = build with { Vectors = source, FindLinksAsync = canMerge => finder.FindAsync(missing.Segment, source, canMerge, ct) };
+            build = build with
+            {
+                Vectors = source,
+                FindLinksAsync = canMerge => finder.FindAsync(missing.Segment, source, canMerge, ct),
+                HasOlderReaders = await retry.RunAsync("reading the version", catalog.ReadClusterVersionAsync, ct) < ProtocolVersion.Fourth,
+            };
             return (await missing.Format.BuildAsync(build, ct), cold);
         }
     }

@@ -30,8 +30,12 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     /// </summary>
     public Func<bool, ValueTask<ReusableLinks>> FindLinksAsync { get; init; } = _ => default;
 
+    /// <summary>Whether processes of an earlier release must read the file. A graph is then built at full precision.</summary>
+    internal bool HasOlderReaders { get; init; }
+
     internal static async Task<BuiltIndex> GraphAsync(IndexBuild build, CancellationToken ct)
     {
+        if (build.HasOlderReaders) return await build.BuildHnswAsync(null, ct);
         HnswOptions options = HnswOptions.Of(build.Kind);
         ReusableLinks links = await build.FindLinksAsync(QuantizedGraphBuilder.Serves(build.Vectors!, options));
         ReadOnlyMemory<byte>? quantized = links switch
@@ -43,11 +47,8 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
         };
         return quantized is { } content
             ? new(content, links.Merged?.Rows ?? links.Quantized?.Rows ?? 0)
-            : await build.BuildHnswAsync(links.FullPrecision, quantize: false, ct);
+            : await build.BuildHnswAsync(links.FullPrecision, ct);
     }
-
-    internal static async Task<BuiltIndex> Int8GraphAsync(IndexBuild build, CancellationToken ct) =>
-        await build.BuildHnswAsync((await build.FindLinksAsync(false)).FullPrecision, quantize: true, ct);
 
     internal static async Task<BuiltIndex> ListsAsync(IndexBuild build, CancellationToken ct) =>
         new(await ListsBuilder.BuildAsync(build.Vectors!, IvfOptions.Of(build.Kind), build.Pool, build.Workers, ct));
@@ -58,11 +59,11 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     internal static async Task<BuiltIndex> TextAsync(IndexBuild build, CancellationToken ct) =>
         new(await TextPostingsWriter.BuildAsync((StringColumn)build.Column, build.Analyzer!, build.Pool, ct));
 
-    private async Task<BuiltIndex> BuildHnswAsync(HnswGraph? graph, bool quantize, CancellationToken ct)
+    private async Task<BuiltIndex> BuildHnswAsync(HnswGraph? graph, CancellationToken ct)
     {
         graph ??= new HnswGraph(Vectors!, HnswOptions.Of(Kind));
         int reusedRows = graph.Count;
         await graph.AddUpToAsync(graph.Source.Count, Pool, Workers, ct);
-        return new(await Pool.RunAsync(() => graph.Seal(quantize), ct), reusedRows);
+        return new(await Pool.RunAsync(() => graph.Seal(), ct), reusedRows);
     }
 }

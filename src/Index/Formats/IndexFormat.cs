@@ -26,12 +26,11 @@ public sealed class IndexFormat
         GrowingGraph = HnswOptions.Of,
     };
 
-    public static readonly IndexFormat Int8Graph =
-        new(IndexBuild.Int8GraphAsync, OpenedIndex.OfDense, TuningOptions.Ef | TuningOptions.RefineK)
-        {
-            GrowingGraph = HnswOptions.Of,
-            GrowsInFullPrecision = true,
-        };
+    /// <summary>HNSW_SQ. It is built like <see cref="Graph"/>, which also ranks by int8 vectors.</summary>
+    public static readonly IndexFormat Int8Graph = new(IndexBuild.GraphAsync, OpenedIndex.OfDense, TuningOptions.Ef)
+    {
+        GrowingGraph = HnswOptions.Of,
+    };
 
     public static readonly IndexFormat Lists = new(IndexBuild.ListsAsync, OpenedIndex.OfDense, TuningOptions.Probes)
     {
@@ -63,10 +62,8 @@ public sealed class IndexFormat
     /// <summary>The options of the graph that serves a segment until its file is built. Null if the field has no dense vectors.</summary>
     public Func<IndexKind, HnswOptions>? GrowingGraph { get; private init; }
 
-    /// <summary>
-    /// Whether a growing segment's graph must use full-precision vectors, because the build cannot reuse a quantized graph.
-    /// </summary>
-    public bool GrowsInFullPrecision { get; private init; }
+    /// <summary>False for every format. Kept for programs written against 0.4.0.</summary>
+    public bool GrowsInFullPrecision { get; }
 
     /// <summary>
     /// Returns the file format of an index, or null if the index has no file. In that case, a query node scans the column or indexes it in

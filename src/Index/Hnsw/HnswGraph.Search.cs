@@ -46,7 +46,8 @@ public sealed partial class HnswGraph
                     MetricType.IP => Traverse<InnerProductMetric>(traversal, ref stats),
                     _ => Traverse<CosineMetric>(traversal, ref stats),
                 };
-                if (complete && scratch.BeamCount >= k)
+                if (complete && scratch.BeamCount >= k
+                    && (search.Path == SearchPath.Walk || !NearCopies.Fill(scratch, [], query, Source, count)))
                 {
                     for (int i = 0; i < k; i++)
                         results[i] = new Neighbor(OrderedKey.Row(scratch.Beam[i]), OrderedKey.Distance(scratch.Beam[i]));

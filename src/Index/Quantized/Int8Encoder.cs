@@ -4,50 +4,57 @@ using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Quantized.Building;
 
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
 /// Quantizes vectors: subtracts the centroid, rotates, and rounds to int8 with a per-vector scale. The graph computes only L2 distances. To
 /// rank by COSINE, vectors are normalized first. To rank by inner product (IP), a per-row weight is added to the squared distance
-/// (<see cref="WeightOf"/>).
+/// (<see cref="ProjectRow"/>).
 /// </summary>
-internal sealed unsafe class Int8Encoder(MetricType metric, ReadOnlySpan<float> centroid, int padded, ulong seed, float queryLength)
+internal sealed unsafe class Int8Encoder(QuantizedLayout layout, ReadOnlySpan<float> centroid)
 {
     private const int CodeMax = 127;
-    private readonly float[] _negatedCentroid = [.. centroid.ToArray().Select(value => -value)];
-    private readonly RandomRotation _rotation = new(padded, seed);
-
-    // The norm to which queries are scaled. If most vectors are zero, the stored norm may be 0. Use 1 then, or all queries would be zero.
-    private readonly float _queryLength = queryLength > 0 ? queryLength : 1;
-
-    public int Padded => padded;
-
-    public float RowFactor(ReadOnlySpan<float> row) => metric == MetricType.Cosine ? InnerProduct.InverseNorm(row) : 1;
+    private readonly float[] _centroid = centroid.ToArray();
+    private readonly float[] _queryCentroid = [.. centroid.ToArray().Select(value => value * (1 - layout.Shift))];
+    private readonly RandomRotation _rotation = new(layout.Padded, layout.Seed);
 
     /// <summary>
-    /// The factor that scales an IP or COSINE query to the typical row norm. Scaling does not change the ranking, but moves the query
-    /// closer to the rows, where distance estimates are more accurate.
+    /// Projects a row x and returns its weight: max − |x|², or 0 for L2. For a query q, |q−x|² + weight = |q|² + max − 2 q·x, so the
+    /// smallest sum belongs to the largest inner product. For COSINE, the weight makes a zero vector rank as if its similarity were 0.
     /// </summary>
-    public float QueryFactor(ReadOnlySpan<float> query) => metric == MetricType.L2 ? 1 : InnerProduct.InverseNorm(query) * _queryLength;
+    public float ProjectRow(ReadOnlySpan<float> row, RowStatistics statistics, float* projected)
+    {
+        float factor = layout.Metric == MetricType.Cosine ? InnerProduct.InverseNorm(row) : 1;
+        Project(row, factor, _centroid, projected);
+        return layout.Metric == MetricType.L2
+            ? 0
+            : Math.Max(0, statistics.SquaredLengthMax - (L2Squared.Compute(row, statistics.Origin) * factor * factor));
+    }
 
     /// <summary>
-    /// Returns the weight of a row x: max − |x|², or 0 for L2. For a query q, |q−x|² + weight = |q|² + max − 2 q·x, so the smallest sum
-    /// belongs to the largest inner product. For COSINE, the weight makes a zero vector rank as if its similarity were 0.
+    /// An IP or COSINE query is first scaled to the typical row norm. That does not change the ranking, but moves the query closer to the
+    /// rows, where distance estimates are more accurate.
     /// </summary>
-    /// <param name="squaredMax">The largest squared norm of any row (max in the formula).</param>
-    public float WeightOf(ReadOnlySpan<float> row, float factor, float squaredMax) =>
-        metric == MetricType.L2 ? 0 : Math.Max(0, squaredMax - (InnerProduct.Compute(row, row) * factor * factor));
+    public void ProjectQuery(ReadOnlySpan<float> query, float* projected)
+    {
+        float length = layout.QueryLength > 0 ? layout.QueryLength : 1; // It is 0 if most vectors are zero.
+        Project(query, layout.Metric == MetricType.L2 ? 1 : InnerProduct.InverseNorm(query) * length, _queryCentroid, projected);
+    }
+
+    /// <summary>The query that points at a row, as seen from <see cref="RowStatistics.Origin"/>.</summary>
+    public float[] QueryFor(ReadOnlySpan<float> row) => [.. row.ToArray().Select((value, i) => value - (layout.Shift * _centroid[i]))];
 
     /// <summary>Scales, centers and rotates a vector.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Project(ReadOnlySpan<float> vector, float factor, float* projected)
+    private void Project(ReadOnlySpan<float> vector, float factor, float[] center, float* projected)
     {
         int i = 0;
         for (; i <= vector.Length - Vector<float>.Count; i += Vector<float>.Count)
-            ((Vector.Create(vector[i..]) * factor) + new Vector<float>(_negatedCentroid, i)).Store(projected + i);
-        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) + _negatedCentroid[i];
-        new Span<float>(projected + vector.Length, padded - vector.Length).Clear();
+            ((Vector.Create(vector[i..]) * factor) - new Vector<float>(center, i)).Store(projected + i);
+        for (; i < vector.Length; i++) projected[i] = (vector[i] * factor) - center[i];
+        new Span<float>(projected + vector.Length, _rotation.Length - vector.Length).Clear();
         _rotation.Apply(projected);
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Ranking;
@@ -7,9 +8,8 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
-/// An immutable quantized graph (docs/formats/graph-2.md). To avoid most random memory reads, each node stores its neighbors' vectors at
-/// one bit per dimension, from which a search estimates 32 distances at once (RaBitQ, FastScan, SymphonyQG). A search uses three
-/// levels of precision:
+/// An immutable quantized graph (docs/formats/graph-3.md). A graph search mostly waits for memory, and most neighbors turn out to be too
+/// far away. It therefore reads one bit per dimension first (RaBitQ), and uses three levels of precision:
 /// <code>
 /// 1-bit codes         ->  int8 vectors    ->  full-precision vectors
 /// preselect neighbors     rank candidates     rerank the results
@@ -29,13 +29,15 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         _layout = layout;
         _bytes = bytes;
         byte* start = bytes.Pointer;
-        var entries = new EntryPoints(
-            (int*)(start + layout.EntriesOffset), start + layout.EntryBlocksOffset, layout.BlockBytes, layout.Entries);
+        int[] entries = new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray();
         var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
-        var encoder = new Int8Encoder(layout.Metric, centroid, layout.Padded, layout.Seed, layout.QueryLength);
+        var encoder = new Int8Encoder(layout, centroid);
         int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
-        var records = new QuantizedRecords(layout, start, layout.Rows, isGrowing: false);
-        Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, bytes)
+        // Version 2 has no sign bits per row, so they are derived in memory.
+        byte[]? signs = layout.Version == 2 ? GC.AllocateArray<byte>(layout.Rows * layout.SignBytes, pinned: true) : null;
+        var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : (byte*)Unsafe.AsPointer(ref signs[0]));
+        for (int row = 0; signs is not null && row < layout.Rows; row++) records.EncodeSigns(row);
+        Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, (bytes, signs))
         {
             Growth = kernels switch
             {
@@ -51,7 +53,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
 
     internal QuantizedRecords Records => _bytes.IsDisposed
         ? throw new ObjectDisposedException(nameof(QuantizedGraph))
-        : new(_layout, _bytes.Pointer, _layout.Rows, isGrowing: false);
+        : new(_layout, _bytes.Pointer, _layout.Rows);
 
     /// <inheritdoc/>
     public override int Count => _layout.Rows;

@@ -15,19 +15,15 @@ internal static unsafe class QuantizedGraphCheck
     public static void Check(QuantizedLayout layout, byte* start, VectorSource source)
     {
         BitSet? isDuplicate = layout.HasDuplicates ? CheckDuplicates(layout, (int*)(start + layout.DuplicatesOffset), source) : null;
-        var records = new QuantizedRecords(layout, start, layout.Rows, isGrowing: false);
+        var records = new QuantizedRecords(layout, start, layout.Rows);
         for (int node = 0; node < layout.Rows; node++)
         {
             if (node % NodesPerYield == 0) Thread.Yield(); // A search may be waiting for the CPU.
             int* links = records.Links(node);
             for (int slot = 0; slot < layout.Slots; slot++)
             {
-                float* firstFactor = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + (slot % QuantizedRecords.BlockSlots);
-                // A free slot must have an infinite distance estimate.
-                bool isValid = links[slot] < 0
-                    ? float.IsPositiveInfinity(*firstFactor)
-                    : links[slot] < layout.Rows && links[slot] != node && isDuplicate?[links[slot]] != true;
-                if (!isValid)
+                if (links[slot] < 0) continue;
+                if (links[slot] >= layout.Rows || links[slot] == node || isDuplicate?[links[slot]] == true)
                     throw Layouts.Malformed(
                         $"link {slot} of node {node}", $"a graph node below {layout.Rows}, or a free slot", links[slot]);
             }

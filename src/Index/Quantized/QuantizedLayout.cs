@@ -6,11 +6,10 @@ using MiniMilvus.Index.Sealed;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>The header and 64-byte-aligned section offsets of a quantized graph (docs/formats/graph-2.md).</summary>
+/// <summary>The header and 64-byte-aligned section offsets of a quantized graph (docs/formats/graph-3.md).</summary>
 internal sealed record QuantizedLayout
 {
     public const int HeaderBytes = 128;
-    public const int Version = 2;
 
     /// <summary>Below this dimension, quantization saves no space.</summary>
     public const int DimensionMin = 16;
@@ -26,6 +25,9 @@ internal sealed record QuantizedLayout
 
     private const int EntriesMax = 512;
 
+    /// <summary>3, or 2 for a file of an earlier release, which stores sign bits per link instead of per row.</summary>
+    public int Version { get; private init; } = 3;
+
     public required MetricType Metric { get; init; }
     public required int Dimension { get; init; }
     public required int Rows { get; init; }
@@ -36,27 +38,20 @@ internal sealed record QuantizedLayout
     /// <summary>The typical row norm, to which IP queries are scaled. 1 for COSINE; unused for L2.</summary>
     public required float QueryLength { get; init; }
 
+    /// <summary>For IP, norms are measured from this multiple of the centroid.</summary>
+    public float Shift { get; init; }
+
     public required bool HasDuplicates { get; init; }
 
     /// <summary>The dimension, rounded up to a multiple of 64.</summary>
     public int Padded => (Dimension + 63) / 64 * 64;
 
-    /// <summary>
-    /// The number of dimensions for which a link stores a sign bit. Vectors of up to 512 dimensions use all of them, and longer vectors
-    /// about half. The limit of 1024 keeps the kernels' 16-bit sums from overflowing.
-    /// </summary>
-    public int Coded => Padded <= 512 ? Padded : Math.Min(1024, ((Padded / 2) + 63) / 64 * 64);
-
     /// <summary>The number of neighbor slots per node.</summary>
     public int Slots => M <= 16 ? 32 : 64;
 
     public int CodeBytes => Padded + NodeMetadata.Bytes;
-
-    /// <summary>The offset within a neighbor list of its blocks of sign bits, which follow the neighbor IDs.</summary>
-    public int BlocksOffset => Slots * sizeof(int);
-
-    public int BlockBytes => (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (QuantizedRecords.BlockSlots * Coded / 8);
-    public int ListBytes => BlocksOffset + (Slots / QuantizedRecords.BlockSlots * BlockBytes);
+    public int SignBytes => (Padded / 8) + SignFactors.Bytes;
+    public int ListBytes => Slots * (sizeof(int) + LinkCodeBytes);
 
     /// <summary>The number of entry points: half the row count, rounded down to a multiple of 32 and clamped to 32..512.</summary>
     public int Entries => EntriesOf(Rows);
@@ -65,15 +60,20 @@ internal sealed record QuantizedLayout
     public long ListsOffset => Layouts.AlignUp(CodesOffset + ((long)Rows * CodeBytes));
     public long CentroidOffset => ListsOffset + ((long)Rows * ListBytes);
     public long EntriesOffset => Layouts.AlignUp(CentroidOffset + (4L * Dimension));
-    public long EntryBlocksOffset => EntriesOffset + (4L * Entries);
-    public long DuplicatesOffset => Layouts.AlignUp(EntryBlocksOffset + ((long)Entries / QuantizedRecords.BlockSlots * BlockBytes));
+    public long SignsOffset => EntriesOffset + (4L * Entries);
+    public long DuplicatesOffset => Layouts.AlignUp(SignsOffset + (Version == 2 ? Entries * LinkCodeBytes : (long)Rows * SignBytes));
     public long TotalBytes => Layouts.AlignUp(DuplicatesOffset + (HasDuplicates ? 4L * Rows : 0));
 
     public static ReadOnlySpan<byte> Magic => "MMGRAPH2"u8;
 
+    // The link codes of version 2 are never read, but their size determines the offsets.
+    private int SignBits => Version > 2 || Padded <= 512 ? Padded : Math.Min(1024, ((Padded / 2) + 63) / 64 * 64);
+    private int LinkCodeBytes => Version == 2 ? 8 + (SignBits / 8) : 0;
+
     /// <summary>Whether a quantized graph supports this dimension and M, and would fit in one byte array.</summary>
+    /// <remarks>IP always prefers it, because full-precision HNSW cannot remove an offset that all rows share.</remarks>
     public static bool Serves(VectorSpace space, HnswOptions options, int rows) =>
-        space.Dimension >= DimensionMin && options.M <= MMax && rows > 0
+        (space.Metric == MetricType.IP || (space.Dimension >= DimensionMin && options.M <= MMax)) && rows > 0
         && Of(space, options, rows).TotalBytes <= Array.MaxLength - Layouts.Alignment;
 
     public static QuantizedLayout Of(VectorSpace space, HnswOptions options, int rows) => new()
@@ -81,14 +81,14 @@ internal sealed record QuantizedLayout
         Metric = space.Metric,
         Dimension = space.Dimension,
         Rows = rows,
-        M = options.M,
+        M = Math.Min(options.M, MMax),
         EfConstruction = options.EfConstruction,
         Seed = options.Seed,
         QueryLength = 1,
         HasDuplicates = true,
     };
 
-    public static int EntriesOf(int rows) => Math.Clamp(rows / 64 * 32, QuantizedRecords.BlockSlots, EntriesMax);
+    public static int EntriesOf(int rows) => Math.Clamp(rows / 64 * 32, 32, EntriesMax);
 
     public void Encode(Span<byte> header)
     {
@@ -98,13 +98,14 @@ internal sealed record QuantizedLayout
         int[] fields =
         [
             Version, Layouts.NumberOf(Metric), Dimension, Rows, M, EfConstruction, HasDuplicates ? 1 : 0, CodeBytes, ListBytes,
-            Coded, Slots, Entries,
+            SignBits, Slots, Entries,
         ];
         for (int i = 0; i < fields.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(header[(8 + (4 * i))..], fields[i]);
         BinaryPrimitives.WriteUInt64LittleEndian(header[56..], Seed);
-        long[] offsets = [ListsOffset, CentroidOffset, EntriesOffset, EntryBlocksOffset, DuplicatesOffset, TotalBytes];
+        long[] offsets = [ListsOffset, CentroidOffset, EntriesOffset, SignsOffset, DuplicatesOffset, TotalBytes];
         for (int i = 0; i < offsets.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(header[(64 + (8 * i))..], offsets[i]);
         BinaryPrimitives.WriteSingleLittleEndian(header[112..], QueryLength);
+        BinaryPrimitives.WriteSingleLittleEndian(header[116..], Shift);
     }
 
     /// <summary>Parses a header and verifies its derived fields.</summary>
@@ -112,9 +113,9 @@ internal sealed record QuantizedLayout
     {
         if (bytes.Length < HeaderBytes || !bytes[..8].SequenceEqual(Magic))
             throw Layouts.Malformed("header", $"{HeaderBytes} bytes that begin with MMGRAPH2", $"{bytes.Length} bytes without it");
-        Layouts.CheckRange("version", Version, Version, Layouts.ReadInt32(bytes, 8));
         var layout = new QuantizedLayout
         {
+            Version = Layouts.CheckRange("version", 2, 3, Layouts.ReadInt32(bytes, 8)),
             Metric = Layouts.MetricOf(Layouts.ReadInt32(bytes, 12)),
             Dimension = Layouts.CheckRange("dimension", 1, VectorSpace.DimensionMax, Layouts.ReadInt32(bytes, 16)),
             Rows = Layouts.CheckRange("rows", 1, int.MaxValue - 1, Layouts.ReadInt32(bytes, 20)),
@@ -123,9 +124,11 @@ internal sealed record QuantizedLayout
             HasDuplicates = Layouts.CheckRange("duplicates flag", 0, 1, Layouts.ReadInt32(bytes, 32)) == 1,
             Seed = BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]),
             QueryLength = BinaryPrimitives.ReadSingleLittleEndian(bytes[112..]),
+            Shift = BinaryPrimitives.ReadSingleLittleEndian(bytes[116..]),
         };
         if (layout.TotalBytes != bytes.Length) throw Layouts.Malformed("bytes", layout.TotalBytes, bytes.Length);
         if (!float.IsFinite(layout.QueryLength)) throw Layouts.Malformed("query norm", "a finite number", layout.QueryLength);
+        if (layout.Shift is not (>= 0 and <= 1)) throw Layouts.Malformed("shift", "0..1", layout.Shift);
         Span<byte> reencoded = stackalloc byte[HeaderBytes];
         layout.Encode(reencoded);
         Layouts.CheckHeader(reencoded, bytes);

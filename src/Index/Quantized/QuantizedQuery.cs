@@ -4,12 +4,12 @@ using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Index.Quantized;
 
-/// <summary>
-/// A query vector in the two forms that a graph search needs: as int8 for distances to nodes, and as a lookup table for estimates from the
-/// neighbors' sign bits.
-/// </summary>
+/// <summary>A query as an int8 vector, which is compared with the sign bits and the int8 vectors of nodes.</summary>
 internal readonly unsafe struct QuantizedQuery
 {
+    /// <summary>Even a node that ties with the k-th result then gets an int8 distance with a probability of 99%.</summary>
+    private const float Deviations = 2.3f;
+
     private readonly sbyte* _codes;
     private readonly float _norm;
     private readonly float _factor;
@@ -23,7 +23,6 @@ internal readonly unsafe struct QuantizedQuery
         _dotBias = 128 * sum;
         Scale = scale;
         Tolerance = records.Padded * scale * scale;
-        Table = ScanTable.Fill(scratch.Query, records.Coded, scratch.Table);
     }
 
     public float Scale { get; }
@@ -31,14 +30,9 @@ internal readonly unsafe struct QuantizedQuery
     /// <summary>The tolerance for squared distances: about six times the rounding error between equal vectors.</summary>
     public float Tolerance { get; }
 
-    public ScanTable Table { get; }
-
-    /// <summary>The squared distance to the centroid.</summary>
-    public float Norm => _norm;
-
     public static QuantizedQuery Of(ReadOnlySpan<float> query, Int8Encoder encoder, in QuantizedRecords records, QuantizedScratch scratch)
     {
-        encoder.Project(query, encoder.QueryFactor(query), scratch.Query);
+        encoder.ProjectQuery(query, scratch.Query);
         (float scale, int sum, float norm) = Int8Encoder.Round(scratch.Query, records.Padded, scratch.Codes);
         return new QuantizedQuery(scratch, records, scale, sum, norm);
     }
@@ -47,16 +41,8 @@ internal readonly unsafe struct QuantizedQuery
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static QuantizedQuery Of(int node, in QuantizedRecords records, QuantizedScratch scratch)
     {
-        byte* code = records.Code(node);
-        sbyte* codes = scratch.Codes;
-        float* values = scratch.Query;
+        records.CopySigned(node, scratch.Codes);
         NodeMetadata metadata = *records.Metadata(node);
-        for (int i = 0; i < records.Padded; i++)
-        {
-            codes[i] = (sbyte)(code[i] - 128);
-            values[i] = codes[i] * metadata.Scale;
-        }
-
         return new QuantizedQuery(scratch, records, metadata.Scale, metadata.Sum, metadata.Norm);
     }
 
@@ -82,6 +68,73 @@ internal readonly unsafe struct QuantizedQuery
         keys[1] = BeamKey.Of(Distance((NodeMetadata*)(b + padded), sums[1]), nodes[1]);
         keys[2] = BeamKey.Of(Distance((NodeMetadata*)(c + padded), sums[2]), nodes[2]);
         keys[3] = BeamKey.Of(Distance((NodeMetadata*)(d + padded), sums[3]), nodes[3]);
+    }
+
+    /// <summary>Estimates the squared distances to four nodes from their sign bits. See <see cref="SignFactors"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
+    public Vector128<float> Estimate4<TKernels>(int* nodes, in QuantizedRecords records, out Vector128<float> deviations)
+        where TKernels : struct, IGraphKernels
+    {
+        ulong* a = records.Signs(nodes[0]), b = records.Signs(nodes[1]), c = records.Signs(nodes[2]), d = records.Signs(nodes[3]);
+        Vector128<int> products = (TKernels.MaskedSums(a, b, c, d, _codes, records.Padded) << 1) - Vector128.Create(_dotBias >> 7);
+        nint end = records.Padded >> 6;
+        SignFactors* w = (SignFactors*)(a + end), x = (SignFactors*)(b + end), y = (SignFactors*)(c + end), z = (SignFactors*)(d + end);
+        deviations = Vector128.Create(w->Deviation, x->Deviation, y->Deviation, z->Deviation);
+        return Vector128.Create(_norm) + Vector128.Create(w->Norm, x->Norm, y->Norm, z->Norm)
+            + (Vector128.Create(w->Scale, x->Scale, y->Scale, z->Scale) * _factor * Vector128.ConvertToSingle(products));
+    }
+
+    /// <summary>
+    /// Keeps the nodes that deserve an int8 distance, prefetches their vectors, and returns their count. A node is kept if it is estimated
+    /// to be within <paramref name="limit"/>, or if it could be within <paramref name="kth"/> despite its estimate. Data that the sign bits
+    /// describe poorly therefore costs time, not recall.
+    /// </summary>
+    /// <param name="nodes">Needs three spare slots for padding, as does <paramref name="kept"/>.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public int Preselect<TKernels>(int* nodes, int count, in QuantizedRecords records, ulong limit, ulong kth, int* kept)
+        where TKernels : struct, IGraphKernels
+    {
+        // The distance of an empty slot is NaN, which rejects nothing.
+        float near = BeamKey.Distance(Math.Min(kth, limit)) + Tolerance, margin = Deviations * MathF.Sqrt(near);
+        int found = nodes[count] = nodes[count + 1] = nodes[count + 2] = 0;
+        for (int first = 0; first < count; first += 4)
+        {
+            Vector128<float> estimates = Estimate4<TKernels>(nodes + first, records, out Vector128<float> deviations);
+            uint isFar = (Vector128.GreaterThan(estimates, Vector128.Create(BeamKey.Distance(limit)))
+                & Vector128.GreaterThan(estimates, Vector128.Create(near) + (deviations * margin))).ExtractMostSignificantBits();
+            int isKept = (int)~isFar & ((1 << Math.Min(4, count - first)) - 1);
+            for (int i = 0; i < 4; i++)
+            {
+                kept[found] = nodes[first + i];
+                found += (isKept >> i) & 1; // Branchless, because the outcome is unpredictable.
+            }
+        }
+
+        for (int i = 0; i < found; i++) records.PrefetchCode(kept[i]);
+        return found;
+    }
+
+    /// <summary>The entry point with the smallest estimated distance. This replaces the descent through HNSW's upper levels.</summary>
+    /// <param name="entries">A multiple of four nodes.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public int NearestOf<TKernels>(ReadOnlySpan<int> entries, in QuantizedRecords records)
+        where TKernels : struct, IGraphKernels
+    {
+        (float best, int nearest) = (float.MaxValue, entries[0]);
+        fixed (int* nodes = entries)
+        {
+            for (int first = 0; first < entries.Length; first += 4)
+            {
+                for (int i = first + 16; i < Math.Min(entries.Length, first + 20); i++) records.PrefetchSigns(nodes[i]);
+                Vector128<float> estimates = Estimate4<TKernels>(nodes + first, records, out _);
+                for (int i = 0; i < 4 && Vector128.LessThanAny(estimates, Vector128.Create(best)); i++)
+                {
+                    if (estimates[i] < best) (best, nearest) = (estimates[i], nodes[first + i]);
+                }
+            }
+        }
+
+        return nearest;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -24,46 +24,40 @@ internal struct NodeMetadata
 }
 
 /// <summary>
-/// Computes the addresses of a node's data (docs/formats/graph-2.md). The int8 vectors and the neighbor lists are in separate sections,
-/// because a search reads a vector for every distance, but a list only when it expands the node. A list holds the neighbor IDs, followed by
-/// one block per 32 neighbors. A block holds the sign bits and two factors per neighbor, from which distances are estimated.
+/// Stored after the sign bits of a node x. With the signs s as ±1, q·x ≈ <paramref name="Scale"/> · q·s (RaBitQ). The estimate is exact for
+/// q = x. The squared distance that follows from it has a standard deviation of at most <paramref name="Deviation"/> · |q − x|.
+/// </summary>
+/// <param name="Norm">A copy of <see cref="NodeMetadata.Norm"/>, which is in another cache line.</param>
+[StructLayout(LayoutKind.Sequential)]
+internal readonly record struct SignFactors(float Norm, float Scale, float Deviation)
+{
+    public const int Bytes = 16;
+}
+
+/// <summary>
+/// Computes the addresses of a node's data (docs/formats/graph-3.md). Sign bits, int8 vectors and neighbor lists are in separate sections,
+/// because a search reads the bits of every node that it sees, the vectors of some, and a list only when it expands the node.
 /// </summary>
 internal readonly unsafe struct QuantizedRecords
 {
-    public const int BlockSlots = 32;
-    private readonly byte* _codes;
-    private readonly byte* _lists;
-    private readonly nint _codeBytes;
-    private readonly nint _listBytes;
-    private readonly int _blocksOffset;
-    private readonly int _blockBytes;
+    private readonly byte* _codes, _signs, _lists;
+    private readonly nint _codeBytes, _signBytes, _listBytes;
 
     /// <param name="rows">The number of visible nodes.</param>
-    /// <param name="isGrowing">Whether a writer may change lists concurrently.</param>
-    public QuantizedRecords(QuantizedLayout layout, byte* start, int rows, bool isGrowing)
+    /// <param name="signs">The sign bits, if the file has no section for them.</param>
+    public QuantizedRecords(QuantizedLayout layout, byte* start, int rows, byte* signs = null)
     {
         _codes = start + QuantizedLayout.CodesOffset;
+        _signs = signs != null ? signs : start + layout.SignsOffset;
         _lists = start + layout.ListsOffset;
-        _codeBytes = layout.CodeBytes;
-        _listBytes = layout.ListBytes;
-        _blocksOffset = layout.BlocksOffset;
-        _blockBytes = layout.BlockBytes;
-        Rows = rows;
-        IsGrowing = isGrowing;
-        Padded = layout.Padded;
-        Coded = layout.Coded;
-        Slots = layout.Slots;
+        (_codeBytes, _signBytes, _listBytes) = (layout.CodeBytes, layout.SignBytes, layout.ListBytes);
+        (Rows, Padded, Slots) = (rows, layout.Padded, layout.Slots);
     }
 
     public int Rows { get; }
 
-    public bool IsGrowing { get; }
-
     /// <summary>The dimension, rounded up to a multiple of 64.</summary>
     public int Padded { get; }
-
-    /// <summary>The number of dimensions for which a link stores a sign bit.</summary>
-    public int Coded { get; }
 
     /// <summary>Neighbor slots per node: 32 or 64.</summary>
     public int Slots { get; }
@@ -92,16 +86,42 @@ internal readonly unsafe struct QuantizedRecords
         return metadata->Norm + other.Norm - (2 * metadata->Scale * other.Scale * product);
     }
 
-    /// <summary>The node's neighbor IDs; −1 marks a free slot.</summary>
+    /// <summary>The node's neighbor IDs; −1 marks a free slot. A writer may replace an ID at any time.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int* Links(int node) => (int*)(_lists + (node * _listBytes));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public byte* Block(int node, int block) => _lists + (node * _listBytes) + _blocksOffset + ((nint)block * _blockBytes);
+    public ulong* Signs(int node) => (ulong*)(_signs + (node * _signBytes));
+
+    /// <summary>Derives a node's sign bits and factors from its int8 vector.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void EncodeSigns(int node)
+    {
+        ulong* code = (ulong*)Code(node), signs = Signs(node);
+        long magnitudes = 0, squares = 0;
+        for (int word = 0; word < Padded / 64; word++)
+        {
+            signs[word] = 0;
+            for (int j = 0; j < 8; j++) signs[word] |= ((code[(8 * word) + j] >> 7) & 0x0101_0101_0101_0101) << j;
+        }
+
+        foreach (byte stored in new ReadOnlySpan<byte>(code, Padded))
+        {
+            int value = stored - 128;
+            (magnitudes, squares) = (magnitudes + (value * ((value >> 31) | 1)), squares + (value * value));
+        }
+
+        float scale = (float)squares / Math.Max(1, magnitudes), step = Metadata(node)->Scale;
+        float error = MathF.Sqrt(Math.Max(0, (scale * scale) - ((float)squares / Padded)));
+        *(SignFactors*)(signs + (Padded / 64)) = new SignFactors(Metadata(node)->Norm, scale * step, 2 * error * step);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void PrefetchSigns(int node) => Prefetch.Bytes(Signs(node), _signBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void PrefetchCode(int node) => Prefetch.Bytes(Code(node), _codeBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void PrefetchLinks(int node) => Prefetch.Bytes(Links(node), _listBytes);
+    public void PrefetchLinks(int node) => Prefetch.Bytes(Links(node), Slots * sizeof(int));
 }

@@ -30,7 +30,7 @@ internal sealed unsafe class QuantizedSnapshot
 
     private readonly VectorSource _source;
     private readonly QuantizedRecords _records;
-    private readonly EntryPoints _entries;
+    private readonly int[] _entries;
     private readonly Int8Encoder _encoder;
     private readonly int* _duplicates;
     private readonly object _owner;
@@ -39,8 +39,7 @@ internal sealed unsafe class QuantizedSnapshot
     /// <param name="duplicates">Each row's next duplicate; null if there are none.</param>
     /// <param name="owner">Keeps the underlying memory alive.</param>
     public QuantizedSnapshot(
-        VectorSource source, in QuantizedRecords records, in EntryPoints entries, Int8Encoder encoder, int* duplicates, int rows,
-        object owner)
+        VectorSource source, in QuantizedRecords records, int[] entries, Int8Encoder encoder, int* duplicates, int rows, object owner)
     {
         (_source, _records, _entries, _encoder, _owner, Count) = (source, records, entries, encoder, owner, rows);
         _duplicates = duplicates;
@@ -124,7 +123,7 @@ internal sealed unsafe class QuantizedSnapshot
         memory.Prepare(_records, reach.Width, frontier);
         QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
         var walk = new QuantizedWalk<TKernels>(_records, quantized, memory);
-        int entry = _entries.Nearest<TKernels>(quantized, memory.Estimates);
+        int entry = quantized.NearestOf<TKernels>(_entries, _records);
         bool isDone = true;
         if (isUnfiltered) walk.Nearest(entry, reach, ref stats);
         else
@@ -135,9 +134,12 @@ internal sealed unsafe class QuantizedSnapshot
         }
 
         ReadOnlySpan<ulong> beam = new(memory.Beam, reach.Width);
-        if (isDone)
-            Rerank(scratch.Query.AsSpan(0, query.Length), beam, quantized.Scale, search.Cutoff, filter, _duplicates, ref heap, ref stats);
-        return isDone;
+        Span<int> sampled = stackalloc int[NearCopies.Samples];
+        int count = 0;
+        for (int rank = 0; count < sampled.Length && rank < beam.Length && beam[rank] != BeamKey.None; rank += NearCopies.Stride)
+            sampled[count++] = BeamKey.Node(beam[rank]);
+        if (isDone) Rerank(beam, quantized.Scale, search.Cutoff, filter, _duplicates, scratch, ref heap, ref stats);
+        return isDone && (search.Path == SearchPath.Walk || !NearCopies.Fill(sampled[..count], query, _source, Count));
     }
 
     /// <summary>Scans the int8 vectors of all allowed rows, then reranks.</summary>
@@ -148,26 +150,35 @@ internal sealed unsafe class QuantizedSnapshot
         where TKernels : struct, IGraphKernels
     {
         QuantizedScratch memory = scratch.Quantized;
-        int width = ((2 * heap.K) + 23) / 8 * 8; // 2k + 16, rounded up to a multiple of 8.
-        memory.Prepare(_records, width, frontier: 0);
-        QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
-        new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width);
-        stats.DistanceComputations += allowed;
-        ReadOnlySpan<ulong> beam = new(memory.Beam, width);
-        // The scan already includes duplicates, so their chains are not followed.
-        float rerankLimit = Rerank(
-            scratch.Query.AsSpan(0, query.Length), beam, quantized.Scale, search.Cutoff, new RowsBelow(limit), null, ref heap, ref stats);
-        return beam[^1] == BeamKey.None || BeamKey.Distance(beam[^1]) > rerankLimit;
+        // Start with 2k + 16 candidates, rounded up to a multiple of 8. Near copies can need many more.
+        for (int width = ((2 * heap.K) + 23) / 8 * 8; ; width *= 16)
+        {
+            heap = new TopKHeap(heap.K);
+            memory.Prepare(_records, width, frontier: 0);
+            QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
+            new CodedScan<TKernels>(_records, quantized, memory).Run(search.Allowed, limit, width);
+            stats.DistanceComputations += allowed;
+            ReadOnlySpan<ulong> beam = new(memory.Beam, width);
+            // The scan already includes duplicates, so their chains are not followed.
+            if (Rerank(beam, quantized.Scale, search.Cutoff, new RowsBelow(limit), null, scratch, ref heap, ref stats)) return true;
+            if (width > Math.Min(allowed / 1024, 128)) return false;
+        }
     }
 
-    private float Rerank<TFilter>(ReadOnlySpan<float> prepared, ReadOnlySpan<ulong> beam, float scale, float cutoff, TFilter filter,
-        int* duplicates, ref TopKHeap heap, ref SearchStats stats)
-        where TFilter : struct, IRowFilter => _source.Space.Metric switch
+    /// <returns>False if the beam could not hold all rows that int8 distances cannot tell from the k-th.</returns>
+    private bool Rerank<TFilter>(ReadOnlySpan<ulong> beam, float scale, float cutoff, TFilter filter, int* duplicates,
+        HnswScratch scratch, ref TopKHeap heap, ref SearchStats stats)
+        where TFilter : struct, IRowFilter
+    {
+        ReadOnlySpan<float> prepared = scratch.Query.AsSpan(0, _source.Space.Dimension);
+        float rerankLimit = _source.Space.Metric switch
         {
             MetricType.L2 => Rerank<L2Metric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
             MetricType.IP => Rerank<InnerProductMetric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
             _ => Rerank<CosineMetric, TFilter>(prepared, beam, scale, cutoff, filter, duplicates, ref heap, ref stats),
         };
+        return beam[^1] == BeamKey.None || BeamKey.Distance(beam[^1]) > rerankLimit;
+    }
 
     /// <summary>
     /// Computes exact distances for the beam's candidates and adds them to the heap. Skips candidates that cannot be in the top k or within

@@ -1,6 +1,4 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Scan;
 
@@ -12,7 +10,7 @@ namespace MiniMilvus.Index.Quantized;
 /// pipeline that hides memory latency:
 /// <code>
 /// iteration i:     choose a node, prefetch its list
-/// iteration i + 1: select its promising neighbors, prefetch their int8 vectors
+/// iteration i + 1: prefetch its neighbors' sign bits, select the promising ones, prefetch their int8 vectors
 /// iteration i + 2: compute their distances, update the beam
 /// </code>
 /// </summary>
@@ -37,8 +35,9 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         var sortedBeam = new SortedKeys(beam, reach.Width);
         int* discovered = scratch.Discovered, pending = scratch.Pending;
         ulong* keys = stackalloc ulong[BatchSize];
-        long hops = 0, distanceCount = 0;
-        Descend(entry, ref sortedBeam, discovered, ref hops, ref distanceCount);
+        long hops = 0, distanceCount = 1;
+        scratch.TryMarkSeen(entry);
+        sortedBeam.Insert<TKernels>(BeamKey.Of(_query.DistanceTo<TKernels>(entry, _records), entry), None);
         for (ulong current = None; ;)
         {
             ulong limit = reach.Limit(beam, _query.Tolerance), chosen = sortedBeam.Take(limit);
@@ -47,7 +46,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             if (current != None)
             {
                 hops++;
-                found = CollectNeighbors(current, limit, discovered);
+                found = CollectNeighbors(BeamKey.Node(current), discovered);
             }
 
             distanceCount += pendingCount;
@@ -68,10 +67,8 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             }
 
             current = chosen;
-            pendingCount = found;
-            int* swap = discovered;
-            discovered = pending;
-            pending = swap;
+            limit = reach.Limit(beam, _query.Tolerance);
+            pendingCount = _query.Preselect<TKernels>(discovered, found, _records, limit, beam[reach.Protected - 1], pending);
         }
 
         stats.Hops += hops;
@@ -108,7 +105,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             if (current != None)
             {
                 hops++;
-                found = CollectNeighbors(current, limit, discovered);
+                found = CollectNeighbors(BeamKey.Node(current), discovered);
             }
 
             distanceCount += pendingCount;
@@ -133,10 +130,7 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
             }
 
             current = chosen;
-            pendingCount = found;
-            int* swap = discovered;
-            discovered = pending;
-            pending = swap;
+            pendingCount = _query.Preselect<TKernels>(discovered, found, _records, limit, beam[reach.Protected - 1], pending);
         }
 
         stats.Hops += hops;
@@ -151,36 +145,6 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool IsCrowdedOut(in WalkReach reach, int allowedMin, ulong frontierEnd) =>
         frontierEnd < scratch.Beam[allowedMin - 1] && frontierEnd < reach.Limit(scratch.Beam, _query.Tolerance);
-
-    /// <summary>
-    /// Moves greedily toward the query, skipping neighbors that are estimated to be farther than the current node. Nodes are added to the
-    /// beam without being marked as expanded, so the main search can still reach the skipped neighbors.
-    /// </summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Descend(int entry, ref SortedKeys sortedBeam, int* discovered, ref long hops, ref long distanceCount)
-    {
-        scratch.TryMarkSeen(entry);
-        _records.PrefetchLinks(entry);
-        ulong nearest = BeamKey.Of(_query.DistanceTo<TKernels>(entry, _records), entry), current;
-        sortedBeam.Insert<TKernels>(nearest, None);
-        distanceCount++;
-        do
-        {
-            current = nearest;
-            hops++;
-            int found = CollectNeighbors(current, current, discovered);
-            distanceCount += found;
-            for (int i = 0; i < found; i++)
-            {
-                ulong key = BeamKey.Of(_query.DistanceTo<TKernels>(discovered[i], _records), discovered[i]);
-                sortedBeam.Insert<TKernels>(key, None);
-                nearest = Math.Min(nearest, key);
-            }
-
-            _records.PrefetchLinks(BeamKey.Node(nearest));
-        }
-        while (nearest < current);
-    }
 
     /// <summary>Computes the keys of up to four nodes and returns their count.</summary>
     /// <param name="nodes">Needs three spare slots for padding.</param>
@@ -214,56 +178,22 @@ internal readonly unsafe struct QuantizedWalk<TKernels>(in QuantizedRecords reco
         return false;
     }
 
-    /// <summary>Collects the unseen neighbors estimated to be nearer than the worst key.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int CollectNeighbors(ulong nodeKey, ulong worst, int* discovered)
+    /// <summary>Collects a node's unseen neighbors, and prefetches their sign bits.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private int CollectNeighbors(int node, int* discovered)
     {
-        int node = BeamKey.Node(nodeKey), count = 0;
-        int* links = _records.Links(node);
+        (int count, uint rows) = (0, (uint)_records.Rows);
         ulong* seen = scratch.Seen;
-        float limit = worst == None ? float.MaxValue : BeamKey.Distance(worst);
-        for (int block = 0; block < _records.Slots / QuantizedRecords.BlockSlots; block++, links += QuantizedRecords.BlockSlots)
+        foreach (int neighbor in new ReadOnlySpan<int>(_records.Links(node), _records.Slots))
         {
-            uint belowLimit = _records.IsGrowing
-                ? EstimateOptimistically(links, _records.Block(node, block), BeamKey.Distance(nodeKey), limit)
-                : TKernels.EstimateNeighbors(
-                    _records.Block(node, block), _query.Table, BeamKey.Distance(nodeKey), limit, scratch.Estimates);
-            for (; belowLimit != 0; belowLimit &= belowLimit - 1)
-            {
-                int neighbor = links[BitOperations.TrailingZeroCount(belowLimit)];
-                if ((uint)neighbor >= (uint)_records.Rows) continue; // A slot being written, or a row beyond the snapshot.
-                ref ulong word = ref seen[neighbor >> 6];
-                ulong bit = 1UL << neighbor;
-                if ((word & bit) != 0) continue;
-                word |= bit;
-                scratch.LogSeen(neighbor);
-                _records.PrefetchCode(neighbor);
-                discovered[count++] = neighbor;
-            }
+            if ((uint)neighbor >= rows) continue; // A free slot, or a row beyond the snapshot.
+            ulong word = seen[neighbor >> 6];
+            seen[neighbor >> 6] = word | (1UL << neighbor);
+            discovered[count] = neighbor;
+            count += (int)(~word >> neighbor) & 1; // Branchless, because the outcome is unpredictable.
         }
 
+        for (int i = 0; i < count; i++) _records.PrefetchSigns(discovered[i]);
         return count;
     }
-
-    /// <summary>
-    /// Estimates a block's distances while a writer may be changing it. As with a seqlock, the neighbor IDs are read before and after. The
-    /// writer clears a slot's ID, writes the sign bits, then sets the new ID (<see cref="Building.NodeLinker{TKernels}.Write"/>). A slot
-    /// never gets a previous ID back, so an unchanged ID proves a consistent read. Changed slots are reported as below the limit, so their
-    /// distances are computed from the immutable int8 vectors.
-    /// </summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private uint EstimateOptimistically(int* links, byte* block, float nodeDistance, float limit)
-    {
-        Vector256<int> a = Vector256.Load(links), b = Vector256.Load(links + 8);
-        Vector256<int> c = Vector256.Load(links + 16), d = Vector256.Load(links + 24);
-        Volatile.ReadBarrier();
-        uint belowLimit = TKernels.EstimateNeighbors(block, _query.Table, nodeDistance, limit, scratch.Estimates);
-        Volatile.ReadBarrier();
-        uint same = SameIds(a, links) | (SameIds(b, links + 8) << 8) | (SameIds(c, links + 16) << 16) | (SameIds(d, links + 24) << 24);
-        return belowLimit | ~same;
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint SameIds(Vector256<int> before, int* links) =>
-        Vector256.Equals(before, Vector256.Load(links)).ExtractMostSignificantBits();
 }

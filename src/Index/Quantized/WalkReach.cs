@@ -24,14 +24,17 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     /// <summary>The most consecutive zero vectors that sampling skips.</summary>
     private const int ZerosMax = 64;
 
+    /// <summary>The number of best nodes that an error of the sign bits must not hide. The rest of the beam only leads to them.</summary>
+    public int Protected { get; init; } = K;
+
     /// <summary>A fixed-width beam search.</summary>
-    public static WalkReach FixedWidth(int width) => new(width, width, 1);
+    public static WalkReach FixedWidth(int width, int k) => new(width, width, 1) { Protected = k };
 
     /// <summary>An adaptive search with a beam capacity of about 2 × ef, or a fixed-width one if the growth is unknown (0).</summary>
     /// <param name="ef">The width of a fixed beam with the same recall.</param>
     /// <param name="growth">The result of <see cref="EstimateGrowth"/>.</param>
     public static WalkReach Of(int k, int ef, float growth) =>
-        growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + EfMargin) / k, growth)) : FixedWidth((ef + 7) / 8 * 8);
+        growth > 0 ? new(k, (ef + 3) / 4 * 8, MathF.Pow((float)(ef + EfMargin) / k, growth)) : FixedWidth((ef + 7) / 8 * 8, k);
 
     /// <summary>Keys above this limit are not expanded.</summary>
     /// <param name="beam">Nearest first.</param>
@@ -48,7 +51,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     /// data's intrinsic dimension. Sample rows serve as queries. Returns 0 if the rows are too few or too similar.
     /// </summary>
     public static float EstimateGrowth<TKernels>(
-        VectorSource source, Int8Encoder encoder, in QuantizedRecords records, in EntryPoints entries)
+        VectorSource source, Int8Encoder encoder, in QuantizedRecords records, int[] entries)
         where TKernels : struct, IGraphKernels
     {
         if (records.Rows <= FarRank) return 0;
@@ -61,9 +64,9 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
             ReadOnlySpan<float> row = FindNonzeroVector(source, (int)((long)i * records.Rows / SampledRows), records.Rows);
             if (row.IsEmpty) continue;
             scratch.Prepare(records, FarRank + 1, frontier: 0);
-            QuantizedQuery query = QuantizedQuery.Of(row, encoder, records, scratch);
-            int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
-            new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, FixedWidth(FarRank + 1), ref unused);
+            QuantizedQuery query = QuantizedQuery.Of(encoder.QueryFor(row), encoder, records, scratch);
+            int entry = query.NearestOf<TKernels>(entries, records);
+            new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, FixedWidth(FarRank + 1, FarRank), ref unused);
             float near = BeamKey.Distance(scratch.Beam[NearRank]), far = BeamKey.Distance(scratch.Beam[FarRank]);
             exponents[i] = near > query.Tolerance && far > near ? Math.Log(far / near) / Math.Log((double)FarRank / NearRank) : 0;
         }

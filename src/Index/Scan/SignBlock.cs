@@ -12,11 +12,11 @@ namespace MiniMilvus.Index.Scan;
 
 /// <summary>
 /// Consecutive rows at one bit per dimension: the signs of their rotated residuals, as in <see cref="ResidualCode"/>. Each block has its
-/// own centroid, so the codes follow data that drifts. Groups of 32 rows have the layout of a graph's neighbor block, and use its kernels.
+/// own centroid, so the codes follow data that drifts. The bits of 32 rows are interleaved, so that a scan estimates them at once.
 /// </summary>
 internal sealed class SignBlock
 {
-    public const int Rows = 1024, GroupRows = QuantizedRecords.BlockSlots;
+    public const int Rows = 1024, GroupRows = 32;
 
     /// <summary>Beyond this norm and its inverse, the terms of an estimate could overflow or underflow.</summary>
     public const float NormMax = 1e15f;

@@ -119,7 +119,6 @@ internal static unsafe class SignScan
         private readonly SignBlock _block;
         private readonly InstructionSet _kernels;
         private readonly ScanTable _table;
-        private readonly float* _estimates;
         private readonly float _alpha = 1, _constant;
 
         /// <param name="scratch">Twice as long as the rotated query.</param>
@@ -128,7 +127,6 @@ internal static unsafe class SignScan
             SignBlock block, MetricType metric, ReadOnlySpan<float> query, float deviations, InstructionSet kernels, float* scratch)
         {
             (_block, _kernels) = (block, kernels);
-            _estimates = scratch;
             float centroidNorm = block.CentroidNorm;
             if (metric != MetricType.L2 && centroidNorm > 0)
             {
@@ -168,10 +166,10 @@ internal static unsafe class SignScan
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         private uint Below(float limit, byte* group) => _kernels switch
         {
-            InstructionSet.Avx512 => Avx512Kernels.EstimateNeighbors(group, _table, 0, limit, _estimates),
-            InstructionSet.Avx2 => Avx2Kernels.EstimateNeighbors(group, _table, 0, limit, _estimates),
-            InstructionSet.Vector128 => Vector128Kernels.EstimateNeighbors(group, _table, 0, limit, _estimates),
-            _ => ScalarKernels.EstimateNeighbors(group, _table, 0, limit, _estimates),
+            InstructionSet.Avx512 => Avx512Kernels.EstimateRows(group, _table, limit),
+            InstructionSet.Avx2 => Avx2Kernels.EstimateRows(group, _table, limit),
+            InstructionSet.Vector128 => Vector128Kernels.EstimateRows(group, _table, limit),
+            _ => ScalarKernels.EstimateRows(group, _table, limit),
         };
     }
 }

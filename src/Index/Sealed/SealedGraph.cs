@@ -104,7 +104,8 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
             {
                 scratch.Prepare(count, ef, 2 * M, Math.Max(query.Length, _layout.VectorBytes / 2));
                 scratch.RequireFullReset();
-                if (Walk(query, search, allowed, limit, ef, scratch, ref stats) && scratch.BeamCount >= k)
+                if (Walk(query, search, allowed, limit, ef, scratch, ref stats) && scratch.BeamCount >= k
+                    && (search.Path == SearchPath.Walk || !NearCopies.Fill(scratch, new(_view.RowOf, count), query, Source, count)))
                 {
                     WriteResults(query, scratch, k, Math.Min(rerankCount, scratch.BeamCount), results, ref stats);
                     return k;

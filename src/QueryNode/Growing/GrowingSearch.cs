@@ -7,8 +7,7 @@ namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>How the vectors of a field are searched while their segment grows.</summary>
 /// <param name="Graph">The graph parameters, or null if the index type guarantees exact search (FLAT).</param>
-/// <param name="IsFullPrecision">Whether the graph uses full-precision vectors, so that an HNSW_SQ build can reuse it.</param>
-internal readonly record struct GrowingSearch(MetricType Metric, HnswOptions? Graph, bool IsFullPrecision = false)
+internal readonly record struct GrowingSearch(MetricType Metric, HnswOptions? Graph)
 {
     public static GrowingSearch Of(FieldSchema field, IndexRecord index, QueryNodeOptions options)
     {
@@ -18,6 +17,6 @@ internal readonly record struct GrowingSearch(MetricType Metric, HnswOptions? Gr
         {
             M = Math.Min(requested.M, options.GrowingMMax),
             EfConstruction = Math.Min(requested.EfConstruction, options.GrowingEfConstructionMax),
-        }, format?.GrowsInFullPrecision == true);
+        });
     }
 }

@@ -195,7 +195,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     {
         var (before, isParallel) = (LinkedRows, workers > 1 && UnindexedRows >= ParallelSteps * stepRows);
         var end = before + Math.Min(UnindexedRows, isParallel ? ParallelSteps * stepRows : stepRows);
-        var graph = Graph ?? (search.IsFullPrecision ? new HnswGraph(_rows, search.Graph!) : GrowingIndex.Create(_rows, search.Graph!));
+        var graph = Graph ?? GrowingIndex.Create(_rows, search.Graph!);
         if (isParallel)
         {
             await graph.AddUpToAsync(end, pool, workers, ct);
@@ -257,10 +257,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         try
         {
             return saved.Rows <= _rows.Count && _rows.ChecksumOf(saved.Rows) == saved.Checksum
-                && GrowingIndex.Continue(saved.Links.Span, _rows, search.Graph!) is var graph
-                && (graph is HnswGraph || !search.IsFullPrecision)
-                    ? graph
-                    : null;
+                ? GrowingIndex.Continue(saved.Links.Span, _rows, search.Graph!)
+                : null;
         }
         catch (InvalidDataException)
         {

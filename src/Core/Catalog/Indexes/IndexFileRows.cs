@@ -3,15 +3,13 @@ using MiniMilvus.Core.Schema;
 namespace MiniMilvus.Core.Catalog;
 
 /// <summary>
-/// How many rows fit one index file, by the sizes of their records (docs/formats/graph.md, graph-2.md). A larger segment is searched by a
-/// slower form, or row by row.
+/// The number of rows that fit in one index file. It assumes the full-precision graph (docs/formats/graph.md), which is the largest form
+/// that a build can fall back to.
 /// </summary>
 public static class IndexFileRows
 {
     private const int DefaultM = 16;
     private const int MMax = 256;
-    private const int CodesDimensionMin = 16;
-    private const int CodesMMax = 32;
 
     /// <summary>Beside the records a file has headers, and what aligns them.</summary>
     private const double RecordsShare = 0.99;
@@ -33,19 +31,11 @@ public static class IndexFileRows
     }
 
     /// <summary>Of a graph over vectors of a dimension.</summary>
-    public static long MaxOf(int dimension, int m) => (long)(Array.MaxLength * RecordsShare
-        / (dimension >= CodesDimensionMin && m <= CodesMMax ? BytesOfCodes(dimension, m) : BytesOfFloats(dimension, m)));
-
-    private static int BytesOfCodes(int dimension, int m)
-    {
-        var padded = Up(dimension, 64);
-        var signs = padded <= 512 ? padded : Math.Min(1024, Up(padded / 2, 64));
-        return padded + 16 + 4 + ((m <= 16 ? 32 : 64) * (4 + 8 + (signs / 8)));
-    }
+    public static long MaxOf(int dimension, int m) => (long)(Array.MaxLength * RecordsShare / BytesOfFloats(dimension, m));
 
     private static int BytesOfFloats(int dimension, int m)
     {
-        var lists = 2 * Math.Min(m, MMax) * sizeof(int);
+        var lists = 2 * Math.Clamp(m, DefaultM, MMax) * sizeof(int);
         return Up(Up(dimension * sizeof(float), 64) + lists, 64) + lists + 16; // upper levels take less than the ground level
     }
 

@@ -75,17 +75,17 @@ internal sealed class EqualRows
     private static ulong HashOf(ReadOnlySpan<float> row)
     {
         // −0 and +0 compare equal, so they must have the same hash. Adding zero turns −0 into +0.
-        Vector128<uint> first = Vector128.Create(17u), second = Vector128.Create(23u), factor = Vector128.Create(0x9E37_79B1u);
-        int i = 0;
-        for (; i + 8 <= row.Length; i += 8)
+        (ulong hash, int i) = (0, 0);
+        for (; i + 4 <= row.Length; i += 4)
         {
-            first = (first * factor) ^ (Vector128.Create(row[i..]) + Vector128<float>.Zero).AsUInt32();
-            second = (second * factor) ^ (Vector128.Create(row[(i + 4)..]) + Vector128<float>.Zero).AsUInt32();
+            Vector128<ulong> bits = (Vector128.Create(row[i..]) + Vector128<float>.Zero).AsUInt64();
+            hash = Mix(hash + bits[0] + Mix(bits[1]));
         }
 
-        Vector128<ulong> combined = (first ^ (second * factor)).AsUInt64();
-        ulong hash = (combined[0] * 0x9E37_79B9_7F4A_7C15) ^ combined[1];
-        for (; i < row.Length; i++) hash = (hash * 0x9E37_79B9_7F4A_7C15) ^ BitConverter.SingleToUInt32Bits(row[i] + 0f);
-        return hash ^ (hash >> 31);
+        for (; i < row.Length; i++) hash = Mix(hash + BitConverter.SingleToUInt32Bits(row[i] + 0f));
+        return hash;
+
+        // A product carries bits only upward, so its high half is folded in. Otherwise, sign bits would cancel each other.
+        static ulong Mix(ulong value) => Math.BigMul(value, 0x9E37_79B9_7F4A_7C15, out ulong low) ^ low;
     }
 }

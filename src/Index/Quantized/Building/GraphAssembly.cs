@@ -49,8 +49,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly CoveringRows<TKernels> _covering;
     private NodeLinker<TKernels>[] _linkers = [];
     private LinkedRows? _savedLinks;
-    private EntryPoints _entries;
-    private byte[] _entryMemory = [];
+    private int[] _entries = []; // Replaced as a whole, because running searches still read the previous array.
     private int _entryRows; // The row count when the entry points were last sampled.
     private int _coveredRows; // The number of rows already considered for _covering.
     private float _growthExponent;
@@ -66,11 +65,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
         VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? savedLinks, bool isGrowing,
         MergedLinks? merged = null, GraphAssembly<TKernels>? previous = null)
     {
+        if (equal.HasAny && savedLinks?.LinksToDuplicates(equal) == true) savedLinks = null;
         (_source, _statistics, _equal, _savedLinks, _isGrowing, _merged) = (source, statistics, equal, savedLinks, isGrowing, merged);
         _order = merged is null ? default : new LinkOrder(merged.ChooseReusedLists());
         RowsToImport = savedLinks?.Rows ?? _order.FirstRows;
         Capacity = layout.Rows;
-        _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length };
+        _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length, Shift = statistics.Shift };
         if (isGrowing)
         {
             _memory = previous?._memory is { } reserved && reserved.Layout.Rows >= Capacity ? reserved : new GraphMemory(_layout);
@@ -87,9 +87,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
             _start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(buffer, from);
         }
 
-        _records = new QuantizedRecords(_layout, _start, Capacity, isGrowing: false);
+        _records = new QuantizedRecords(_layout, _start, Capacity);
         _nextDuplicate = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
-        _encoder = new Int8Encoder(_layout.Metric, statistics.Centroid, _layout.Padded, _layout.Seed, _layout.QueryLength);
+        _encoder = new Int8Encoder(_layout, statistics.Centroid);
         (_selected, _permanent) = (new ulong[Capacity], new ulong[Capacity]);
         _search = new NeighborSearch<TKernels>(_records, _order, equal, merged, _layout.EfConstruction);
         (_covering, _coveredRows) = (previous?._covering ?? new(), previous?._coveredRows ?? 0);
@@ -160,6 +160,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (other._memory == _memory) return;
         long codes = (long)LinkedCount * _layout.CodeBytes, lists = (long)LinkedCount * _layout.ListBytes;
         Copy(other._records.Code(0), _records.Code(0), codes);
+        Copy((byte*)other._records.Signs(0), (byte*)_records.Signs(0), (long)LinkedCount * _layout.SignBytes);
         Copy((byte*)other._records.Links(0), (byte*)_records.Links(0), lists);
         new ReadOnlySpan<int>(other._nextDuplicate, LinkedCount).CopyTo(new Span<int>(_nextDuplicate, LinkedCount));
         GC.KeepAlive(other);
@@ -177,7 +178,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     public void BeginImport() => _nextWorkItem = 0;
 
-    /// <summary>Copies another graph's links and recomputes their sign codes. Workers call this in parallel.</summary>
+    /// <summary>Copies another graph's links. Workers call this in parallel.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void ImportLinks(int worker, CancellationToken ct)
     {
@@ -188,11 +189,6 @@ internal sealed unsafe class GraphAssembly<TKernels>
             {
                 int row = _order.RowAt(position);
                 ReadOnlySpan<int> links = _savedLinks is null ? _merged!.Of(row) : _savedLinks.Of(row);
-                foreach (int neighbor in links)
-                {
-                    if (neighbor >= 0) _records.PrefetchCode(neighbor);
-                }
-
                 ulong mutual = 0;
                 for (int slot = 0; slot < links.Length; slot++)
                 {
@@ -224,7 +220,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
 
         (LinkedCount, RowsToImport, _savedLinks) = (RowsToImport, 0, null);
-        if (UpdateCoveringRows(LinkedCount) && _entryRows > 0) WriteEntries();
+        if (UpdateCoveringRows(LinkedCount) && _entryRows > 0) _entries = SelectEntries(_entryRows);
     }
 
     /// <summary>Begins the next batch; false if no rows remain.</summary>
@@ -299,17 +295,17 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
         LinkedCount = BatchEnd;
         IsConsistent = true;
-        if (UpdateCoveringRows(LinkedCount)) WriteEntries();
+        if (UpdateCoveringRows(LinkedCount)) _entries = SelectEntries(_entryRows);
     }
 
     /// <summary>Creates a searchable snapshot of the first rows.</summary>
     public QuantizedSnapshot CreateSnapshot(int rows)
     {
         if (_entryRows == 0) ChooseEntries(rows);
-        var records = new QuantizedRecords(_layout, _start, rows, isGrowing: true);
-        long perRow = (long)_layout.CodeBytes + _layout.ListBytes + sizeof(int) + EqualRows.BytesPerRow;
+        var records = new QuantizedRecords(_layout, _start, rows);
+        long perRow = (long)_layout.CodeBytes + _layout.SignBytes + _layout.ListBytes + sizeof(int) + EqualRows.BytesPerRow;
         long bytes = (rows * perRow) + ((long)Capacity * 2 * sizeof(ulong));
-        return new QuantizedSnapshot(_source, records, _entries, _encoder, _nextDuplicate, rows, (this, _entryMemory))
+        return new QuantizedSnapshot(_source, records, _entries, _encoder, _nextDuplicate, rows, this)
         {
             MemoryBytes = bytes,
             Growth = _growthExponent,
@@ -351,7 +347,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         if (_order.RowAt(0) is > 0 and var root && _linkers[0].SlotOf(0, root) < 0) _linkers[0].LinkTo(0, root, asParent: false);
         _layout.Encode(_content.Span);
         _statistics.Centroid.CopyTo(new Span<float>(_start + _layout.CentroidOffset, _layout.Dimension));
-        EncodeEntries((int*)(_start + _layout.EntriesOffset), _start + _layout.EntryBlocksOffset, _layout.Entries, _layout.Rows);
+        SelectEntries(_layout.Rows).CopyTo(new Span<int>(_start + _layout.EntriesOffset, _layout.Entries));
         return _content;
     }
 
@@ -369,7 +365,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
             int row = from + (int)((long)i * (end - from) / sampleCount);
             ReadOnlySpan<ulong> beam = _search.Walk(row, width, _entries, _linkers[0].Scratch, out _);
             if (beam[^1] == BeamKey.None) continue;
-            float[] distances = [.. beam.ToArray().Select(key => _source.Space.Distance(_source.Row(row), _source.Row(BeamKey.Node(key))))];
+            float[] query = _encoder.QueryFor(_source.Row(row));
+            float[] distances = [.. beam.ToArray().Select(key => _source.Space.Distance(query, _source.Row(BeamKey.Node(key))))];
             // Count near-ties with the tenth distance as correct: if the query is a zero vector, all rows may be equally distant.
             float tenth = distances.Order().ElementAt(nearest - 1), limit = tenth + (1e-5f * Math.Abs(tenth));
             expected += nearest;
@@ -384,20 +381,15 @@ internal sealed unsafe class GraphAssembly<TKernels>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Encode(int row, QuantizedScratch scratch)
     {
-        ReadOnlySpan<float> vector = _source.Row(row);
-        float factor = _encoder.RowFactor(vector);
-        _encoder.Project(vector, factor, scratch.Query);
+        float weight = _encoder.ProjectRow(_source.Row(row), _statistics, scratch.Query);
         (float scale, int sum, float norm) = Int8Encoder.Round(scratch.Query, _layout.Padded, scratch.Codes);
         byte* code = _records.Code(row);
         sbyte* codes = scratch.Codes;
         // Stored values are unsigned. Flipping the top bit of each byte adds 128 to it.
         for (int i = 0; i < _records.Padded; i += sizeof(ulong)) *(ulong*)(code + i) = *(ulong*)(codes + i) ^ 0x8080_8080_8080_8080;
-        float weight = _encoder.WeightOf(vector, factor, _statistics.SquaredLengthMax);
         *_records.Metadata(row) = new NodeMetadata { Norm = norm + weight, Scale = scale, Sum = sum, Weight = weight };
         new Span<int>(_records.Links(row), _layout.Slots).Fill(-1);
-        // Give the free slots an infinite distance estimate, so that searches skip them.
-        for (int block = 0; block < _layout.Slots / QuantizedRecords.BlockSlots; block++)
-            new Span<float>(_records.Block(row, block), QuantizedRecords.BlockSlots).Fill(float.PositiveInfinity);
+        _records.EncodeSigns(row);
     }
 
     private int[] FindNeighbors(int row, NodeLinker<TKernels> linker)
@@ -410,8 +402,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
     {
         _entryRows = rows;
         UpdateCoveringRows(rows);
-        WriteEntries();
-        var records = new QuantizedRecords(_layout, _start, rows, isGrowing: false);
+        _entries = SelectEntries(_entryRows);
+        var records = new QuantizedRecords(_layout, _start, rows);
         if (_isGrowing) _growthExponent = WalkReach.EstimateGrowth<TKernels>(_source, _encoder, records, _entries);
     }
 
@@ -429,22 +421,16 @@ internal sealed unsafe class GraphAssembly<TKernels>
         return hasChanged;
     }
 
-    // Allocates new memory, because running searches still read the previous entry points.
-    private void WriteEntries()
+    /// <summary>
+    /// Selects the nodes at which a search may start. At least half are a uniform sample of the rows, which favors dense regions. The rest
+    /// are widely separated rows, which also represent isolated clusters.
+    /// </summary>
+    private int[] SelectEntries(int rows)
     {
-        int count = QuantizedLayout.EntriesOf(_entryRows);
-        _entryMemory = GC.AllocateArray<byte>(count * (sizeof(int) + (_layout.BlockBytes / QuantizedRecords.BlockSlots)), pinned: true);
-        byte* start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(_entryMemory, 0);
-        _entries = EncodeEntries((int*)start, start + (count * sizeof(int)), count, _entryRows);
-    }
-
-    private EntryPoints EncodeEntries(int* nodes, byte* blocks, int count, int rows)
-    {
-        var entries = new EntryPoints(nodes, blocks, _layout.BlockBytes, count);
-        byte* centroid = stackalloc byte[_layout.Padded + NodeMetadata.Bytes];
-        new Span<byte>(centroid, _layout.Padded).Fill(128); // The zero vector: stored values are offset by 128.
-        *(NodeMetadata*)(centroid + _layout.Padded) = default;
-        entries.Choose<TKernels>(_records, rows, _covering.Rows, centroid, position => _equal.First[_order.RowAt(position)]);
+        var entries = new int[QuantizedLayout.EntriesOf(rows)];
+        int sampled = Math.Max(entries.Length / 2, entries.Length - _covering.Rows.Length);
+        for (int i = 0; i < entries.Length; i++)
+            entries[i] = i < sampled ? _equal.First[_order.RowAt((int)((i + 0.5) * rows / sampled))] : _covering.Rows[i - sampled];
         return entries;
     }
 }

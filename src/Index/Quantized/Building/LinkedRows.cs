@@ -13,7 +13,7 @@ namespace MiniMilvus.Index.Quantized.Building;
 // Format (little-endian):
 //   8 bytes             magic
 //   i32 × 4             rows, slots per row, dimension, EntryRows
-//   f32 × 3             spread, median norm, largest squared norm (see RowStatistics)
+//   f32 × 3             spread, median norm, largest squared norm (see RowStatistics); with MMLINKS4, the shift replaces the spread
 //   f32 × dimension     centroid
 //   u64 × rows          Selected: masks of the slots whose neighbors were selected for diversity (see NodeLinker)
 //   u64 × rows          Permanent: masks of the slots that are never pruned
@@ -47,8 +47,10 @@ public sealed class LinkedRows
 
     private static ReadOnlySpan<byte> Magic => "MMLINKS3"u8;
 
+    private static ReadOnlySpan<byte> ShiftedMagic => "MMLINKS4"u8;
+
     /// <summary>Whether bytes were written by <see cref="WriteTo"/>.</summary>
-    public static bool IsLinkedRows(ReadOnlySpan<byte> bytes) => bytes.StartsWith(Magic);
+    public static bool IsLinkedRows(ReadOnlySpan<byte> bytes) => bytes.StartsWith(Magic) || bytes.StartsWith(ShiftedMagic);
 
     /// <summary>Reads links and validates them against the source and M, or throws <see cref="InvalidDataException"/>.</summary>
     public static LinkedRows Read(ReadOnlySpan<byte> bytes, VectorSource source, HnswOptions options)
@@ -64,10 +66,12 @@ public sealed class LinkedRows
         if (bytes.Length != expected) throw Layouts.Malformed("bytes of links", expected, bytes.Length);
         int entryRows = Layouts.CheckRange("rows sampled for entry points", 0, rows, MemoryMarshal.Read<int>(bytes[20..]));
         (float[] centroid, float[] numbers) = (new float[dimension], new float[3]);
+        bool isShifted = bytes.StartsWith(ShiftedMagic);
         bytes = ReadInto(ReadInto(bytes[24..], numbers), centroid);
         if (centroid.Concat(numbers).Any(value => !float.IsFinite(value)))
             throw Layouts.Malformed("statistics", "finite numbers", "NaN or infinity");
-        var result = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, numbers[0], numbers[1], numbers[2]));
+        (float spread, float shift) = isShifted ? (0f, numbers[0]) : (numbers[0], 0f);
+        var result = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, spread, numbers[1], numbers[2], shift));
         ReadInto(ReadInto(ReadInto(bytes, result.Selected), result.Permanent), result._links);
         for (int i = 0; i < result._links.Length; i++)
         {
@@ -91,13 +95,17 @@ public sealed class LinkedRows
         IBufferWriter<byte> writer, int slots, int entryRows, RowStatistics statistics, ReadOnlySpan<ulong> selected,
         ReadOnlySpan<ulong> permanent)
     {
-        writer.Write(Magic);
+        writer.Write(statistics.Shift > 0 ? ShiftedMagic : Magic);
         writer.Write(MemoryMarshal.AsBytes<int>([selected.Length, slots, statistics.Centroid.Length, entryRows]));
-        writer.Write(MemoryMarshal.AsBytes<float>([statistics.Spread, statistics.Length, statistics.SquaredLengthMax]));
+        float first = statistics.Shift > 0 ? statistics.Shift : statistics.Spread;
+        writer.Write(MemoryMarshal.AsBytes<float>([first, statistics.Length, statistics.SquaredLengthMax]));
         writer.Write(MemoryMarshal.AsBytes(statistics.Centroid.AsSpan()));
         writer.Write(MemoryMarshal.AsBytes(selected));
         writer.Write(MemoryMarshal.AsBytes(permanent));
     }
+
+    /// <summary>Earlier releases missed some duplicates. Without the links through those, other rows would be unreachable.</summary>
+    internal bool LinksToDuplicates(EqualRows equal) => Array.Exists(_links, row => row >= 0 && equal.First[row] != row);
 
     internal Span<int> Of(int row) => _links.AsSpan(row * Slots, Slots);
 

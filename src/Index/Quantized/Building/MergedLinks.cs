@@ -45,7 +45,7 @@ public sealed unsafe class MergedLinks
     /// <returns>The number of lists imported.</returns>
     public int Add(QuantizedGraph graph)
     {
-        if (graph.M != Options.M || graph.EfConstruction < Options.EfConstruction) return 0;
+        if (graph.M != Math.Min(Options.M, QuantizedLayout.MMax) || graph.EfConstruction < Options.EfConstruction) return 0;
         QuantizedRecords records = graph.Records;
         int imported = Add(graph.Source, graph.Count, row => new ReadOnlySpan<int>(records.Links(row), _slots));
         GC.KeepAlive(graph);

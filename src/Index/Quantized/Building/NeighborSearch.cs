@@ -17,7 +17,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     private readonly int _seededWidth = WidthOf(efConstruction * 6 / 25, records.Slots);
 
     /// <param name="batchStart">The insertion position of the first row that is not in the graph yet.</param>
-    public ReadOnlySpan<ulong> FindCandidates(int row, int batchStart, in EntryPoints entries, QuantizedScratch scratch)
+    public ReadOnlySpan<ulong> FindCandidates(int row, int batchStart, int[] entries, QuantizedScratch scratch)
     {
         ReadOnlySpan<int> oldNeighbors = merged is null ? [] : merged.Of(row);
         int seedCount = 0;
@@ -33,13 +33,14 @@ internal sealed unsafe class NeighborSearch<TKernels>(
         return beam;
     }
 
-    public ReadOnlySpan<ulong> Walk(int row, int width, in EntryPoints entries, QuantizedScratch scratch, out QuantizedQuery query)
+    public ReadOnlySpan<ulong> Walk(int row, int width, int[] entries, QuantizedScratch scratch, out QuantizedQuery query)
     {
         scratch.Prepare(records, width, frontier: 0);
         query = QuantizedQuery.Of(row, records, scratch);
         var unused = default(SearchStats);
-        int entry = entries.Nearest<TKernels>(query, scratch.Estimates);
-        new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, WalkReach.FixedWidth(width), ref unused, order.RowAt(0));
+        int entry = query.NearestOf<TKernels>(entries, records);
+        new QuantizedWalk<TKernels>(records, query, scratch)
+            .Nearest(entry, WalkReach.FixedWidth(width, width / 8), ref unused, order.RowAt(0));
         return new ReadOnlySpan<ulong>(scratch.Beam, width);
     }
 
@@ -50,12 +51,12 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     /// those neighbors.
     /// </summary>
     private ReadOnlySpan<ulong> SearchFromOldNeighbors(
-        int row, int batchStart, ReadOnlySpan<int> oldNeighbors, in EntryPoints entries, QuantizedScratch scratch)
+        int row, int batchStart, ReadOnlySpan<int> oldNeighbors, int[] entries, QuantizedScratch scratch)
     {
         scratch.Prepare(records, _width, frontier: 0);
         QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
         // Also use an entry point: the old neighbors inserted so far may all be distant.
-        int entry = entries.Nearest<TKernels>(query, scratch.Estimates), pendingCount = 0;
+        int entry = query.NearestOf<TKernels>(entries, records), pendingCount = 0;
         scratch.TryMarkSeen(entry);
         foreach (int other in oldNeighbors)
         {
@@ -66,7 +67,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
 
         var unused = default(SearchStats);
         new QuantizedWalk<TKernels>(records, query, scratch)
-            .Nearest(entry, WalkReach.FixedWidth(_seededWidth), ref unused, order.RowAt(0), pendingCount);
+            .Nearest(entry, WalkReach.FixedWidth(_seededWidth, _width / 8), ref unused, order.RowAt(0), pendingCount);
         var beam = new ReadOnlySpan<ulong>(scratch.Beam, _width);
         // Restore distant old neighbors that the search dropped: they add diversity.
         foreach (int other in oldNeighbors)

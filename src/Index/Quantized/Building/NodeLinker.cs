@@ -7,8 +7,7 @@ namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
 /// Writes and prunes neighbor lists. It selects diverse neighbors by int8 distance (Malkov and Yashunin 2016, algorithm 4). It then fills
-/// the spare slots with the nearest remaining candidates (fillers), because a search spends as much time on an empty slot as on a used one.
-/// Not thread-safe.
+/// the spare slots with the nearest remaining candidates (fillers), which lets the build use a narrower beam. Not thread-safe.
 /// </summary>
 /// <param name="selected">Per node, a mask of the slots with selected neighbors. The other slots may be overwritten.</param>
 /// <param name="permanent">
@@ -109,38 +108,11 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     private bool CanAddChild(int parent) => BitOperations.PopCount(permanent[parent]) < records.Slots / 2;
 
-    // Picks a free slot from the mask, or else the farthest neighbor's slot.
-    private int FindReplaceableSlot(int node, ulong slots)
-    {
-        int* links = records.Links(node);
-        int found = -1;
-        float farthest = -1;
-        for (; slots != 0; slots &= slots - 1)
-        {
-            int slot = BitOperations.TrailingZeroCount(slots);
-            if (links[slot] < 0) return slot;
-            // A block stores two factors per link (see ScalarKernels.SetFactors). The magnitude of the second one grows with the distance
-            // to the neighbor, so it serves as an estimate of that distance.
-            float* lengths = (float*)records.Block(node, slot / QuantizedRecords.BlockSlots) + QuantizedRecords.BlockSlots;
-            float length = -lengths[slot % QuantizedRecords.BlockSlots];
-            if (length > farthest) (farthest, found) = (length, slot);
-        }
+    // Picks a free slot, or else the mask's last slot, because fillers are written nearest first.
+    private int FindReplaceableSlot(int node, ulong slots) => SlotOf(node, -1) is >= 0 and var free ? free : BitOperations.Log2(slots);
 
-        return found;
-    }
-
-    /// <summary>Writes a neighbor's ID and sign bits. A concurrent search sees the old neighbor, none, or the new one.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public void Write(int node, int slot, int neighbor)
-    {
-        records.Links(node)[slot] = -1;
-        Volatile.WriteBarrier();
-        byte* block = records.Block(node, slot / QuantizedRecords.BlockSlots);
-        TKernels.EncodeLink(
-            records.Code(node), records.Code(neighbor), records.Padded, records.Coded, block, slot % QuantizedRecords.BlockSlots);
-        Volatile.WriteBarrier();
-        records.Links(node)[slot] = neighbor;
-    }
+    /// <summary>A concurrent search sees the old neighbor or the new one.</summary>
+    public void Write(int node, int slot, int neighbor) => records.Links(node)[slot] = neighbor;
 
     // Repeats the neighbor selection when all slots are selected. Only the mask changes: rejected neighbors remain as fillers.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
+using MiniMilvus.Index.Scan;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
@@ -65,12 +66,12 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
+    public static uint EstimateRows(byte* block, ScanTable table, float limit)
     {
-        // Sum each neighbor's lookup table entries, eight dimensions per iteration. Each 16-bit lane holds the entries of an even and an
+        // Sum each row's lookup table entries, eight dimensions per iteration. Each 16-bit lane holds the entries of an even and an
         // odd slot, so `even` also accumulates 256 times the odd slot's entry. That excess is subtracted after the loop.
         Vector256<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
-        byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
+        byte* codes = block + (2 * SignBlock.GroupRows * sizeof(float)), entries = table.Entries;
         Vector256<byte> nibbleMask = Vector256.Create((byte)15);
         for (int i = 0; i < table.Groups * 16; i += 32)
         {
@@ -83,34 +84,25 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
             oddHigh += y >> 8;
         }
 
-        return Estimate(even - (odd << 8), odd, 0, block, table, nodeDistance, limit, estimates)
-            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, nodeDistance, limit, estimates) << 16);
+        return Estimate(even - (odd << 8), odd, 0, block, table, limit)
+            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, limit) << 16);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
+    public static Vector128<int> MaskedSums(ulong* a, ulong* b, ulong* c, ulong* d, sbyte* query, int length)
     {
-        NodeMetadata* origin = (NodeMetadata*)(node + padded), other = (NodeMetadata*)(neighbor + padded);
-        byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
-        int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
-        Vector256<float> squares = default, absSum = default, signedSum = default;
-        Vector256<float> nodeScale = Vector256.Create(origin->Scale), otherScale = Vector256.Create(other->Scale);
-        for (int i = 0; i < padded; i += 8)
+        Vector256<int> first = default, second = default, third = default, fourth = default;
+        for (nint word = 0; word < length >> 6; word++, query += 64)
         {
-            Vector256<float> from = LoadFloats(node + i) * nodeScale, difference = (LoadFloats(neighbor + i) * otherScale) - from;
-            squares += difference * difference;
-            if (i >= coded) continue;
-            Vector256<float> isNonNegative = Vector256.GreaterThanOrEqual(difference, Vector256<float>.Zero);
-            absSum += Vector256.Abs(difference);
-            signedSum += Vector256.ConditionalSelect(isNonNegative, from, -from);
-            int signs = (int)isNonNegative.ExtractMostSignificantBits();
-            byte* code = codes + (i * 4);
-            code[0] = (byte)((code[0] & keepMask) | ((signs & 15) << shift));
-            code[16] = (byte)((code[16] & keepMask) | ((signs >> 4) << shift));
+            Vector256<sbyte> low = Vector256.Load(query), high = Vector256.Load(query + 32);
+            first += Masked(a + word, low, high);
+            second += Masked(b + word, low, high);
+            third += Masked(c + word, low, high);
+            fourth += Masked(d + word, low, high);
         }
 
-        ScalarKernels.SetFactors(
-            origin, other, Vector256.Sum(squares), Vector256.Sum(absSum), Vector256.Sum(signedSum), (float*)block, slot);
+        Vector256<int> sums = Avx2.HorizontalAdd(Avx2.HorizontalAdd(first, second), Avx2.HorizontalAdd(third, fourth));
+        return sums.GetLower() + sums.GetUpper();
     }
 
     /// <summary>
@@ -130,29 +122,29 @@ internal readonly unsafe struct Avx2Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector256<float> LoadFloats(byte* codes) =>
-        Vector256.ConvertToSingle(Avx2.ConvertToVector256Int32(codes) - Vector256.Create(128));
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint Estimate(
-        Vector256<ushort> even, Vector256<ushort> odd, int from, byte* block, in ScanTable table, float nodeDistance, float limit,
-        float* estimates)
+    private static Vector256<int> Masked(ulong* word, Vector256<sbyte> low, Vector256<sbyte> high)
     {
-        Vector128<ushort> evens = even.GetLower() + even.GetUpper(), odds = odd.GetLower() + odd.GetUpper();
-        return EstimateSlots(Sse2.UnpackLow(evens, odds), from, block, table, nodeDistance, limit, estimates)
-            | (EstimateSlots(Sse2.UnpackHigh(evens, odds), from + 8, block, table, nodeDistance, limit, estimates) << 8);
+        Vector256<ulong> bits = Avx2.ShiftRightLogicalVariable(Avx2.BroadcastScalarToVector256(word), Vector256<ulong>.Indices);
+        Vector256<short> sums = Avx2.MultiplyAddAdjacent(bits.AsByte() & Vector256<byte>.One, low)
+            + Avx2.MultiplyAddAdjacent((bits >> 4).AsByte() & Vector256<byte>.One, high);
+        return Avx2.MultiplyAddAdjacent(sums, Vector256<short>.One);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint EstimateSlots(
-        Vector128<ushort> sums, int slot, byte* block, in ScanTable table, float nodeDistance, float limit, float* estimates)
+    private static uint Estimate(Vector256<ushort> even, Vector256<ushort> odd, int from, byte* block, in ScanTable table, float limit)
+    {
+        Vector128<ushort> evens = even.GetLower() + even.GetUpper(), odds = odd.GetLower() + odd.GetUpper();
+        return EstimateSlots(Sse2.UnpackLow(evens, odds), from, block, table, limit)
+            | (EstimateSlots(Sse2.UnpackHigh(evens, odds), from + 8, block, table, limit) << 8);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static uint EstimateSlots(Vector128<ushort> sums, int slot, byte* block, in ScanTable table, float limit)
     {
         float* first = (float*)block + slot;
         Vector256<float> floatSums = Vector256.ConvertToSingle(Avx2.ConvertToVector256Int32(sums));
         Vector256<float> signDot = (floatSums * Vector256.Create(table.Step)) + Vector256.Create(table.Offset);
-        Vector256<float> distances =
-            Vector256.Create(nodeDistance) + Vector256.Load(first) + (Vector256.Load(first + QuantizedRecords.BlockSlots) * signDot);
-        distances.Store(estimates + slot);
+        Vector256<float> distances = Vector256.Load(first) + (Vector256.Load(first + SignBlock.GroupRows) * signDot);
         return Vector256.LessThan(distances, Vector256.Create(limit)).ExtractMostSignificantBits();
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
+using MiniMilvus.Index.Scan;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
@@ -33,12 +34,12 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
         Avx2Kernels.Dot4(a, b, c, d, query, length);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
+    public static uint EstimateRows(byte* block, ScanTable table, float limit)
     {
-        // Sum each neighbor's lookup table entries, 16 dimensions per iteration. Each 16-bit lane holds the entries of an even and an odd
+        // Sum each row's lookup table entries, 16 dimensions per iteration. Each 16-bit lane holds the entries of an even and an odd
         // slot, so `even` also accumulates 256 times the odd slot's entry. That excess is subtracted after the loop.
         Vector512<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
-        byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
+        byte* codes = block + (2 * SignBlock.GroupRows * sizeof(float)), entries = table.Entries;
         Vector512<byte> nibbleMask = Vector512.Create((byte)15);
         for (int i = 0; i < table.Groups * 16; i += 64)
         {
@@ -51,45 +52,13 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
             oddHigh += y >> 8;
         }
 
-        return Estimate(even - (odd << 8), odd, 0, block, table, nodeDistance, limit, estimates)
-            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, nodeDistance, limit, estimates) << 16);
+        return Estimate(even - (odd << 8), odd, 0, block, table, limit)
+            | (Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, limit) << 16);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
-    {
-        NodeMetadata* origin = (NodeMetadata*)(node + padded), other = (NodeMetadata*)(neighbor + padded);
-        int* codes = (int*)(block + (2 * QuantizedRecords.BlockSlots * sizeof(float)));
-        // Each iteration produces 16 sign bits and stores four of them in each 128-bit lane. `rotations` moves a lane's four bits to this
-        // slot's position, and `slotMask` preserves the bits of the other slots.
-        int bit = (slot % 4 * 8) + (slot / 16 * 4);
-        Vector512<int> rotations = Vector512.Create(bit) - (Vector512<int>.Indices & Vector512.Create(12));
-        Vector512<int> slotMask =
-            Vector512.Equals(Vector512<int>.Indices & Vector512.Create(3), Vector512.Create(slot % 16 / 4)) & Vector512.Create(15 << bit);
-        Vector512<float> squares = default, absSum = default, signedSum = default;
-        Vector512<float> nodeScale = Vector512.Create(origin->Scale), otherScale = Vector512.Create(other->Scale);
-        nint i = 0;
-        for (; i < coded; i += 16)
-        {
-            Vector512<float> from = LoadFloats(node + i) * nodeScale, difference = (LoadFloats(neighbor + i) * otherScale) - from;
-            squares += difference * difference;
-            Vector512<float> isNonNegative = Vector512.GreaterThanOrEqual(difference, Vector512<float>.Zero);
-            absSum += Vector512.Abs(difference);
-            signedSum += Vector512.ConditionalSelect(isNonNegative, from, -from);
-            Vector512<int> signs =
-                Avx512F.RotateLeftVariable(Vector512.Create((int)isNonNegative.ExtractMostSignificantBits()), rotations.AsUInt32());
-            Vector512.ConditionalSelect(slotMask, signs, Vector512.Load(codes + i)).Store(codes + i);
-        }
-
-        for (; i < padded; i += 16)
-        {
-            Vector512<float> difference = (LoadFloats(neighbor + i) * otherScale) - (LoadFloats(node + i) * nodeScale);
-            squares += difference * difference;
-        }
-
-        ScalarKernels.SetFactors(
-            origin, other, Vector512.Sum(squares), Vector512.Sum(absSum), Vector512.Sum(signedSum), (float*)block, slot);
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
+    public static Vector128<int> MaskedSums(ulong* a, ulong* b, ulong* c, ulong* d, sbyte* query, int length) =>
+        Avx2Kernels.MaskedSums(a, b, c, d, query, length);
 
     /// <summary>
     /// Inserts the key by rewriting the list from its end, eight keys at a time: new[i] = max(old[i−1], min(old[i], key)).
@@ -113,22 +82,14 @@ internal readonly unsafe struct Avx512Kernels : IGraphKernels
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector512<float> LoadFloats(byte* codes) =>
-        Vector512.ConvertToSingle(Avx512F.ConvertToVector512Int32(Vector128.Load(codes)) - Vector512.Create(128));
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint Estimate(
-        Vector512<ushort> even, Vector512<ushort> odd, int from, byte* block, in ScanTable table, float nodeDistance, float limit,
-        float* estimates)
+    private static uint Estimate(Vector512<ushort> even, Vector512<ushort> odd, int from, byte* block, in ScanTable table, float limit)
     {
         Vector256<ushort> even4 = even.GetLower() + even.GetUpper(), odd4 = odd.GetLower() + odd.GetUpper();
         Vector128<ushort> evens = even4.GetLower() + even4.GetUpper(), odds = odd4.GetLower() + odd4.GetUpper();
         Vector512<int> sums = Avx512F.ConvertToVector512Int32(Vector256.Create(Sse2.UnpackLow(evens, odds), Sse2.UnpackHigh(evens, odds)));
         float* first = (float*)block + from;
         Vector512<float> signDot = (Vector512.ConvertToSingle(sums) * Vector512.Create(table.Step)) + Vector512.Create(table.Offset);
-        Vector512<float> distances =
-            Vector512.Create(nodeDistance) + Vector512.Load(first) + (Vector512.Load(first + QuantizedRecords.BlockSlots) * signDot);
-        distances.Store(estimates + from);
+        Vector512<float> distances = Vector512.Load(first) + (Vector512.Load(first + SignBlock.GroupRows) * signDot);
         return (uint)Vector512.LessThan(distances, Vector512.Create(limit)).ExtractMostSignificantBits();
     }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.Intrinsics;
+using MiniMilvus.Index.Scan;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
@@ -15,24 +16,18 @@ internal unsafe interface IGraphKernels
     /// <summary>Computes <see cref="Dot"/> for four int8 vectors at once.</summary>
     static abstract Vector128<int> Dot4(byte* a, byte* b, byte* c, byte* d, sbyte* query, int length);
 
-    /// <summary>Estimates the distances from a query to the 32 neighbors in a block by table lookups (FastScan).</summary>
-    /// <param name="block">The neighbors' factors and sign bits, written by <see cref="EncodeLink"/>.</param>
+    /// <summary>For each of four nodes, sums the query's values in the dimensions whose sign bit is set.</summary>
+    /// <remarks>A word covers 64 dimensions. Bit j of its byte i is dimension 8j + i, so a shift and a mask select eight.</remarks>
+    static abstract Vector128<int> MaskedSums(ulong* a, ulong* b, ulong* c, ulong* d, sbyte* query, int length);
+
+    /// <summary>Estimates the distances from a query to 32 consecutive rows by table lookups (FastScan).</summary>
+    /// <param name="block">The rows' factors and sign bits, written by <see cref="SignBlock"/>.</param>
     /// <param name="table">
     /// The query's lookup table. It is passed by value because an <c>in</c> parameter makes the compiler add a forwarding method, which is
     /// not inlined.
     /// </param>
-    /// <param name="nodeDistance">The squared distance from the query to the node that owns the block.</param>
-    /// <returns>A bit for each neighbor whose estimate is below the limit.</returns>
-    static abstract uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates);
-
-    /// <summary>
-    /// Encodes a link into a slot of a block. It stores the signs (±1) of neighbor − node, one bit per dimension, and two factors a and b
-    /// such that distance(query, neighbor) ≈ distance(query, node) + a + b · dot(signs, query).
-    /// </summary>
-    /// <param name="node">An int8 vector followed by its NodeMetadata.</param>
-    /// <param name="padded">The vectors' dimension, including padding.</param>
-    /// <param name="coded">The number of leading dimensions that get a sign bit.</param>
-    static abstract void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot);
+    /// <returns>A bit for each row whose estimate is below the limit.</returns>
+    static abstract uint EstimateRows(byte* block, ScanTable table, float limit);
 
     /// <summary>Inserts a key into a sorted list of fixed length, dropping the largest key.</summary>
     /// <param name="count">The list's length, a multiple of 8.</param>

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Runtime.Intrinsics;
+using System.Runtime.Intrinsics.Arm;
 using System.Runtime.Intrinsics.X86;
 using MiniMilvus.Core.Errors;
 
@@ -35,7 +35,7 @@ public static class InstructionSets
     {
         InstructionSet.Avx512 => Avx512Kernels.IsSupported,
         InstructionSet.Avx2 => Avx2.IsSupported,
-        InstructionSet.Vector128 => Vector128.IsHardwareAccelerated,
+        InstructionSet.Vector128 => AdvSimd.IsSupported || Ssse3.IsSupported,
         _ => set == InstructionSet.Scalar,
     };
 }

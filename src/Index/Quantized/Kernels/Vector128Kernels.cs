@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.Arm;
+using System.Runtime.Intrinsics.X86;
 using MiniMilvus.Index.Distances;
+using MiniMilvus.Index.Scan;
 
 namespace MiniMilvus.Index.Quantized.Kernels;
 
@@ -44,12 +46,12 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         Vector128.Create(Dot(a, query, length), Dot(b, query, length), Dot(c, query, length), Dot(d, query, length));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static uint EstimateNeighbors(byte* block, ScanTable table, float nodeDistance, float limit, float* estimates)
+    public static uint EstimateRows(byte* block, ScanTable table, float limit)
     {
-        // Sum each neighbor's lookup table entries, one group of four dimensions per iteration. Each 16-bit lane holds the entries of an
+        // Sum each row's lookup table entries, one group of four dimensions per iteration. Each 16-bit lane holds the entries of an
         // even and an odd slot, so `even` also accumulates 256 times the odd slot's entry. That excess is subtracted after the loop.
         Vector128<ushort> even = default, odd = default, evenHigh = default, oddHigh = default;
-        byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)), entries = table.Entries;
+        byte* codes = block + (2 * SignBlock.GroupRows * sizeof(float)), entries = table.Entries;
         Vector128<byte> nibbleMask = Vector128.Create((byte)15);
         for (int i = 0; i < table.Groups * 16; i += 16)
         {
@@ -63,34 +65,13 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         }
 
         uint belowLimit = 0;
-        Estimate(even - (odd << 8), odd, 0, block, table, nodeDistance, limit, estimates, ref belowLimit);
-        Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, nodeDistance, limit, estimates, ref belowLimit);
+        Estimate(even - (odd << 8), odd, 0, block, table, limit, ref belowLimit);
+        Estimate(evenHigh - (oddHigh << 8), oddHigh, 16, block, table, limit, ref belowLimit);
         return belowLimit;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void EncodeLink(byte* node, byte* neighbor, int padded, int coded, byte* block, int slot)
-    {
-        NodeMetadata* origin = (NodeMetadata*)(node + padded), other = (NodeMetadata*)(neighbor + padded);
-        byte* codes = block + (2 * QuantizedRecords.BlockSlots * sizeof(float)) + (slot % 16);
-        int shift = slot / 16 * 4, keepMask = 0xF0 >> shift;
-        Vector128<float> squares = default, absSum = default, signedSum = default;
-        Vector128<float> nodeScale = Vector128.Create(origin->Scale), otherScale = Vector128.Create(other->Scale);
-        for (int i = 0; i < padded; i += 4)
-        {
-            Vector128<float> from = LoadFloats(node + i) * nodeScale, difference = (LoadFloats(neighbor + i) * otherScale) - from;
-            squares += difference * difference;
-            if (i >= coded) continue;
-            Vector128<float> isNonNegative = Vector128.GreaterThanOrEqual(difference, Vector128<float>.Zero);
-            absSum += Vector128.Abs(difference);
-            signedSum += Vector128.ConditionalSelect(isNonNegative, from, -from);
-            byte* code = codes + (i * 4);
-            *code = (byte)((*code & keepMask) | ((int)isNonNegative.ExtractMostSignificantBits() << shift));
-        }
-
-        ScalarKernels.SetFactors(
-            origin, other, Vector128.Sum(squares), Vector128.Sum(absSum), Vector128.Sum(signedSum), (float*)block, slot);
-    }
+    public static Vector128<int> MaskedSums(ulong* a, ulong* b, ulong* c, ulong* d, sbyte* query, int length) =>
+        Vector128.Create(Masked(a, query, length), Masked(b, query, length), Masked(c, query, length), Masked(d, query, length));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int Insert(ulong* keys, int count, ulong key)
@@ -111,39 +92,52 @@ internal readonly unsafe struct Vector128Kernels : IGraphKernels
         return index;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<float> LoadFloats(byte* codes)
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static int Masked(ulong* words, sbyte* query, int length)
     {
-        Vector128<byte> four = Vector128.CreateScalarUnsafe(*(uint*)codes).AsByte();
-        return Vector128.ConvertToSingle(Vector128.WidenLower(Vector128.WidenLower(four)).AsInt32() - Vector128.Create(128));
+        Vector128<int> sum = default;
+        for (sbyte* end = query + length; query < end; query += 64, words++)
+        {
+            Vector128<ulong> bits = Vector128.Create(*words, *words >> 1);
+            Vector128<short> pairs = MaskedPairs(bits, query) + MaskedPairs(bits >> 2, query + 16)
+                + (MaskedPairs(bits >> 4, query + 32) + MaskedPairs(bits >> 6, query + 48));
+            sum = CodeSums.AddProducts(sum, pairs, Vector128<short>.One);
+        }
+
+        return Vector128.Sum(sum);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<short> MaskedPairs(Vector128<ulong> bits, sbyte* query)
+    {
+        Vector128<byte> mask = bits.AsByte() & Vector128<byte>.One;
+        return AdvSimd.IsSupported
+            ? AdvSimd.AddPairwiseWidening(mask.AsSByte() * Vector128.Load(query))
+            : Ssse3.MultiplyAddAdjacent(mask, Vector128.Load(query));
     }
 
     // Restores the slot order of the even and odd sums, and converts them to distance estimates for 16 slots.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Estimate(
-        Vector128<ushort> even, Vector128<ushort> odd, int from, byte* block, in ScanTable table, float nodeDistance, float limit,
-        float* estimates, ref uint belowLimit)
+        Vector128<ushort> even, Vector128<ushort> odd, int from, byte* block, in ScanTable table, float limit, ref uint belowLimit)
     {
         (Vector128<uint> lowEven, Vector128<uint> highEven) = Vector128.Widen(even);
         (Vector128<uint> lowOdd, Vector128<uint> highOdd) = Vector128.Widen(odd);
         (Vector128<uint> a, Vector128<uint> b) = Vector128.Widen((lowEven | (lowOdd << 16)).AsUInt16());
         (Vector128<uint> c, Vector128<uint> d) = Vector128.Widen((highEven | (highOdd << 16)).AsUInt16());
-        belowLimit |= (EstimateSlots(a, from, block, table, nodeDistance, limit, estimates)
-            | (EstimateSlots(b, from + 4, block, table, nodeDistance, limit, estimates) << 4)
-            | (EstimateSlots(c, from + 8, block, table, nodeDistance, limit, estimates) << 8)
-            | (EstimateSlots(d, from + 12, block, table, nodeDistance, limit, estimates) << 12)) << from;
+        belowLimit |= (EstimateSlots(a, from, block, table, limit)
+            | (EstimateSlots(b, from + 4, block, table, limit) << 4)
+            | (EstimateSlots(c, from + 8, block, table, limit) << 8)
+            | (EstimateSlots(d, from + 12, block, table, limit) << 12)) << from;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint EstimateSlots(
-        Vector128<uint> sums, int slot, byte* block, in ScanTable table, float nodeDistance, float limit, float* estimates)
+    private static uint EstimateSlots(Vector128<uint> sums, int slot, byte* block, in ScanTable table, float limit)
     {
         float* first = (float*)block + slot;
         Vector128<float> signDot =
             (Vector128.ConvertToSingle(sums.AsInt32()) * Vector128.Create(table.Step)) + Vector128.Create(table.Offset);
-        Vector128<float> distances =
-            Vector128.Create(nodeDistance) + Vector128.Load(first) + (Vector128.Load(first + QuantizedRecords.BlockSlots) * signDot);
-        distances.Store(estimates + slot);
+        Vector128<float> distances = Vector128.Load(first) + (Vector128.Load(first + SignBlock.GroupRows) * signDot);
         return Vector128.LessThan(distances, Vector128.Create(limit)).ExtractMostSignificantBits();
     }
 }

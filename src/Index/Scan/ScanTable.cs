@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
-namespace MiniMilvus.Index.Quantized;
+namespace MiniMilvus.Index.Scan;
 
 /// <summary>
 /// A lookup table for the dot product of a query with a vector of signs (FastScan, RaBitQ). For each group of four query values, it holds
