@@ -41,9 +41,9 @@ public sealed record QueryNodeOptions
     public int GraphStepOf(int dimension) =>
         (int)Math.Clamp((long)GraphStepRows * BaseDimension / dimension, Math.Min(GraphStepRows, GraphStepRowsMin), GraphStepRows);
 
-    /// <summary>Threads that extend the graphs of growing segments. Usually one processor is left to searches.</summary>
+    /// <summary>Threads that extend the graphs of growing segments. If there are several, one rests while searches are running.</summary>
     [Range(1, 1024)]
-    public int GraphWorkers { get; init; } = Math.Max(1, Environment.ProcessorCount - 1);
+    public int GraphWorkers { get; init; } = Environment.ProcessorCount;
 
     /// <summary>
     /// The maximum M of a growing graph, whose edges take 8 · M bytes per row. If an index specifies more, the data node builds its graph
@@ -90,6 +90,9 @@ public sealed record QueryNodeOptions
     /// so these scans could otherwise saturate the CPU and keep the backlog from ever shrinking (decision 14).
     /// </summary>
     internal int BacklogScanThreads => Math.Max(1, SearchThreads / 2);
+
+    /// <summary>The cost of the backlog scans that may wait for each of these threads: about half a second of work.</summary>
+    internal long BacklogQueueFloats { get; init; } = 4L << 30;
 
     /// <summary>Bytes of growing rows at which this node stops reading the log until a handoff frees some (Q8).</summary>
     public long GrowingBytesMax { get; init; } = 2L << 30;

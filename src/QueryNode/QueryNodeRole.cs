@@ -65,11 +65,12 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         _catalog = catalog;
         _coordinator = coordinator;
-        _reads = new ReadServices(options, pool, memory.Messages, new HnswScratchPool());
         _time = time;
         _options = options;
         _logger = loggers.CreateLogger("MiniMilvus.QueryNode");
         _parts = new ShardParts(catalog, store, coordinator, pool, building, memory, time, stations, _metrics, _logger, options);
+        var backlog = new BacklogScans(pool, options, _parts.Builder.OnBacklogScanned);
+        _reads = new ReadServices(options, pool, memory.Messages, new HnswScratchPool(), backlog);
         var budget = _parts.Growing;
         // When the growing quota is full, shards stop reading the log and reads stall, so writes must be throttled earlier.
         memory.Watch(() => (double)budget.Used / budget.BytesMax);

@@ -1,7 +1,10 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Growing;
+using MiniMilvus.QueryNode.Search;
 using MiniMilvus.QueryNode.Tests.Cold;
 
 namespace MiniMilvus.QueryNode.Tests;
@@ -48,6 +51,60 @@ public sealed class BacklogScanTests
         Assert.Equal([3000, .. World.Keys(filtered.Keys)], World.Keys(all.Keys));
         var reranked = all.Cost.DistancesComputed - rows;
         Assert.InRange(reranked, indexType == "FLAT" ? 0 : 2, indexType == "FLAT" ? 0 : rows / 2);
+    }
+
+    [Fact]
+    public async Task Queued_scans_share_a_pass_and_a_failure_affects_only_its_own_scan()
+    {
+        var (gate, order) = (new TaskCompletionSource(), new List<string>());
+        var scans = new BacklogScans(new TestPool { Gate = gate }, new QueryNodeOptions { SearchThreads = 1 }, _ => { });
+        var source = new ContiguousVectors(new(MetricType.L2, 1), new float[12]);
+        Task[] running = [Scan("a", 8), Scan("b", 0), Scan("failing", 0), Scan("c", 2)];
+        gate.SetResult();
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => Task.WhenAll(running));
+        Assert.Equal([true, true, false, true], running.Select(task => task.IsCompletedSuccessfully));
+        Assert.Equal(["a8", "a", "b0", "c2", "b4", "c4", "b8", "c8", "b", "c"], order);
+
+        Task Scan(string name, int first) => scans.RunAsync(new BacklogScan(
+            new SearchTask(source, null, first, 12 - first, null, 0, 1).Split(floats: 4),
+            step => order.Add(name == "failing" ? throw new InvalidDataException() : $"{name}{step.First}"), () => order.Add(name), Cost: 1),
+            action => action(), default);
+    }
+
+    [Fact]
+    public async Task Full_queue_rejects_searches_at_once_and_accepts_them_again_when_it_drains()
+    {
+        var options = new QueryNodeOptions { GraphStepRows = 16, SliceFloats = 25 * World.Dim, SearchThreads = 1, BacklogQueueFloats = 1 };
+        await using var world = await World.StartAsync(options: options, run: false);
+        await world.PutAsync(world.Record with { Indexes = [world.Record.Indexes[0] with { IndexType = "HNSW" }] });
+        world.Insert(10, [.. Enumerable.Range(0, Rows).Select(key => (long)key)]);
+        world.Tick(11);
+        await world.FlushAsync(1);
+        world.Run();
+        await world.Journal.WaitAsync(6001);
+        await world.SearchAsync(11, World.VectorOf(0));
+
+        TaskCompletionSource planning = new(), scanning = new();
+        world.Pool.Gate = planning;
+        var searches = Enumerable.Range(0, 100).Select(key => world.SearchAsync(11, World.VectorOf(key), 1)).ToList();
+        await LazyNode.UntilAsync(() => world.Pool.JobsAtGates == searches.Count);
+        world.Pool.Gate = scanning;
+        planning.SetResult();
+        try
+        {
+            var error = await Assert.ThrowsAsync<MiniMilvusException>(
+                () => Task.WhenAny(searches).Unwrap().WaitAsync(TimeSpan.FromSeconds(30)));
+            Assert.Equal((true, ErrorReason.RateLimited), (error.IsRetriable, error.Reason));
+        }
+        finally
+        {
+            scanning.SetResult();
+        }
+
+        await Task.WhenAny(Task.WhenAll(searches));
+        Assert.Contains(searches, search => search.IsCompletedSuccessfully);
+        Assert.Equal([7], World.Keys((await world.SearchAsync(11, World.VectorOf(7), 1)).Keys));
     }
 
     [Theory]

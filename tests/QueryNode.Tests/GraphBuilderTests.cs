@@ -34,7 +34,7 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
-    public async Task Exported_graph_waits_for_the_running_step_and_then_grows_no_further()
+    public async Task Exported_graph_first_indexes_its_backlog_and_then_grows_no_further()
     {
         var (builder, pool, segment, stop, building) = Start(workers: 1, rows: 40);
         await pool.RunAllAsync(() => segment.Vectors.Sum(v => v.UnindexedRows) == 8);
@@ -48,13 +48,14 @@ public sealed class GraphBuilderTests
         var given = builder.ExportGraphAsync(segment, s_index, new HnswOptions { EfConstruction = 100 }, default).AsTask();
         await pool.RunAllAsync(() => given.IsCompleted);
         var graph = (await given)!;
-        Assert.Equal(48, graph.Rows);
+        Assert.InRange(graph.Rows, 80, 100);
         var rows = World.Rows([.. Enumerable.Range(0, 100).Select(i => (long)i)]).Find(World.Vector) as FloatVectorColumn;
-        Assert.Equal(Crc32C.Of(MemoryMarshal.AsBytes(rows!.Values.Span[..(48 * World.Dim)])), graph.Checksum);
-        Assert.Equal(
-            48, HnswGraph.ReadBegun(graph.Links.Span, new ContiguousVectors(new VectorSpace(MetricType.L2, World.Dim), rows.Values)).Count);
+        Assert.Equal(Crc32C.Of(MemoryMarshal.AsBytes(rows!.Values.Span[..(graph.Rows * World.Dim)])), graph.Checksum);
+        Assert.Equal(graph.Rows,
+            HnswGraph.ReadBegun(graph.Links.Span, new ContiguousVectors(new VectorSpace(MetricType.L2, World.Dim), rows.Values)).Count);
+        Append(segment, 100, 50);
         Assert.False(segment.HasGraphWork);
-        Assert.Equal(52, segment.Vectors.Sum(v => v.UnindexedRows));
+        Assert.Equal(150 - graph.Rows, segment.Vectors.Sum(v => v.UnindexedRows));
         await EndAsync(stop, building);
     }
 
@@ -92,6 +93,21 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
+    public async Task Indexing_runs_at_search_priority_until_it_has_had_as_much_time_as_the_scans()
+    {
+        var (starved, segment, stop) = (new HeldPool(), NewSegment(900), new CancellationTokenSource());
+        var builder = new GraphBuilder(starved, 1, new QueryNodeMetrics(), NullLogger.Instance) { UrgentPool = (new TestPool(), 1) };
+        builder.OnBacklogScanned((4L << 30) + (160 << 19)); // The threshold, and the cost of 160 rows.
+        var building = builder.RunAsync(stop.Token);
+        builder.Offer(segment);
+
+        await starved.HasAsync(1);
+        Assert.Equal(160, segment.Vectors[0].LinkedRows);
+        await starved.RunAllAsync(() => segment.Vectors[0].UnindexedRows < s_options.GraphStepRows);
+        await EndAsync(stop, building);
+    }
+
+    [Fact]
     public async Task Saved_graphs_are_taken_over_one_at_a_time()
     {
         var (first, urgent) = (NewSegment(64), new HeldPool());
@@ -106,7 +122,7 @@ public sealed class GraphBuilderTests
         GrowingSegment[] segments = [NewSegment(64), NewSegment(64)];
         var builder = new GraphBuilder(new TestPool(), 2, new QueryNodeMetrics(), NullLogger.Instance)
         {
-            RestorePool = (urgent, 1),
+            UrgentPool = (urgent, 1),
         };
         using var stop = new CancellationTokenSource();
         var building = builder.RunAsync(stop.Token);

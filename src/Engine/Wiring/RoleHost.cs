@@ -262,7 +262,7 @@ internal sealed partial class RoleHost(
         if (options.Has(Roles.QueryNode))
         {
             searching = _owned.Add(new ThreadComputePool("query", Environment.ProcessorCount + 1));
-            var building = _owned.Add(new ThreadComputePool("graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs));
+            var building = _owned.Add(new ThreadComputePool("graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs, searching));
             var cache = await new QueryCache(options, _owned, _logs.CreateLogger("MiniMilvus.Cache"))
                 .OpenAsync(files, _meta, memory, _time, ct);
             Cluster.Cache = cache;

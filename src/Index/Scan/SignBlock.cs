@@ -23,9 +23,11 @@ internal sealed class SignBlock
 
     private const int FactorBytes = 2 * GroupRows * sizeof(float), CentroidSamples = 128;
 
+    private readonly float _spread;
+
     // Optimize at once: after a restart, this processes many rows in too few calls for tiered compilation.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public SignBlock(VectorSource source, int first, RandomRotation rotation)
+    public SignBlock(VectorSource source, int first, RandomRotation rotation, SignBlock? previous)
     {
         (Centroid, GroupBytes) = (new float[rotation.Length], FactorBytes + (GroupRows * rotation.Length / 8));
         Groups = new byte[Rows / GroupRows * GroupBytes];
@@ -36,6 +38,8 @@ internal sealed class SignBlock
             TensorPrimitives.MultiplyAdd(residual, 1f / CentroidSamples, Centroid, Centroid);
         }
 
+        // Blocks that share a centroid also share a query's lookup table, which costs about as much as scanning one block.
+        if (previous is not null && L2Squared.Compute(Centroid, previous.Centroid) < previous._spread / 16) Centroid = previous.Centroid;
         CentroidNorm = ResidualCode.Norm(Centroid);
         for (int row = 0; row < Rows; row++)
         {
@@ -52,6 +56,7 @@ internal sealed class SignBlock
             }
 
             float norm = ResidualCode.Norm(residual), sum = Vector128.Sum(magnitudes), scale = norm > 0 ? norm * (norm / sum) : 0;
+            _spread += norm * norm / Rows;
             Span<float> factors = MemoryMarshal.Cast<byte, float>(group);
             (factors[slot], factors[GroupRows + slot]) = !(sum < NormMax) ? (float.NegativeInfinity, 0) // Always a candidate.
                 : source.Space.Metric == MetricType.L2 ? (norm * norm, -2 * scale)

@@ -18,7 +18,11 @@ internal sealed class SignCodes(VectorSource source)
     {
         int index = row / SignBlock.Rows;
         if (!_blocks.TryGetValue(index, out SignBlock? block) && index < source.Count / SignBlock.Rows && _blocks.TryAdd(index, null))
-            _blocks.TryUpdate(index, block = new SignBlock(source, index * SignBlock.Rows, Rotation), null);
+        {
+            block = new SignBlock(source, index * SignBlock.Rows, Rotation, _blocks.GetValueOrDefault(index - 1));
+            _blocks.TryUpdate(index, block, null);
+        }
+
         return block;
     }
 

@@ -45,36 +45,33 @@ internal static unsafe class SignScan
         RandomRotation rotation = source.Signs.Rotation;
         int dimension = source.Space.Dimension, bits = rotation.Length, end = Math.Min(first + count, allowed?.Length ?? int.MaxValue);
         float deviations = DeviationsMin + (MathF.Log2(Math.Max(1, (float)ef / heaps[0].K)) / 4);
-        float[] buffer = ArrayPool<float>.Shared.Rent(2 * (heaps.Length + 1) * bits);
+        float[] buffer = ArrayPool<float>.Shared.Rent(4 * bits);
         long computed = 0;
         fixed (float* scratch = buffer)
         {
-            Span<float> prepared = buffer.AsSpan(2 * bits), rotated = prepared[(heaps.Length * bits)..];
+            Span<float> query = buffer.AsSpan(2 * bits, dimension), rotated = buffer.AsSpan(3 * bits, bits);
             for (int q = 0; q < heaps.Length; q++)
             {
-                source.Space.Prepare(queries.Slice(q * dimension, dimension), prepared[(q * bits)..]);
-                rotation.Rotate(prepared.Slice(q * bits, dimension), 1, rotated[(q * bits)..]);
-            }
-
-            for (int rows; first < end; first += rows)
-            {
-                rows = Math.Min(end - first, SignBlock.Rows - (first % SignBlock.Rows));
-                int allowedRows = allowed?.Count(first, rows) ?? rows;
-                if (allowedRows < AllowedRowsMin || source.Signs.BlockOf(first) is not { } block)
+                source.Space.Prepare(queries.Slice(q * dimension, dimension), query);
+                rotation.Rotate(query, 1, rotated);
+                Pruner pruner = default;
+                for (int at = first, rows; at < end; at += rows)
                 {
-                    if (allowedRows > 0) ExactScan.ScanBatch(source, first, rows, queries, allowed, heaps, keyBase);
-                    continue;
-                }
+                    rows = Math.Min(end - at, SignBlock.Rows - (at % SignBlock.Rows));
+                    if ((allowed?.Count(at, rows) ?? rows) < AllowedRowsMin || source.Signs.BlockOf(at) is not { } block)
+                    {
+                        ExactScan.ScanBatch(source, at, rows, queries.Slice(q * dimension, dimension), allowed, heaps.Slice(q, 1), keyBase);
+                        continue;
+                    }
 
-                for (int q = 0; q < heaps.Length; q++)
-                {
-                    var pruner = new Pruner(block, source.Space.Metric, rotated.Slice(q * bits, bits), deviations, kernels, scratch);
-                    ref float query = ref prepared[q * bits];
+                    pruner = pruner.Block?.Centroid == block.Centroid
+                        ? pruner with { Block = block }
+                        : new Pruner(block, source.Space.Metric, rotated, deviations, kernels, scratch);
                     computed += source.Space.Metric switch
                     {
-                        MetricType.L2 => Rerank<L2Metric>(source, first, rows, pruner, in query, allowed, ref heaps[q], keyBase),
-                        MetricType.IP => Rerank<InnerProductMetric>(source, first, rows, pruner, in query, allowed, ref heaps[q], keyBase),
-                        _ => Rerank<CosineMetric>(source, first, rows, pruner, in query, allowed, ref heaps[q], keyBase),
+                        MetricType.L2 => Rerank<L2Metric>(source, at, rows, pruner, in query[0], allowed, ref heaps[q], keyBase),
+                        MetricType.IP => Rerank<InnerProductMetric>(source, at, rows, pruner, in query[0], allowed, ref heaps[q], keyBase),
+                        _ => Rerank<CosineMetric>(source, at, rows, pruner, in query[0], allowed, ref heaps[q], keyBase),
                     };
                 }
             }
@@ -116,7 +113,6 @@ internal static unsafe class SignScan
     /// <summary>Computes probable lower bounds of one query's distances to the rows of one block.</summary>
     private readonly struct Pruner
     {
-        private readonly SignBlock _block;
         private readonly InstructionSet _kernels;
         private readonly ScanTable _table;
         private readonly float _alpha = 1, _constant;
@@ -126,7 +122,7 @@ internal static unsafe class SignScan
         public Pruner(
             SignBlock block, MetricType metric, ReadOnlySpan<float> query, float deviations, InstructionSet kernels, float* scratch)
         {
-            (_block, _kernels) = (block, kernels);
+            (Block, _kernels) = (block, kernels);
             float centroidNorm = block.CentroidNorm;
             if (metric != MetricType.L2 && centroidNorm > 0)
             {
@@ -150,16 +146,18 @@ internal static unsafe class SignScan
             _table = table with { Offset = table.Offset + (deviations * deviation) };
         }
 
+        public SignBlock Block { get; init; }
+
         /// <summary>Returns a bit for each of 64 rows that may be within the distance.</summary>
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public ulong FindCandidates(int firstRow, float distance)
         {
             float limit = MathF.BitIncrement((distance + (Rounding * MathF.Abs(distance)) - _constant) / _alpha);
             if (!float.IsFinite(limit)) return ulong.MaxValue;
-            fixed (byte* group = &_block.Groups[firstRow % SignBlock.Rows / SignBlock.GroupRows * _block.GroupBytes])
+            fixed (byte* group = &Block.Groups[firstRow % SignBlock.Rows / SignBlock.GroupRows * Block.GroupBytes])
             {
-                Prefetch.Bytes(group + (2 * _block.GroupBytes), 2 * _block.GroupBytes); // Harmless past the block's end.
-                return Below(limit, group) | ((ulong)Below(limit, group + _block.GroupBytes) << SignBlock.GroupRows);
+                Prefetch.Bytes(group + (2 * Block.GroupBytes), 2 * Block.GroupBytes); // Harmless past the block's end.
+                return Below(limit, group) | ((ulong)Below(limit, group + Block.GroupBytes) << SignBlock.GroupRows);
             }
         }
 

@@ -58,7 +58,8 @@ internal sealed class ReplicaReader(IQueryRouter router, ProxyOptions options, T
 
             // No replica is left to try. Wait briefly, because a failed node may be replaced or a moving shard may become ready.
             var isLate = time.GetElapsedTime(began) > options.ReplicaWait;
-            if (failure is { IsRetriable: false } || !await (isLate ? router.RefreshAsync(collection, ct) : router.MayChangeAsync(ct)))
+            if (failure is { IsRetriable: false } or { Reason: ErrorReason.RateLimited } // Waiting would only move the queue here.
+                || !await (isLate ? router.RefreshAsync(collection, ct) : router.MayChangeAsync(ct)))
             {
                 throw failure ?? MiniMilvusException.Unavailable(ErrorReason.NotReady,
                     $"collection '{collection.Name}': no query node serves all of its {collection.Channels.Length} shards now");

@@ -30,7 +30,7 @@ internal sealed class ShardParts
         Cold = new ColdFiles(Store, memory, options);
         Builder = new GraphBuilder(building, options.GraphWorkers, metrics, logger)
         {
-            RestorePool = (pool, Math.Max(1, options.SearchThreads / 2)), Memory = memory,
+            UrgentPool = (pool, Math.Max(1, options.SearchThreads / 2)), Memory = memory,
         };
         SavedGraphs = new SavedGraphs(Store.Origin, building, Builder, memory, time, options, logger);
         Postings = new PostingBuilder(pool, memory, Growing, Sealed, time, options, logger);

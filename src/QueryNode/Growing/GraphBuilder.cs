@@ -16,13 +16,16 @@ namespace MiniMilvus.QueryNode.Growing;
 internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetrics metrics, ILogger logger)
 {
     private const int QueueMax = 4096;
+
+    /// <summary>Costs in floats scanned: of inserting one row into a graph, and the debt (about 0.5 s) that makes steps urgent.</summary>
+    private const long RowCost = 1 << 19, UrgentDebt = 4L << 30;
+
     private readonly Channel<GrowingSegment> _queue = Channel.CreateBounded<GrowingSegment>(new BoundedChannelOptions(QueueMax));
 
     /// <summary>
-    /// The pool and thread count for restoring a saved graph. A restore runs at search priority: until it completes, searches scan every
-    /// row and would starve a low-priority thread.
+    /// The pool and thread count for work at search priority: restoring a saved graph, and the steps that pay off a debt.
     /// </summary>
-    public (IComputePool Pool, int Workers)? RestorePool { get; init; }
+    public (IComputePool Pool, int Workers)? UrgentPool { get; init; }
 
     /// <summary>
     /// Under memory pressure, the graphs of flushed segments stop growing, and the data node indexes their remaining rows.
@@ -34,6 +37,15 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
 
     /// <summary>Allows only one restore at a time, so that threads remain available for searches.</summary>
     private readonly AsyncGate _restoreGate = new();
+
+    private readonly Lock _debtGate = new();
+    private long _debt;
+
+    /// <summary>
+    /// Indexing is owed as much CPU time as searches spend on its backlog. Every step pays off some of that debt. If low-priority threads
+    /// do not get enough time for this, steps run at search priority.
+    /// </summary>
+    public void OnBacklogScanned(long cost) => AddDebt(cost);
 
     /// <summary>Queues a segment without blocking. If the queue is full, the segment is offered again at its next insert.</summary>
     public void Offer(GrowingSegment segment)
@@ -51,18 +63,36 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         GrowingSegment segment, IndexRecord index, HnswOptions wanted, CancellationToken ct)
     {
         if (segment.Vectors.FirstOrDefault(v => v.Field == index.Field && v.Space.Metric == index.Metric) is not { } vectors
-            || !segment.TryAcquire())
+            || !vectors.Meets(wanted) || !segment.TryAcquire())
         {
             return null;
         }
 
         try
         {
-            return await vectors.ExportGraphAsync(wanted, pool, ct);
+            // Index a backlog here, where each step speeds up searches. They would see the data node's work only when it is complete.
+            for (var isWorking = true; isWorking && vectors.HasBacklog && MayGrow(segment);)
+            {
+                await vectors.LockGraphAsync(ct);
+                isWorking = await ExtendAsync(segment, vectors, ct);
+            }
+
+            return await vectors.ExportGraphAsync(pool, ct);
         }
         finally
         {
+            Offer(segment); // If the export was cancelled, the workers continue.
             segment.Release();
+        }
+    }
+
+    private bool MayGrow(GrowingSegment segment) => segment.NeedsGraphs && !(segment.IsRetired && Memory.Pressure > 0);
+
+    private void AddDebt(long cost)
+    {
+        lock (_debtGate)
+        {
+            _debt = Math.Clamp(_debt + cost, 0, 2 * UrgentDebt);
         }
     }
 
@@ -83,7 +113,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
 
         Volatile.Write(ref segment.IsQueued, 0);
-        if (!segment.NeedsGraphs || (segment.IsRetired && Memory.Pressure > 0) || !segment.TryAcquire())
+        if (!MayGrow(segment) || !segment.TryAcquire())
         {
             return;
         }
@@ -106,11 +136,13 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         try
         {
             Offer(segment); // Another worker can index another field.
+            var (urgent, isUrgent) = (UrgentPool ?? (pool, workers), Volatile.Read(ref _debt) > UrgentDebt && vectors.HasBacklog);
+            var (stepPool, stepWorkers) = isUrgent ? urgent : (pool, workers);
             // First quantize the unindexed rows of all fields, to speed up scans during this step.
-            await pool.RunAsync(() => segment.QuantizeUnindexed(ct), ct);
-            var (restorePool, restoreWorkers) = RestorePool ?? (pool, workers);
-            var restoredRows = await vectors.TryRestoreAsync(_restoreGate, restorePool, restoreWorkers, ct);
-            var indexedRows = restoredRows ?? await vectors.ExtendAsync(pool, workers, ct);
+            await stepPool.RunAsync(() => segment.QuantizeUnindexed(ct), ct);
+            var restoredRows = await vectors.TryRestoreAsync(_restoreGate, urgent.Pool, urgent.Workers, ct);
+            var indexedRows = restoredRows ?? await vectors.ExtendAsync(stepPool, stepWorkers, ct);
+            AddDebt(-indexedRows * RowCost);
             if (restoredRows > 0)
             {
                 Log.GraphTakenOver(logger, segment.Id, indexedRows);

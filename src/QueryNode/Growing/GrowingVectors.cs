@@ -142,6 +142,14 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         return false;
     }
 
+    public async ValueTask LockGraphAsync(CancellationToken ct)
+    {
+        for (var unlocked = _graphUnlocked.Next; Interlocked.Exchange(ref _isGraphLocked, 1) != 0; unlocked = _graphUnlocked.Next)
+        {
+            await unlocked.WaitAsync(ct);
+        }
+    }
+
     /// <summary>
     /// Unlocks the graph with a full fence, so that no append is missed: either the builder sees the new rows, or the writer sees the graph
     /// unlocked and queues the segment.
@@ -210,10 +218,13 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         return Graph!.Count - before;
     }
 
-    /// <summary>Stops indexing and exports the graph for a data node to finish, if it meets the wanted parameters.</summary>
-    public async ValueTask<GrowingGraph?> ExportGraphAsync(HnswOptions wanted, IComputePool pool, CancellationToken ct)
+    /// <summary>Whether an index with these parameters can be built from the graph.</summary>
+    public bool Meets(HnswOptions wanted) => search.Graph?.M == wanted.M && search.Graph.EfConstruction >= wanted.EfConstruction;
+
+    /// <summary>Stops indexing and exports the graph, if there is one, for a data node to finish.</summary>
+    public async ValueTask<GrowingGraph?> ExportGraphAsync(IComputePool pool, CancellationToken ct)
     {
-        if (Graph is null || search.Graph!.M != wanted.M || search.Graph.EfConstruction < wanted.EfConstruction)
+        if (Graph is null)
         {
             return null;
         }
@@ -269,11 +280,7 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     /// <summary>Waits for the running step and serializes the graph. The caller must have suspended further steps.</summary>
     private async ValueTask<GrowingGraph> SerializeAsync(bool isFinal, IComputePool pool, CancellationToken ct)
     {
-        for (var unlocked = _graphUnlocked.Next; Interlocked.Exchange(ref _isGraphLocked, 1) != 0; unlocked = _graphUnlocked.Next)
-        {
-            await unlocked.WaitAsync(ct);
-        }
-
+        await LockGraphAsync(ct);
         try
         {
             return await pool.RunAsync(() => Serialize(isFinal, ct), ct);

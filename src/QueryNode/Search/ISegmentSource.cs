@@ -44,8 +44,5 @@ internal readonly record struct FoundRow(SegmentId Segment, int Row, PrimaryKey 
 }
 
 /// <summary>The node-wide settings and resources that reads use.</summary>
-internal sealed record ReadServices(QueryNodeOptions Options, IComputePool Pool, MessageRoom Messages, HnswScratchPool Scratch)
-{
-    /// <summary>A semaphore that enforces <see cref="QueryNodeOptions.BacklogScanThreads"/> across searches.</summary>
-    public MemoryQuota BacklogScanSlots { get; } = new(Options.BacklogScanThreads);
-}
+internal sealed record ReadServices(
+    QueryNodeOptions Options, IComputePool Pool, MessageRoom Messages, HnswScratchPool Scratch, BacklogScans Backlog);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Numerics;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Scan;
@@ -24,6 +25,9 @@ internal readonly record struct SearchTask(
         var coded = Source.Signs.CountIn(First, End);
         return this with { UsesSigns = true, Cost = Math.Min(Cost, (long)(Rows - coded + (coded / SignScan.Speedup)) * Dimension) };
     }
+
+    /// <summary>The cost once all rows have codes. Only the first scan of a row pays for encoding it.</summary>
+    public long SteadyCost => UsesSigns ? Math.Min(Cost, (long)Rows * Dimension / SignScan.Speedup) : Cost;
 
     private int Dimension => Source.Space.Dimension;
 
@@ -74,7 +78,8 @@ internal readonly record struct SearchTask(
         return [.. tasksBySlice.Select(s => s.ToImmutable())];
     }
 
-    private IEnumerable<SearchTask> Split(int floats)
+    /// <summary>Splits a scan at fixed row numbers, so that the ranges of different searches coincide.</summary>
+    public IEnumerable<SearchTask> Split(int floats)
     {
         if (Index is not null)
         {
@@ -82,11 +87,11 @@ internal readonly record struct SearchTask(
             yield break;
         }
 
-        var rows = (int)Math.Clamp((long)floats * (UsesSigns ? SignScan.Speedup : 1) / Dimension, 1, Rows);
-        for (var at = 0; at < Rows; at += rows)
+        var rows = 1L << BitOperations.Log2((ulong)((long)floats * (UsesSigns ? SignScan.Speedup : 1) / Dimension));
+        for (int at = First, part; at < End; at += part)
         {
-            var part = Math.Min(rows, Rows - at);
-            var task = this with { First = First + at, Rows = part, Cost = CostOf(Source, First + at, part, Allowed) };
+            part = (int)Math.Min(rows - (at % rows), End - at);
+            var task = this with { First = at, Rows = part, Cost = CostOf(Source, at, part, Allowed) };
             yield return UsesSigns ? task.WithSigns() : task;
         }
     }

@@ -15,8 +15,8 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
     /// <summary>Whether the work is known to need several threads, so that they should start at once.</summary>
     public bool IsParallel { get; init; }
 
-    /// <summary>Whether most of the work is a long scan of rows that are waiting to be indexed.</summary>
-    public bool IsBacklogScan { get; init; }
+    /// <summary>If most of the work is a long scan of rows that wait for an index, describes a part for <see cref="BacklogScans"/>.</summary>
+    public Func<long, BacklogScan>? AsBacklogScan { get; init; }
 
     private long Unclaimed => Math.Max(0, parts - Volatile.Read(ref _nextPart));
 
@@ -30,6 +30,11 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
             ? planned.RunSlice(node.Options.SliceFloats, ct)
             : planned, ct);
 
+        if (work.AsBacklogScan is not null)
+        {
+            node.Backlog.Admit();
+        }
+
         // At most one job per thread is queued, so that a large batch does not get ahead of later requests.
         var workers = new Task[Math.Min(work.Unclaimed, node.Options.SearchThreads)];
         for (var i = 0; i < workers.Length; i++)
@@ -42,9 +47,13 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
 
         async Task RunWorkerAsync(bool isShort)
         {
+            while (work.AsBacklogScan is { } scanOf && work.TryClaim(out var part))
+            {
+                await node.Backlog.RunAsync(scanOf(part), action => view.Run(() => { action(); return true; }), ct);
+            }
+
             for (; work.Unclaimed > 0; isShort = false)
             {
-                using var slot = work.IsBacklogScan ? await node.BacklogScanSlots.ReserveAsync(1, ct) : null;
                 await view.RunAsync(node.Pool, isShort, () => work.RunSlice(node.Options.SliceFloats, ct), ct);
             }
         }
@@ -52,11 +61,13 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
 
     public TimeSlicedWork RunSlice(long costMax, CancellationToken ct)
     {
-        for (long cost = 0; cost < costMax && Interlocked.Increment(ref _nextPart) - 1 is var part && part < parts; cost += run(part))
+        for (long cost = 0; cost < costMax && TryClaim(out var part); cost += run(part))
         {
             ct.ThrowIfCancellationRequested();
         }
 
         return this;
     }
+
+    private bool TryClaim(out long part) => (part = Interlocked.Increment(ref _nextPart) - 1) < parts;
 }

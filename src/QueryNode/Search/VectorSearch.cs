@@ -32,7 +32,7 @@ internal sealed class VectorSearch(
     /// <summary>A segment has a backlog if its unindexed rows fill this many indexing steps. Steady writes stay well below that.</summary>
     private const int BacklogSteps = 8;
 
-    private const int BlockRows = 64;
+    private const int BlockRows = 64, StackResultsMax = 256;
 
     private readonly SearchRequest _request = hits.Request;
     private readonly VectorSpace _space = new(hits.Request.Metric, dimension);
@@ -71,15 +71,34 @@ internal sealed class VectorSearch(
         var slices = SearchTask.Slice(tasks, options.SliceFloats, Math.Max(1, threads / groups));
         return new TimeSlicedWork((long)groups * slices.Length, part =>
         {
-            var first = (int)(part / slices.Length) * options.QueriesPerJob;
-            Search(slices[(int)(part % slices.Length)], first, Math.Min(options.QueriesPerJob, _request.QueryCount - first));
+            var (slice, first, count) = PartOf(part);
+            var stats = default(SearchStats);
+            var heaps = _request.Options.IsPage ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
+            Collect(heaps, slice, first, count, ref stats);
             return options.SliceFloats; // Each work item counts as a full time slice.
         })
         {
-            IsShort = _request.QueryCount * slices.Max(s => s.Sum(task => task.Cost)) <= 2L * options.SliceFloats,
-            IsBacklogScan = isBacklogScan,
+            IsShort = !isBacklogScan && _request.QueryCount * slices.Max(s => s.Sum(task => task.Cost)) <= 2L * options.SliceFloats,
+            AsBacklogScan = isBacklogScan ? part => InSteps(PartOf(part)) : null,
             IsParallel = groups * slices.Length > 1,
         };
+
+        Part PartOf(long part)
+        {
+            var first = (int)(part / slices.Length) * options.QueriesPerJob;
+            return new Part(slices[(int)(part % slices.Length)], first, Math.Min(options.QueriesPerJob, _request.QueryCount - first));
+        }
+    }
+
+    private BacklogScan InSteps(Part part)
+    {
+        var ((slice, first, count), stats) = (part, default(SearchStats));
+        var heaps = _request.Options.IsPage ? null : NewHeaps(slice, count, (long)_request.TopK + TieRows);
+        return new BacklogScan(
+            heaps is null ? [] : slice.SelectMany(task => task.Split(node.Options.SliceFloats)),
+            task => Run(task, first, heaps!, ref stats),
+            () => Collect(heaps, slice, first, count, ref stats),
+            count * slice.Sum(task => task.SteadyCost));
     }
 
     private IndexSearch SearchFor(int k) => new(k, Math.Max(k, _request.Options.Ef > 0 ? _request.Options.Ef : node.Options.EfDefault))
@@ -89,10 +108,9 @@ internal sealed class VectorSearch(
         Path = node.Options.SearchPath,
     };
 
-    private void Search(ImmutableArray<SearchTask> slice, int first, int count)
+    /// <param name="heaps">Null for the page of an iterator, which needs every distance.</param>
+    private void Collect(TopKHeap[]? heaps, ImmutableArray<SearchTask> slice, int first, int count, ref SearchStats stats)
     {
-        var stats = default(SearchStats);
-        var heaps = _request.Options.IsPage ? null : FindNearest(slice, first, count, (long)_request.TopK + TieRows, ref stats);
         for (var i = 0; i < count; i++)
         {
             hits.Add(first + i, heaps is null ? ScanAll(slice, first + i, ref stats) : Offer(heaps[i], slice, first + i, ref stats));
@@ -162,46 +180,60 @@ internal sealed class VectorSearch(
     /// <returns>One heap per query. If a heap is not full, there are no more candidates.</returns>
     private TopKHeap[] FindNearest(ImmutableArray<SearchTask> slice, int first, int count, long k, ref SearchStats stats)
     {
-        // The + 1 leaves a slot free when the heap has every row, which tells the caller that no candidates remain.
-        var search = SearchFor((int)Math.Min(k, slice.Sum(task => (long)task.Rows) + 1));
-        var (heaps, results) = (new TopKHeap[count], new Neighbor[search.K]);
-        for (var i = 0; i < count; i++)
-        {
-            heaps[i] = new TopKHeap(search.K);
-        }
-
-        var queries = _request.Queries.Span.Slice(first * dimension, count * dimension);
+        var heaps = NewHeaps(slice, count, k);
         foreach (var task in slice)
         {
-            ct.ThrowIfCancellationRequested();
-            if (task.Index is not { } index)
-            {
-                stats.DistanceComputations += (long)count * (task.Allowed?.Count(task.First, task.Rows) ?? task.Rows);
-                if (task.UsesSigns)
-                {
-                    stats.DistanceComputations += SignScan.ScanBatch(
-                        task.Source, task.First, task.Rows, queries, task.Allowed, heaps, task.KeyBase, search.Ef, InstructionSets.Chosen);
-                }
-                else
-                {
-                    ExactScan.ScanBatch(task.Source, task.First, task.Rows, queries, task.Allowed, heaps, task.KeyBase);
-                }
-
-                continue;
-            }
-
-            for (var i = 0; i < count; i++)
-            {
-                ct.ThrowIfCancellationRequested();
-                search = search with { Allowed = task.Allowed, RowLimit = task.Rows, PruneBeyond = heaps[i].Threshold };
-                var found = index.Search(queries.Slice(i * dimension, dimension), search, node.Scratch, results, ref stats);
-                foreach (var neighbor in results.AsSpan(0, found))
-                {
-                    heaps[i].Push(task.KeyBase + neighbor.Key, neighbor.Distance);
-                }
-            }
+            Run(task, first, heaps, ref stats);
         }
 
         return heaps;
     }
+
+    private static TopKHeap[] NewHeaps(ImmutableArray<SearchTask> slice, int count, long k)
+    {
+        // The + 1 leaves a slot free when the heap has every row, which tells the caller that no candidates remain.
+        var (heaps, size) = (new TopKHeap[count], (int)Math.Min(k, slice.Sum(task => (long)task.Rows) + 1));
+        for (var i = 0; i < count; i++)
+        {
+            heaps[i] = new TopKHeap(size);
+        }
+
+        return heaps;
+    }
+
+    private void Run(in SearchTask task, int firstQuery, TopKHeap[] heaps, ref SearchStats stats)
+    {
+        ct.ThrowIfCancellationRequested();
+        var search = SearchFor(heaps[0].K);
+        var queries = _request.Queries.Span.Slice(firstQuery * dimension, heaps.Length * dimension);
+        if (task.Index is not { } index)
+        {
+            stats.DistanceComputations += (long)heaps.Length * (task.Allowed?.Count(task.First, task.Rows) ?? task.Rows);
+            if (task.UsesSigns)
+            {
+                stats.DistanceComputations += SignScan.ScanBatch(
+                    task.Source, task.First, task.Rows, queries, task.Allowed, heaps, task.KeyBase, search.Ef, InstructionSets.Chosen);
+            }
+            else
+            {
+                ExactScan.ScanBatch(task.Source, task.First, task.Rows, queries, task.Allowed, heaps, task.KeyBase);
+            }
+
+            return;
+        }
+
+        var results = search.K <= StackResultsMax ? stackalloc Neighbor[search.K] : new Neighbor[search.K];
+        for (var i = 0; i < heaps.Length; i++)
+        {
+            ct.ThrowIfCancellationRequested();
+            search = search with { Allowed = task.Allowed, RowLimit = task.Rows, PruneBeyond = heaps[i].Threshold };
+            var found = index.Search(queries.Slice(i * dimension, dimension), search, node.Scratch, results, ref stats);
+            foreach (var neighbor in results[..found])
+            {
+                heaps[i].Push(task.KeyBase + neighbor.Key, neighbor.Distance);
+            }
+        }
+    }
+
+    private readonly record struct Part(ImmutableArray<SearchTask> Slice, int FirstQuery, int Queries);
 }
