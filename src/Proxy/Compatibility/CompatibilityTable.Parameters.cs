@@ -71,7 +71,7 @@ internal static partial class CompatibilityTable
         Applied(SearchParameter, "json_path json_type strict_cast", "For grouping by a JSON path."),
         Applied(SearchParameter, "iterator search_iter_v2 search_iter_batch_size search_iter_last_bound search_iter_id"),
         Applied(SearchParameter, "ef search_list nprobe", "They trade speed for recall."),
-        Applied(SearchParameter, "refine_k", "Only by `HNSW_SQ` indexes in memory. Other indexes decide how many rows to rerank."),
+        Applied(SearchParameter, "refine_k", "Only by `HNSW_SQ` files of releases up to 0.4.0. Other indexes decide how many rows to rerank."),
         NoEffect(SearchParameter, "reorder_k rbq_bits_query beam_width_ratio max_empty_result_buckets level",
             "They tune quantizers and disk layouts that are not used here."),
         NoEffect(SearchParameter, "drop_ratio_search dim_max_score_ratio", "Sparse search is exact."),
