@@ -21,7 +21,8 @@ public sealed class HardDataTests
     {
         var data = new Embeddings(64);
         float[][] texts = [.. Enumerable.Range(0, Texts).Select(_ => data.Next())];
-        await AssertRecallAsync(Data.Flat(metric, 64, Embeddings.Many(Rows, row => data.Near(texts[row * Texts / Rows], noise))), data.Next);
+        float[] rows = Embeddings.Many(Rows, row => data.Near(texts[row * Texts / Rows], noise));
+        await AssertRecallAsync(Data.Flat(metric, 64, rows), data.Next);
     }
 
     [Theory, InlineData(64, 16, 0.5f), InlineData(64, 48, 10f), InlineData(12, 16, 2f)]

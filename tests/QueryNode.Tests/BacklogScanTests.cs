@@ -68,8 +68,8 @@ public sealed class BacklogScanTests
 
         Task Scan(string name, int first) => scans.RunAsync(new BacklogScan(
             new SearchTask(source, null, first, 12 - first, null, 0, 1).Split(floats: 4),
-            step => order.Add(name == "failing" ? throw new InvalidDataException() : $"{name}{step.First}"), () => order.Add(name), Cost: 1),
-            action => action(), default);
+            step => order.Add(name == "failing" ? throw new InvalidDataException() : $"{name}{step.First}"),
+            () => order.Add(name), Cost: 1), action => action(), default);
     }
 
     [Fact]

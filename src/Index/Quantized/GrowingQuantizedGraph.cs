@@ -119,7 +119,8 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     private GraphAssembly<TKernels>? EnsureCapacity(int end, CooperativeYield yielder)
     {
         if (end <= Count || !ServesRows) return null;
-        float squaredNormMax = RowStatistics.SquaredLengthMaxOf(Source, Count, end, _savedLinks?.Statistics ?? _assembly?.Statistics, yielder);
+        RowStatistics? current = _savedLinks?.Statistics ?? _assembly?.Statistics;
+        float squaredNormMax = RowStatistics.SquaredLengthMaxOf(Source, Count, end, current, yielder);
         int capacity = Math.Max(CapacityMin, end + (end / 2));
         // Halve the spare capacity until the graph is within its size limit.
         while (capacity > end && !QuantizedLayout.Serves(Source.Space, options, capacity)) capacity = end + ((capacity - end) / 2);

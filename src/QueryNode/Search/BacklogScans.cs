@@ -92,7 +92,8 @@ internal sealed class BacklogScans(IComputePool pool, QueryNodeOptions options, 
     private static long Run(List<Entry> pass)
     {
         // Indexes go first, because their hits let the scans skip more rows.
-        var steps = pass.SelectMany(entry => entry.Scan.Steps.Select(step => (Entry: entry, Step: step))).OrderBy(s => s.Step.Index is null);
+        var steps = pass.SelectMany(entry => entry.Scan.Steps.Select(step => (Entry: entry, Step: step)))
+            .OrderBy(s => s.Step.Index is null);
         foreach (var (entry, step) in steps.GroupBy(s => (s.Step.Source, s.Step.End)).SelectMany(range => range))
         {
             entry.Try(() => entry.Scan.Run(step));

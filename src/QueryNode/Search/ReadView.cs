@@ -149,7 +149,6 @@ internal sealed class ReadView : ISegmentSource
     public Task<T> RunAsync<T>(IComputePool pool, bool isShort, Func<T> work, CancellationToken ct) =>
         isShort ? pool.RunShortAsync(() => Run(work), ct) : pool.RunAsync(() => Run(work), ct);
 
-    /// <summary>Runs work on this thread while the segments are pinned.</summary>
     public T Run<T>(Func<T> work)
     {
         if (!_references.TryAcquire())

@@ -15,7 +15,7 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
     /// <summary>Whether the work is known to need several threads, so that they should start at once.</summary>
     public bool IsParallel { get; init; }
 
-    /// <summary>If most of the work is a long scan of rows that wait for an index, describes a part for <see cref="BacklogScans"/>.</summary>
+    /// <summary>If the work mostly scans rows that wait for an index, describes a part for <see cref="BacklogScans"/>.</summary>
     public Func<long, BacklogScan>? AsBacklogScan { get; init; }
 
     private long Unclaimed => Math.Max(0, parts - Volatile.Read(ref _nextPart));
