@@ -13,6 +13,12 @@ internal static class FolderEmbedding
     /// <summary>Returns the exit code.</summary>
     public static async Task<int> RunAsync(string folder, string path, TextWriter log)
     {
+        if (!path.EndsWith(".fvecs", StringComparison.OrdinalIgnoreCase))
+        {
+            await log.WriteLineAsync($"{Option} writes the .fvecs format: expected a file name that ends in .fvecs, found '{path}'");
+            return 2;
+        }
+
         var sentences = FolderScan.Find(folder).SelectMany(found => SentencesOf(found, log)).Distinct().ToList();
         if (sentences.Count == 0)
         {
