@@ -61,6 +61,7 @@ public sealed class RunbookRunTests : IDisposable
             At(40, "schedule_s", 5, Player.AtRest), At(41, "search_ms", 2, Player.AtRest),
         ];
         Assert.Equal(double.PositiveInfinity, Figure("p99, worst 10 s / at rest"));
+        Assert.DoesNotContain("NaN", FigureSvg.Render(BurstReport.Plot([new("fake", new("", ""), [new(samples)])]), []));
         samples.AddRange(At(31, "search_ms", 4), At(31, "recall", 0.8));
         Assert.Equal((4, 0.9, 0.8), (Figure("p99, worst 10 s / at rest"), Figure("recall@10, first 10 s"), Figure("recall@10, last 10 s")));
 

@@ -22,6 +22,7 @@ internal static class BurstReport
         ("unindexed rows, end of upserts", t => Windows(t)[^1].Unindexed),
         ("unindexed rows, start of rest", t => UnindexedAt(t, t["schedule_s"].Last().X)),
         ("upsert rate achieved (%)", t => 100 * t.Values("rate_share").Single()),
+        ("client CPU during upserts (cores)", t => t.Values("client_cores").First()),
         ("server CPU, whole run (s)", t => t.Values("cpu_s").Sum()),
         ("peak memory (MB)", t => t.Values("peak_mb").Max()),
     ];
@@ -48,13 +49,15 @@ internal static class BurstReport
         var recall = Lines(window => window.Recall);
         Panel[] panels =
         [
-            Latency(50), Latency(99), Errors("Rejected searches", "rejected"), Errors("Failed searches", "failed"),
+            Latency(50), Latency(99),
             new("Recall@10 against all acknowledged writes", x, RecallAxis(recall), recall),
             new("Unindexed rows", x, new("rows"), targets.ConvertAll(target => MedianCurve(target, Backlog))),
+            .. Errors("Rejected searches", "rejected"), .. Errors("Failed searches", "failed"),
         ];
         var findings = targets.ConvertAll(target =>
-            $"{target.Label}: loaded in {Format(target.Median(t => Updates(t).X))} s; p99 {Format(target.Median(t => Worst(t, 99)))} ms in "
-            + $"the worst ten seconds, {Format(target.Median(t => Rest(t).Latency(99)))} ms at rest ({target.Info.Durability}).");
+            $"{target.Label} ({target.Info.Durability}): load {Format(target.Median(t => Updates(t).X))} s; "
+            + $"worst p99 {Format(target.Median(t => Worst(t, 99)))} ms, at rest {Format(target.Median(t => Rest(t).Latency(99)))} ms; "
+            + $"{target.Median(t => t["rejected"].Count()):N0} rejected, {target.Median(t => t["failed"].Count()):N0} failed.");
         var caption = "Medians over the repeats, in windows of ten seconds. Latency counts from when a search was due, and covers the "
             + "answered searches, however few.";
         return new(BuiltInRunbooks.Burst, "Search right after a bulk load", caption, string.Join(' ', findings), WithData(panels))
@@ -77,7 +80,9 @@ internal static class BurstReport
                },
         ]);
 
-        Panel Errors(string title, string metric) => new(title, x, new("per second"), Lines(w => w.Values[metric].Sum() / (w.To - w.From)));
+        Panel[] Errors(string title, string metric) => targets.Exists(target => target.Median(t => t[metric].Count()) > 0)
+            ? [new(title, x, new("per second"), Lines(window => window.Values[metric].Sum() / (window.To - window.From)))]
+            : [];
 
         IEnumerable<Point> Backlog(TrialResult trial) => Enumerable.Range(0, (int)seconds + 1)
             .Select(second => new Point(second, UnindexedAt(trial, Updates(trial).X + second))).Where(p => !double.IsNaN(p.Y.Value));

@@ -15,6 +15,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     private readonly Dictionary<int, string> _conditions = [];
     private readonly double _start = Clock.Real.Now;
     private volatile Task _restart = Task.CompletedTask;
+    private volatile int _unindexedRows;
     private int _nextQuery;
 
     /// <summary>The first failed audit, and the first search that returned a deleted row.</summary>
@@ -29,7 +30,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     {
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(0.5));
         await Task.WhenAll(MonitorAsync(), PlayPhasesAsync());
-        await AuditAsync(runbook.Steps[^1], ct);
+        await RetryAsync(_ => AuditAsync(runbook.Steps[^1], ct), ct);
 
         async Task MonitorAsync()
         {
@@ -158,11 +159,14 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
 
     private async Task SearchAtRateAsync(int step, double seconds, CancellationToken ct)
     {
+        var cpu = Environment.CpuUsage.TotalTime;
         var load = await new OpenLoop(Clock.Real, step + runbook.Steps.Count).RunAsync(new(searchRate, 0, seconds), request =>
             SearchAsync(step, _nextQuery++ % data.Queries.Length, request.Start - _start, ct), ct);
         if (seconds > 0)
         {
             record(_conditions[step], load.Start - _start, "schedule_s", seconds);
+            var cores = (Environment.CpuUsage.TotalTime - cpu).TotalSeconds / (Clock.Real.Now - load.Start);
+            record(_conditions[step], Now, "client_cores", cores);
         }
 
         for (var unsent = load.Responses.Count; unsent < Math.Round(searchRate * seconds); unsent++)
@@ -252,9 +256,12 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     /// <summary>Waits until background work, such as indexing and compaction, has finished.</summary>
     private async Task SettleAsync(CancellationToken ct)
     {
-        for (var (seconds, cpu) = (0, double.MinValue); seconds < SettleSecondsMax && target.CpuSeconds - cpu > IdleCores; seconds++)
+        var (deadline, cpu, unindexed) = (Now + SettleSecondsMax, double.MinValue, int.MaxValue);
+
+        // A server at an address reports no CPU time, but it may report a shrinking backlog.
+        while (Now < deadline && (target.CpuSeconds - cpu > IdleCores || (_unindexedRows > 0 && _unindexedRows < unindexed)))
         {
-            cpu = target.CpuSeconds;
+            (cpu, unindexed) = (target.CpuSeconds, _unindexedRows);
             await Task.Delay(TimeSpan.FromSeconds(1), ct);
         }
     }
@@ -264,6 +271,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         {
             var (gauges, time) = (await target.ObserveAsync(ct), Now);
             gauges.ForEach(gauge => record("", time, gauge.Metric, gauge.Value));
+            _unindexedRows = (int)gauges.Find(gauge => gauge.Metric == "unindexed_rows").Value;
         }, ct);
 
     private async Task AuditAsync(Step step, CancellationToken ct)

@@ -12,6 +12,7 @@ internal static class RunbookReport
         ["recall, search_ms", "one search; its latency counts from when it was due"],
         ["rejected, failed", "one search without a result, at the time when it was due"],
         ["schedule_s", "the start of open-loop searches; the value is their planned duration"],
+        ["client_cores", "this program's own CPU usage during those searches"],
         ["step", "the end of a round; the value is the number of the step that searched"],
         ["cpu_s", "the server's CPU time during one step, or one group of concurrent steps"],
         ["rate_share", "the share of its arrival rate that a step achieved"],
@@ -81,7 +82,8 @@ internal static class RunbookReport
             Html.Element("p", Report.Summary(record, samples.Count), "soft"), Html.List(record.Notes), .. body,
             Html.Element("h2", "Method"),
             Html.Element("p", "Tables show the median of the repeats, with their range in brackets. A dash means not measured, or too few "
-                + "samples: p99 needs 500. Latencies in tables end at the first kill. docs/runbooks.md describes the method."),
+                + "samples: except in a burst, p99 needs 500. Latencies in tables end at the first kill. "
+                + "docs/runbooks.md describes the method."),
             Html.Element("h2", "Columns of samples.csv"), Html.Table(Columns),
             Html.Element("h2", "Machine and settings"),
             Html.Table([["property", "value"], .. Report.Properties(record).Select(p => new[] { p.Key, p.Value })]),
