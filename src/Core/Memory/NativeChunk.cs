@@ -1,0 +1,37 @@
+using System.Buffers;
+
+namespace MiniMilvus.Core.Memory;
+
+/// <summary>
+/// Zeroed memory outside the managed heap, aligned to a cache line. Disposal returns it to the operating system, as soon as no
+/// <see cref="Pin"/> is left. Spans and pointers do not keep it alive: a reader needs a pin, or a reference count on the chunk's owner.
+/// A chunk that is never disposed is freed once it is unreachable.
+/// </summary>
+internal sealed unsafe class NativeChunk<T>(int length) : MemoryManager<T>
+    where T : unmanaged
+{
+    private readonly NativePages _pages = new((long)length * sizeof(T));
+
+    public int Length => length;
+
+    public long Bytes => (long)length * sizeof(T);
+
+    /// <summary>Throws <see cref="ObjectDisposedException"/> once the memory is freed.</summary>
+    public T* Pointer => (T*)_pages.Start;
+
+    public override Span<T> GetSpan() => new(Pointer, length);
+
+    public override MemoryHandle Pin(int elementIndex = 0)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)elementIndex, (uint)length, nameof(elementIndex));
+        var counted = false;
+        _pages.DangerousAddRef(ref counted);
+        return new MemoryHandle(Pointer + elementIndex, default, this);
+    }
+
+    public override void Unpin() => _pages.DangerousRelease();
+
+    public void Dispose() => Dispose(disposing: true);
+
+    protected override void Dispose(bool disposing) => _pages.Dispose();
+}
