@@ -30,7 +30,17 @@ public sealed class ClusterPageTests : IDisposable
         await RestAsync(server, "collections/create", """{"collectionName": "books", "dimension": 2}""");
         await RestAsync(server, "entities/insert", """{"collectionName": "books", "data": [{"id": 1, "vector": [1, 2]}]}""");
 
-        var json = JsonElement.Parse(await _http.GetStringAsync($"http://{server.HttpAddress}/webui/cluster.json"));
+        // Meters are process-wide, so another test's scrape may have cached a snapshot from before the insert.
+        var inserted = TimeProvider.System.GetUtcNow();
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        JsonElement json;
+        do
+        {
+            await Task.Delay(20, deadline.Token);
+            json = JsonElement.Parse(await _http.GetStringAsync($"http://{server.HttpAddress}/webui/cluster.json"));
+        }
+        while (json.GetProperty("time").GetDateTimeOffset() < inserted);
+
         var shard = Assert.Single(json.GetProperty("shards").EnumerateArray());
         var channel = json.GetProperty("channels")[0];
         Assert.Equal(server.GrpcAddress, json.GetProperty("leader").GetString());
