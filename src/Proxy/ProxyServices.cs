@@ -25,6 +25,7 @@ internal static class ProxyServices
         var reader = new QueryFanOut(given.QueryNodes, streaming, floors, options, time, given.Loggers.CreateLogger<QueryFanOut>());
         var timestamps = new ReadTimestampResolver(coordinator, reader, floors, options, time);
         var retriever = new Retriever(reader);
+        var planner = new SearchPlanner(options);
         var searcher = new Searcher(reader, metrics, given.Stations);
         var grouped = new GroupedSearcher(searcher, options);
         var rowRouter = new RowRouter(options, new VectorNarrower(given.ReadClusterVersion));
@@ -62,8 +63,8 @@ internal static class ProxyServices
                 new PartialUpdate(timestamps, retriever, keys, rowRouter, locks, optimisticWriter, catalog, options),
                 metrics, given.Stations),
             new DeleteHandler(catalog, coordinator, timestamps, retriever, rowRouter, writer, optimisticWriter, locks, metrics, options),
-            new SearchHandler(catalog, timestamps, searcher, grouped, retriever, options),
-            new HybridSearchHandler(catalog, timestamps, searcher, grouped, retriever, options),
+            new SearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
+            new HybridSearchHandler(catalog, planner, timestamps, searcher, grouped, retriever, options),
             new QueryHandler(catalog, timestamps, retriever, options),
             new AnalyzerHandler(catalog),
             new FlushHandler(catalog, streaming, coordinator, time),

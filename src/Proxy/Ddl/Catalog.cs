@@ -142,6 +142,11 @@ internal sealed class Catalog(ICoordinator coordinator, CatalogView view, ProxyO
     public static ImmutableArray<PartitionId> PartitionsToRead(
         CollectionRecord collection, IEnumerable<string> names, Timestamp? exactly = null)
     {
+        if (names.All(n => n.Length == 0) && !collection.Partitions.Any(p => p.IsReleased))
+        {
+            return AllPartitions(collection, exactly);
+        }
+
         var named = names.Where(n => n.Length > 0).Select(n => Partition(collection, n)).DistinctBy(p => p.Id).ToList();
         if (named.Find(p => p.IsReleased) is { } released)
         {
@@ -149,9 +154,9 @@ internal sealed class Catalog(ICoordinator coordinator, CatalogView view, ProxyO
                 $"partition not loaded[collection={collection.Name}][partition={released.Name}]; load it first");
         }
 
-        if (named.Count > 0 || !collection.Partitions.Any(p => p.IsReleased))
+        if (named.Count > 0)
         {
-            return named.Count > 0 ? [.. named.SelectMany(p => WithParts(collection, p.Id, exactly))] : AllPartitions(collection, exactly);
+            return [.. named.SelectMany(p => WithParts(collection, p.Id, exactly))];
         }
 
         // When the only loaded one has been dropped, a read sees nothing, which is not everything.

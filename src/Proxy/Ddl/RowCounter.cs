@@ -42,7 +42,7 @@ internal sealed class RowCounter(Catalog catalog, ReadTimestampResolver timestam
             CountOnly = true,
         };
         var result = await timestamps.ReadAtFloorAsync(ConsistencyRequest.Strong, collection, read.Guarantee,
-            floor => retriever.RetrieveAsync(collection, read with { Cut = floor.Cut }, ct), ct);
+            at => retriever.RetrieveAsync(collection, read with { Cut = at.Cut }, ct), ct);
         return result.Count;
     }
 }

@@ -7,7 +7,6 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Reading;
@@ -70,24 +69,14 @@ internal sealed class QueryHandler(Catalog catalog, ReadTimestampResolver timest
             CountOnly = isCount,
             IgnoreGrowing = parameters.Flag("ignore_growing"),
         };
-        var result = await timestamps.ReadAtFloorAsync(level, collection, read.Guarantee, floor => level.ReadAsync(async isExact =>
+        var result = await timestamps.ReadAtFloorAsync(level, collection, read.Guarantee, at =>
         {
-            read = read with { Guarantee = floor.Latest, Cut = floor.Cut, IsExact = isExact };
-            if (level.IsExact && !isExact)
-            {
-                // As it is now: with all that was imported since (S12).
-                read = read with
-                {
-                    Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames),
-                    Guarantee = Timestamp.Later(
-                        read.Guarantee, await timestamps.ResolveAsync(level with { IsIterator = false }, collection, ct)),
-                };
-            }
-
-            return await (order is null || isCount
+            var partitions = at.HasLeftSnapshot ? Catalog.PartitionsToRead(collection, request.PartitionNames) : read.Partitions;
+            read = read with { Partitions = partitions, Guarantee = at.Guarantee, Cut = at.Cut, IsExact = at.IsExact };
+            return order is null || isCount
                 ? retriever.RetrieveAsync(collection, read, ct)
-                : _ordered.RetrieveAsync(collection, read, order, limit, ct));
-        }), ct);
+                : _ordered.RetrieveAsync(collection, read, order, limit, ct);
+        }, ct);
         if (level.IsIterator && !level.IsExact
             && await catalog.PartitionsSinceAsync(collection, request.PartitionNames, read.Partitions, result.Snapshot, ct) is { } more)
         {

@@ -16,13 +16,14 @@ namespace MiniMilvus.Proxy.Reading;
 /// </summary>
 internal sealed class OutputFields
 {
-    private static readonly OutputFields s_none = new([], [], []);
+    public static readonly OutputFields None = new([], [], []);
     private readonly ImmutableArray<CoreField> _fields;
     private readonly ImmutableSortedSet<string> _dynamicKeys;
 
     private OutputFields(ImmutableArray<CoreField> fields, ImmutableArray<string> names, ImmutableSortedSet<string> dynamicKeys)
     {
         _fields = fields;
+        Ids = [.. fields.Select(f => f.Id)];
         Names = names;
         _dynamicKeys = dynamicKeys;
     }
@@ -31,18 +32,13 @@ internal sealed class OutputFields
     public ImmutableArray<string> Names { get; }
 
     /// <summary>The fields to ask query nodes for, in this order.</summary>
-    public ImmutableArray<FieldId> Ids => [.. _fields.Select(f => f.Id)];
+    public ImmutableArray<FieldId> Ids { get; }
 
     public ImmutableArray<CoreField> Fields => _fields;
 
     /// <param name="withKey">Whether the primary key comes along unasked (in a query it does, in a search not).</param>
     public static OutputFields Of(RepeatedField<string> requested, CoreSchema schema, bool withKey)
     {
-        if (requested.Count == 0 && !withKey)
-        {
-            return s_none;
-        }
-
         var fields = new List<CoreField>();
         var names = new List<string>();
         var keys = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);

@@ -39,19 +39,18 @@ internal sealed class QueryFanOut(
         where T : IReadResult
     {
         var guarantee = at.Guarantee;
-        using var timeout = new CancellationTokenSource(options.ReadTimeout, time);
-        using var bounded = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        using var signalling = CancellationTokenSource.CreateLinkedTokenSource(bounded.Token);
+        using var stop = new CancellationTokenSource(options.ReadTimeout, time);
+        using var link = ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), stop);
         var isReached = guarantee <= Timestamp.Eventually
             || collection.Channels.All(c => _reached.GetValueOrDefault(c.PChannel) >= at.Cut.At(c, guarantee));
-        var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, signalling.Token);
+        var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, stop.Token);
         try
         {
-            var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : ReadAtCutAsync, bounded.Token);
+            var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : ReadAtCutAsync, stop.Token);
             if (isReached && guarantee > Timestamp.Eventually && !reading.IsCompleted
-                && await Task.WhenAny(reading, Task.Delay(s_signalDelay, time, signalling.Token)) != reading)
+                && await Task.WhenAny(reading, Task.Delay(s_signalDelay, time, stop.Token)) != reading)
             {
-                signals = SignalAsync(collection, guarantee, signalling.Token);
+                signals = SignalAsync(collection, guarantee, stop.Token);
             }
 
             var results = await reading;
@@ -71,7 +70,7 @@ internal sealed class QueryFanOut(
         }
         finally
         {
-            signalling.Cancel();
+            stop.Cancel();
             await signals;
         }
 

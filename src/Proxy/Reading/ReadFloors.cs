@@ -36,7 +36,10 @@ internal sealed class ReadFloors(CatalogView catalog)
             }
         }
 
-        _floors.AddOrUpdate(collection.Id, _ => read.Max(read, collection), (_, known) => known.Max(read, collection));
+        if (_floors.GetValueOrDefault(collection.Id) != read) // Most reads repeat the floor, and need not take a lock.
+        {
+            _floors.AddOrUpdate(collection.Id, _ => read.Max(read, collection), (_, known) => known.Max(read, collection));
+        }
     }
 
     /// <summary>Whether the next read may go to a replica that is behind the floor.</summary>

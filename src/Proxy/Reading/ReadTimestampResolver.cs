@@ -17,31 +17,23 @@ internal readonly record struct ConsistencyRequest(ConsistencyLevel Level, ulong
     /// <summary>The request's travel_timestamp: read the collection as it was at that time. 0 = the present.</summary>
     public ulong TravelTimestamp { get; init; }
 
+    /// <summary>Whether this is known to be an iterator's first page, so that its timestamp is only a lower bound.</summary>
+    public bool IsFirstPage { get; init; }
+
     /// <summary>Whether to read at one given timestamp, and not at a later one.</summary>
     public bool IsExact => ExactTimestamp is not null;
 
     public Timestamp? ExactTimestamp => TravelTimestamp > 0 ? new Timestamp(TravelTimestamp)
-        : IsIterator && Timestamp > ReadTimestampResolver.BoundedMark ? new Timestamp(Timestamp)
+        : IsIterator && !IsFirstPage && Timestamp > ReadTimestampResolver.BoundedMark ? new Timestamp(Timestamp)
         : null;
+}
 
-    /// <summary>
-    /// Reads at the exact timestamp, if there is one. An iterator whose timestamp is no longer retained reads the present instead, because
-    /// its first page may carry the time of the client's last write. A time-travel read fails.
-    /// </summary>
-    public async ValueTask<T> ReadAsync<T>(Func<bool, ValueTask<T>> read)
-    {
-        try
-        {
-            return await read(IsExact);
-        }
-        catch (MiniMilvusException e) when (IsExact && e.Reason == ErrorReason.NotRetained)
-        {
-            return TravelTimestamp == 0
-                ? await read(false)
-                : throw MiniMilvusException.Invalid(
-                    $"travel_timestamp {TravelTimestamp} is no longer retained: compaction has removed rows that were deleted since");
-        }
-    }
+/// <summary>The point in time of one attempt at a request.</summary>
+/// <param name="IsExact">Whether the client has fixed the timestamp.</param>
+internal readonly record struct ReadAttempt(Timestamp Guarantee, ReadCut Cut, bool IsExact)
+{
+    /// <summary>Whether an iterator has fallen back to the present. It must then include everything imported since (S12).</summary>
+    public bool HasLeftSnapshot { get; init; }
 }
 
 /// <summary>
@@ -74,25 +66,39 @@ internal sealed class ReadTimestampResolver(
         }
 
         // Read no earlier than the last completed import, or only some of its rows might be visible (S12).
-        return collection.Partitions.Where(p => p.Id.IsPart && p.State == DdlState.Created)
-            .Aggregate(await ResolveLevelAsync(request, collection, ct), (at, part) => Timestamp.Later(at, part.CreatedAt));
+        return collection.Partitions.Aggregate(await ResolveLevelAsync(request, collection, ct),
+            (at, p) => p.Id.IsPart && p.State == DdlState.Created ? Timestamp.Later(at, p.CreatedAt) : at);
     }
 
-    /// <summary>Runs all reads of a request at its floor: exactly there if the floor has a cut, otherwise there or later (Q1).</summary>
+    /// <summary>
+    /// Runs all reads of a request at its floor: exactly there if the floor has a cut or the request is exact, otherwise there or later
+    /// (Q1). If a compaction has passed that point (Q7), the request is retried once at a later one.
+    /// </summary>
     /// <param name="guarantee">The result of <see cref="ResolveAsync"/>.</param>
-    public async ValueTask<T> ReadAtFloorAsync<T>(
-        ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee, Func<Floor, ValueTask<T>> read, CancellationToken ct)
+    public async ValueTask<T> ReadAtFloorAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
+        Func<ReadAttempt, ValueTask<T>> read, CancellationToken ct)
     {
         var floor = new Floor(guarantee, ReadCut.None);
         floor = request.IsExact ? floor : await ChooseAsync(floor, request, collection, ct);
         try
         {
-            return await read(floor);
+            return await read(new ReadAttempt(floor.Latest, floor.Cut, request.IsExact));
         }
-        catch (MiniMilvusException e) when (!floor.Cut.IsNone && e.Reason == ErrorReason.NotRetained)
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained && !floor.Cut.IsNone)
         {
-            // A compaction has passed the cut (Q7), or a query node does not support it.
-            return await read(floor with { Cut = ReadCut.None });
+            // A query node that does not support cuts also ends up here.
+            return await read(new ReadAttempt(floor.Latest, ReadCut.None, IsExact: false));
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained && request.TravelTimestamp > 0)
+        {
+            throw MiniMilvusException.Invalid(
+                $"travel_timestamp {request.TravelTimestamp} is no longer retained: compaction has removed rows that were deleted since");
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.NotRetained && request.IsExact)
+        {
+            // An iterator reads the present instead, because its first page may carry the time of the client's last write.
+            var present = Timestamp.Later(guarantee, await ResolveAsync(request with { IsIterator = false }, collection, ct));
+            return await read(new ReadAttempt(present, ReadCut.None, IsExact: false) { HasLeftSnapshot = true });
         }
     }
 

@@ -23,13 +23,13 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
         var fields = search.Fields.Union(boosts.Fields).ToImmutableArray();
         var all = await searcher.SearchAsync(Wide(search.Plan.TopK * Spare, search.Filter), guarantee, isExact, ct);
         var lifted = await SearchBudget.RunAllAsync(boosts.Functions.Select(b => b.Filter).OfType<FilterExpression>(),
-            f => searcher.SearchAsync(Wide(search.Plan.TopK, And(search.Filter, f)), all.Snapshot, isExact: true, ct).AsTask());
+            f => searcher.SearchAsync(Wide(search.Plan.TopK, search.Filter.And(f)), all.Snapshot, isExact: true, ct).AsTask());
         ImmutableArray<SearchResult> found = [all, .. lifted];
         var keys = found.SelectMany(r => Enumerable.Range(0, r.Keys.Count).Select(row => RowBatch.KeyOf(r.Keys, row))).ToHashSet();
         var passing = await SearchBudget.RunAllAsync(boosts.Functions, b => PassingAsync(search, b.Filter, keys, all.Snapshot, ct));
         return Rank(search, boosts, found, passing, ct);
 
-        PreparedSearch Wide(int rows, FilterExpression? filter)
+        PreparedSearch Wide(int rows, SearchFilter filter)
         {
             rows = Math.Min(rows, options.ResultWindowMax);
             var plan = search.Plan with { Limit = rows, Offset = 0 };
@@ -53,7 +53,7 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
             Collection = search.Collection.Id,
             Channels = search.Collection.Channels,
             Partitions = search.Partitions,
-            Filter = And(new InFilter(new FieldOperand(key), [.. named]), filter).ToText(),
+            Filter = new AndFilter([new InFilter(new FieldOperand(key), [.. named]), filter]).ToText(),
             OutputFields = [key.Id],
             Guarantee = at,
             IsExact = true,
@@ -101,7 +101,4 @@ internal sealed class BoostedSearcher(Searcher searcher, Retriever retriever, Pr
             return boosts.Score(result.Scores[row], values);
         }
     }
-
-    private static FilterExpression And(FilterExpression? filter, FilterExpression more) =>
-        filter is null ? more : new AndFilter([filter, more]);
 }

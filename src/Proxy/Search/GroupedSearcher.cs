@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
@@ -48,7 +47,7 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
         var at = results[0].Snapshot;
         while (found.IsWanting)
         {
-            var next = await searcher.SearchAsync(wide with { Filter = And(wide.Filter, found.Others()) }, at, isExact: true, ct);
+            var next = await searcher.SearchAsync(wide with { Filter = wide.Filter.And(found.Others()) }, at, isExact: true, ct);
             results.Add(next);
             var known = found.Groups.Count;
             found.Take(results, results.Count - 1, 0, next.Counts[0], isAll: next.Counts[0] < wide.Plan.Limit);
@@ -60,14 +59,11 @@ internal sealed class GroupedSearcher(Searcher searcher, ProxyOptions options)
 
         foreach (var group in found.Short())
         {
-            var members = wide with { Filter = And(wide.Filter, found.Only(group)), Plan = wide.Plan with { Limit = found.Size } };
+            var members = wide with { Filter = wide.Filter.And(found.Only(group)), Plan = wide.Plan with { Limit = found.Size } };
             results.Add(await searcher.SearchAsync(members, at, isExact: true, ct));
             group.Replace(results.Count - 1, results[^1].Counts[0]);
         }
     }
-
-    private static FilterExpression And(FilterExpression? filter, FilterExpression more) =>
-        filter is null ? more : new AndFilter([filter, more]);
 
     private static SearchResult Assemble(List<FoundGroups> found, List<SearchResult> results, SearchPlan plan)
     {

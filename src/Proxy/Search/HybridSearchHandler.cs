@@ -8,7 +8,6 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
@@ -20,6 +19,7 @@ namespace MiniMilvus.Proxy.Search;
 /// <summary>HybridSearch: several searches at one timestamp, their hits reranked here by key, and grouped if that is asked for.</summary>
 internal sealed class HybridSearchHandler(
     Catalog catalog,
+    SearchPlanner planner,
     ReadTimestampResolver timestamps,
     Searcher searcher,
     GroupedSearcher grouped,
@@ -57,7 +57,7 @@ internal sealed class HybridSearchHandler(
         budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
         var reranker = Reranker.Of(functions, parameters, request.Requests.Count);
-        var output = OutputFields.Of(request.OutputFields, collection.Schema, withKey: false);
+        var output = planner.OutputOf(request.OutputFields, collection);
         var fields = functions.Decay is { } decay ? output.Ids.Union([decay.Field]).ToImmutableArray() : output.Ids;
         var level = new ConsistencyRequest(
             (ConsistencyLevel)request.ConsistencyLevel, request.GuaranteeTimestamp, request.UseDefaultConsistency)
@@ -84,15 +84,14 @@ internal sealed class HybridSearchHandler(
         searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries);
         var timestamp = await timestamps.ResolveAsync(level, collection, ct);
         searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
-        var results = await timestamps.ReadAtFloorAsync(
-            level, collection, timestamp, floor => level.ReadAsync(isExact => SearchAllAsync(floor, isExact)), ct);
+        var results = await timestamps.ReadAtFloorAsync(level, collection, timestamp, SearchAllAsync, ct);
         var ranked = ranking.Rank(results, [.. searches.Select(s => s.Plan.Metric)], queries, offset, limit, ct);
         return times.Format(Searcher.Answer(collection, output, ranked, limit, rounding, ranking.Grouping));
 
         // The first read fixes the timestamp of the others, so that no row is ranked by two of its versions.
-        async ValueTask<ImmutableArray<SearchResult>> SearchAllAsync(Floor floor, bool isExact)
+        async ValueTask<ImmutableArray<SearchResult>> SearchAllAsync(ReadAttempt at)
         {
-            (searches, timestamp) = ([.. searches.Select(s => s with { Cut = floor.Cut })], floor.Latest);
+            (searches, timestamp, var isExact) = ([.. searches.Select(s => s with { Cut = at.Cut })], at.Guarantee, at.IsExact);
             for (var i = 0; i < searches.Length; i++)
             {
                 if (searches[i].Rows is { } rows)
@@ -118,11 +117,10 @@ internal sealed class HybridSearchHandler(
     {
         ct.ThrowIfCancellationRequested();
         SearchHandler.CheckSupported(sub, isPart: true);
-        var plan = SearchPlan.Of(RequestParams.Of(sub.SearchParams), collection, options, isPart: true);
-        var zone = TimeZones.Of(collection, RequestParams.Of(sub.SearchParams), rankParams);
+        var plan = planner.PlanOf(sub, collection, isPart: true);
+        var zone = TimeZones.Of(collection, plan.Parameters, rankParams);
         budget.ChargeFilters(sub.Dsl.Length + sub.ExprTemplateValues.Values.Sum(v => (long)v.CalculateSize()));
-        var filter = FilterText.Parse(sub.Dsl, collection, sub.ExprTemplateValues, zone);
-        TenantIsolation.Check(collection, filter);
+        var filter = planner.FilterOf(sub, collection, zone);
         var partitions = Catalog.PartitionsToRead(
             collection, sub.PartitionNames.Count > 0 ? sub.PartitionNames : partitionsOfAll, level.ExactTimestamp);
         var rows = NamedQueryRows.Of(sub, plan.Field, collection, options.QueriesMax);

@@ -13,7 +13,7 @@ internal sealed record PreparedSearch(
     CollectionRecord Collection,
     SearchPlan Plan,
     QueryVectors Queries,
-    FilterExpression? Filter,
+    SearchFilter Filter,
     ImmutableArray<FieldId> Fields,
     ImmutableArray<PartitionId> Partitions)
 {
@@ -25,4 +25,13 @@ internal sealed record PreparedSearch(
 
     /// <summary>Shared by all searches of a request.</summary>
     public required SearchBudget Budget { get; init; }
+}
+
+/// <summary>A parsed filter, and the text of it that query nodes receive.</summary>
+/// <param name="expression">Null matches every row.</param>
+internal sealed class SearchFilter(FilterExpression? expression)
+{
+    public string Text => field ??= expression?.ToText() ?? "";
+
+    public SearchFilter And(FilterExpression other) => new(expression is null ? other : new AndFilter([expression, other]));
 }

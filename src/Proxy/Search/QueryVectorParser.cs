@@ -22,7 +22,7 @@ internal static class QueryVectorParser
         PlaceholderGroup group;
         try
         {
-            group = PlaceholderGroup.Parser.ParseFrom(bytes);
+            group = PlaceholderGroup.Parser.ParseFrom(bytes.Span);
         }
         catch (InvalidProtocolBufferException e)
         {

@@ -11,6 +11,8 @@ namespace MiniMilvus.Proxy.Search;
 /// <summary>What function_score asks for: any number of boosts, and one way to rank what is found.</summary>
 internal sealed class RankFunctions
 {
+    private static readonly RankFunctions s_none = new(null, null, null);
+
     private RankFunctions(Boosts? boosts, DecayRanker? decay, MergeFunction? merge) => (Boosts, Decay, Merge) = (boosts, decay, merge);
 
     public Boosts? Boosts { get; }
@@ -25,9 +27,14 @@ internal sealed class RankFunctions
     /// <summary>Throws NotSupported for a ranker that is not known, and names it.</summary>
     public static RankFunctions Of(FunctionScore? asked, CollectionRecord collection, DateTimeZone zone)
     {
+        if (asked is null)
+        {
+            return s_none;
+        }
+
         var boosts = ImmutableArray.CreateBuilder<Boost>();
         var (decay, merge) = ((DecayRanker?)null, (MergeFunction?)null);
-        foreach (var function in asked?.Functions ?? [])
+        foreach (var function in asked.Functions)
         {
             var parameters = RequestParams.Of(function.Params);
             var name = parameters.Text("reranker")?.ToLowerInvariant();
@@ -56,7 +63,7 @@ internal sealed class RankFunctions
         }
 
         return new RankFunctions(
-            boosts.Count == 0 ? null : Boosts.Of(boosts.ToImmutable(), RequestParams.Of(asked!.Params)), decay, merge);
+            boosts.Count == 0 ? null : Boosts.Of(boosts.ToImmutable(), RequestParams.Of(asked.Params)), decay, merge);
     }
 }
 

@@ -16,12 +16,17 @@ internal static class ResultReducer
 {
     public static SearchResult Reduce(ImmutableArray<SearchResult> results, int queries, MetricType metric, int offset, int limit)
     {
-        var sources = results.Select(r => new Source(r, queries)).ToArray();
+        foreach (var result in results)
+        {
+            CheckShape(result, queries);
+        }
+
         if (results is [var only] && offset == 0 && only.Counts.All(c => c <= limit))
         {
             return only; // A single node's result is already sorted and deduplicated.
         }
 
+        var sources = results.Select(r => new Source(r, queries)).ToArray();
         var picks = new List<RowPick>();
         var counts = ImmutableArray.CreateBuilder<int>(queries);
         var seen = new HashSet<(PrimaryKey Key, int Element)>();
@@ -66,6 +71,15 @@ internal static class ResultReducer
     {
         Elements = results.All(r => r.Elements.IsEmpty) ? [] : [.. picks.Select(p => ElementOf(results[p.Source], p.Row))],
     };
+
+    private static void CheckShape(SearchResult result, int queries)
+    {
+        if (result.Counts.Length != queries || result.Keys.Count != result.Scores.Length || result.Counts.Sum() != result.Scores.Length)
+        {
+            throw MiniMilvusException.Internal($"query node: expected {queries} counts that add up to the hits, "
+                + $"found {result.Counts.Length} counts, {result.Keys.Count} keys and {result.Scores.Length} scores");
+        }
+    }
 
     private static int ElementOf(SearchResult result, int row) => result.Elements.IsEmpty ? 0 : result.Elements[row];
 
@@ -118,12 +132,6 @@ internal static class ResultReducer
     {
         public Source(SearchResult result, int queries)
         {
-            if (result.Counts.Length != queries || result.Keys.Count != result.Scores.Length || result.Counts.Sum() != result.Scores.Length)
-            {
-                throw MiniMilvusException.Internal($"query node: expected {queries} counts that add up to the hits, "
-                    + $"found {result.Counts.Length} counts, {result.Keys.Count} keys and {result.Scores.Length} scores");
-            }
-
             Result = result;
             Next = new int[queries];
             Ends = new int[queries];

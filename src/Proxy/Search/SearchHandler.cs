@@ -1,10 +1,12 @@
+using System.Collections.Immutable;
 using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Query;
 using MiniMilvus.Proxy.Reading;
@@ -16,6 +18,7 @@ namespace MiniMilvus.Proxy.Search;
 /// <summary>Handles a search of one vector field with one or more query vectors, including grouping and iterators.</summary>
 internal sealed class SearchHandler(
     Catalog catalog,
+    SearchPlanner planner,
     ReadTimestampResolver timestamps,
     Searcher searcher,
     GroupedSearcher grouped,
@@ -30,99 +33,118 @@ internal sealed class SearchHandler(
         CheckSupported(request, isPart: false);
         var collection = await catalog.CollectionAsync(database, request.CollectionName, ct);
         Retriever.CheckLoaded(collection);
-        var parameters = RequestParams.Of(request.SearchParams);
-        Catalog.RequireSame(collection, parameters);
-        var plan = SearchPlan.Of(parameters, collection, options);
-        var times = new TimestampOutput(collection, parameters);
+        var plan = planner.PlanOf(request, collection, isPart: false);
+        var times = new TimestampOutput(collection, plan.Parameters);
         var budget = new SearchBudget(options);
         budget.ChargeFilters(request.FunctionScore?.CalculateSize() ?? 0);
         var functions = RankFunctions.Of(request.FunctionScore, collection, times.Zone);
+        CheckCombination(plan, functions);
+        var (queries, rows) = QueriesOf(request, plan, collection, ct);
+        var filter = planner.FilterOf(request, collection, times.Zone);
+        var output = planner.OutputOf(request.OutputFields, collection);
+        var highlighter = TextHighlighter.Of(request.Highlighter, plan, collection.Schema, request.PlaceholderGroup);
+        var iterator = SearchIterator.Of(plan.Parameters, plan, queries, client, options);
+        var level = ConsistencyOf(request, plan, iterator);
+        var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
+        var fields = FieldsOf(output, plan.Order, functions.Decay, highlighter);
+        var reach = functions.Decay is null ? plan : plan with { Limit = plan.TopK, Offset = 0 }; // The offset applies after the decay.
+        var search = new PreparedSearch(collection, reach, queries, filter, fields, partitions) { Rows = rows, Budget = budget };
+        searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries.Count);
+
+        var result = await ReadAsync(search, level, request.PartitionNames, functions.Boosts, iterator, ct);
+
+        result = plan.Order is { } order ? ResultReducer.InOrder(result, order, ct)
+            : functions.Decay is { } decay ? decay.Rank(result, plan.Metric, plan.Offset)
+            : result;
+        var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
+        answer.Results.SearchIteratorV2Results = iterator?.Next(result);
+        highlighter?.AddTo(answer.Results, result, budget, ct);
+        return times.Format(answer);
+    }
+
+    /// <summary>Chooses the timestamp and searches there. <see cref="ReadTimestampResolver.ReadAtFloorAsync"/> owns the retry.</summary>
+    private async ValueTask<SearchResult> ReadAsync(PreparedSearch search, ConsistencyRequest level, IEnumerable<string> partitionNames,
+        Boosts? boosts, SearchIterator? iterator, CancellationToken ct)
+    {
+        var collection = search.Collection;
+        var guarantee = await timestamps.ResolveAsync(level, collection, ct);
+        searcher.Report(Station.ReadTimestampChosen, collection, guarantee, 1);
+        var result = await timestamps.ReadAtFloorAsync(level, collection, guarantee, at =>
+        {
+            var partitions = at.HasLeftSnapshot ? Catalog.PartitionsToRead(collection, partitionNames) : search.Partitions;
+            return ReadOnceAsync(search with { Partitions = partitions, Cut = at.Cut }, boosts, iterator, at.Guarantee, at.IsExact, ct);
+        }, ct);
+
+        // Later pages will see an import that ended while the first page was read, so the first page must see it too (S12).
+        if (level.IsIterator && !level.IsExact
+            && await catalog.PartitionsSinceAsync(collection, partitionNames, search.Partitions, result.Snapshot, ct) is { } more)
+        {
+            return await ReadOnceAsync(search with { Partitions = more }, boosts, iterator, result.Snapshot, isExact: true, ct);
+        }
+
+        return result;
+    }
+
+    private async ValueTask<SearchResult> ReadOnceAsync(
+        PreparedSearch search, Boosts? boosts, SearchIterator? iterator, Timestamp timestamp, bool isExact, CancellationToken ct)
+    {
+        if (search.Rows is { } rows)
+        {
+            // A search by ids first reads its query vectors, and then searches the same snapshot.
+            (search, timestamp) = await rows.ReadAsync(search, retriever, timestamp, isExact, ct);
+            isExact = true;
+        }
+
+        return iterator is not null ? await iterator.ReadAsync(search, page => searcher.SearchAsync(page, timestamp, isExact, ct), options)
+            : boosts is not null ? await _boosted.SearchAsync(search, boosts, timestamp, isExact, ct)
+            : search.Plan.Grouping is { } grouping ? await grouped.SearchAsync(search, grouping, timestamp, isExact, ct)
+            : await searcher.SearchAsync(search, timestamp, isExact, ct);
+    }
+
+    private (QueryVectors Queries, NamedQueryRows? Rows) QueriesOf(
+        SearchRequest request, SearchPlan plan, CollectionRecord collection, CancellationToken ct)
+    {
+        var rows = NamedQueryRows.Of(request, plan.Field, collection, options.QueriesMax);
+        var queries = rows?.Unread ?? QueryVectorParser.Parse(request.PlaceholderGroup, plan, collection.Schema, options.QueriesMax, ct);
+        return request.Nq == 0 || request.Nq == queries.Count
+            ? (queries, rows)
+            : throw MiniMilvusException.Invalid($"nq: expected {queries.Count}, the number of query vectors, found {request.Nq}");
+    }
+
+    private static ConsistencyRequest ConsistencyOf(SearchRequest request, SearchPlan plan, SearchIterator? iterator) =>
+        new((ConsistencyLevel)request.ConsistencyLevel, iterator?.At?.Value ?? request.GuaranteeTimestamp, request.UseDefaultConsistency)
+        {
+            IsIterator = iterator is not null || plan.Parameters.Flag("iterator"),
+            IsFirstPage = iterator is { At: null },
+            TravelTimestamp = request.TravelTimestamp,
+        };
+
+    /// <summary>The output fields, and those that the proxy itself needs.</summary>
+    private static ImmutableArray<FieldId> FieldsOf(OutputFields output, RowOrder? order, DecayRanker? decay, TextHighlighter? highlighter)
+        => order is null && decay is null && highlighter is null
+            ? output.Ids
+            : [.. output.Ids.Union(order?.Fields ?? []).Union(decay is null ? [] : [decay.Field]).Union(highlighter?.Fields ?? [])];
+
+    private static void CheckCombination(SearchPlan plan, RankFunctions functions)
+    {
         if (functions.Merge is { } merge)
         {
             throw MiniMilvusException.Invalid(
                 ErrorReason.NotSupported, $"function_score: '{merge.Name}' is for hybrid searches; expected boost or decay in a search");
         }
 
-        if (plan.Options.IsByElement && (!functions.IsNone || parameters.Flag("iterator")))
+        if (plan.Options.IsByElement && (!functions.IsNone || plan.Parameters.Flag("iterator")))
         {
             throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"search among the vectors of '{plan.Field.Name}': "
                 + "iterators and function_score are not supported there; expected an index with a MAX_SIM metric for them");
         }
 
-        var decay = functions.Decay;
-        if (!functions.IsNone && (plan.Grouping is not null || plan.Order is not null || parameters.Flag("iterator")))
+        if (!functions.IsNone && (plan.Grouping is not null || plan.Order is not null || plan.Parameters.Flag("iterator")))
         {
             throw MiniMilvusException.Invalid(
                 ErrorReason.NotSupported, "function_score is not supported with group_by_field or order_by_fields, or in an iterator");
         }
-
-        var rows = NamedQueryRows.Of(request, plan.Field, collection, options.QueriesMax);
-        var queries = rows?.Unread ?? QueryVectorParser.Parse(request.PlaceholderGroup, plan, collection.Schema, options.QueriesMax, ct);
-        if (request.Nq != 0 && request.Nq != queries.Count)
-        {
-            throw MiniMilvusException.Invalid($"nq: expected {queries.Count}, the number of query vectors, found {request.Nq}");
-        }
-
-        var filter = FilterText.Parse(request.Dsl, collection, request.ExprTemplateValues, times.Zone);
-        TenantIsolation.Check(collection, filter);
-        var output = OutputFields.Of(request.OutputFields, collection.Schema, withKey: false);
-        var highlighter = TextHighlighter.Of(request.Highlighter, plan, collection.Schema, request.PlaceholderGroup);
-        var iterator = SearchIterator.Of(parameters, plan, queries, client, options);
-        var level = new ConsistencyRequest((ConsistencyLevel)request.ConsistencyLevel, iterator?.At?.Value ?? request.GuaranteeTimestamp,
-            request.UseDefaultConsistency, iterator is null ? parameters.Flag("iterator") : iterator.At is not null)
-        {
-            TravelTimestamp = request.TravelTimestamp,
-        };
-        var partitions = Catalog.PartitionsToRead(collection, request.PartitionNames, level.ExactTimestamp);
-        searcher.Report(Station.SearchRequested, collection, Timestamp.Zero, queries.Count);
-        var timestamp = await timestamps.ResolveAsync(level, collection, ct);
-        searcher.Report(Station.ReadTimestampChosen, collection, timestamp, 1);
-        var fields = output.Ids.Union(plan.Order?.Fields ?? []).Union(decay is null ? [] : [decay.Field]).Union(highlighter?.Fields ?? []);
-        var reach = decay is null ? plan : plan with { Limit = plan.Limit + plan.Offset, Offset = 0 };
-        var search = new PreparedSearch(collection, reach, queries, filter, [.. fields], partitions) { Budget = budget };
-        var isIterator = iterator is not null || parameters.Flag("iterator");
-        var result = await timestamps.ReadAtFloorAsync(level with { IsIterator = isIterator }, collection, timestamp, async floor =>
-        {
-            (search, timestamp) = (search with { Cut = floor.Cut }, floor.Latest);
-            if (rows is not null)
-            {
-                (search, timestamp) = await level.ReadAsync(isExact => rows.ReadAsync(search, retriever, timestamp, isExact, ct));
-            }
-
-            return await level.ReadAsync(async isExact =>
-            {
-                if (level.IsExact && !isExact && rows is null)
-                {
-                    // The iterator falls back to the present, so include everything imported since (S12).
-                    search = search with { Partitions = Catalog.PartitionsToRead(collection, request.PartitionNames) };
-                    timestamp = Timestamp.Later(
-                        timestamp, await timestamps.ResolveAsync(level with { IsIterator = false }, collection, ct));
-                }
-
-                return await ReadAsync(search, functions.Boosts, iterator, timestamp, isExact || rows is not null, ct);
-            });
-        }, ct);
-        if (isIterator && !level.IsExact
-            && await catalog.PartitionsSinceAsync(collection, request.PartitionNames, partitions, result.Snapshot, ct) is { } more)
-        {
-            result = await ReadAsync(search with { Partitions = more }, functions.Boosts, iterator, result.Snapshot, isExact: true, ct);
-        }
-
-        result = plan.Order is { } order ? ResultReducer.InOrder(result, order, ct)
-            : decay is not null ? decay.Rank(result, plan.Metric, plan.Offset)
-            : result;
-        var answer = Searcher.Answer(collection, output, result, plan.Limit, plan.RoundDecimal, plan.Grouping);
-        answer.Results.SearchIteratorV2Results = iterator?.Next(result);
-        highlighter?.AddTo(answer.Results, result, search.Budget, ct);
-        return times.Format(answer);
     }
-
-    private ValueTask<SearchResult> ReadAsync(
-        PreparedSearch search, Boosts? boosts, SearchIterator? iterator, Timestamp timestamp, bool isExact, CancellationToken ct) =>
-        iterator is not null ? iterator.ReadAsync(search, page => searcher.SearchAsync(page, timestamp, isExact, ct), options)
-        : boosts is not null ? _boosted.SearchAsync(search, boosts, timestamp, isExact, ct)
-        : search.Plan.Grouping is { } grouping ? grouped.SearchAsync(search, grouping, timestamp, isExact, ct)
-        : searcher.SearchAsync(search, timestamp, isExact, ct);
 
     /// <summary>Rejects options that would otherwise be silently ignored.</summary>
     /// <param name="isPart">Whether the request is part of a hybrid search, whose hits are ranked together.</param>

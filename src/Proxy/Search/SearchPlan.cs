@@ -12,6 +12,7 @@ internal sealed record SearchPlan
     public const int NoRounding = -1;
     private const int DecimalsMax = 6;
 
+    public required RequestParams Parameters { get; init; }
     public required FieldSchema Field { get; init; }
     public required MetricType Metric { get; init; }
     public required int Limit { get; init; }
@@ -28,7 +29,7 @@ internal sealed record SearchPlan
     public int TopK => Limit + Offset;
 
     /// <param name="isPart">One search of a hybrid search: the offset is that of the whole, and clients repeat it here.</param>
-    public static SearchPlan Of(RequestParams parameters, CollectionRecord collection, ProxyOptions options, bool isPart = false)
+    public static SearchPlan Of(RequestParams parameters, CollectionRecord collection, ProxyOptions options, bool isPart)
     {
         var field = VectorField(collection.Schema, parameters.Text("anns_field"));
         var (limit, offset) = Window(parameters, options, isPart);
@@ -52,6 +53,7 @@ internal sealed record SearchPlan
         var metric = MetricFor(index, parameters.Text("metric_type"));
         return new SearchPlan
         {
+            Parameters = parameters,
             Field = field,
             Metric = metric,
             Limit = limit,

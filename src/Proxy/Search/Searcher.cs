@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using Google.Protobuf;
 using MiniMilvus.Contracts.Mapping;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
@@ -18,26 +20,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
     public async ValueTask<SearchResult> SearchAsync(PreparedSearch search, Timestamp guarantee, bool isExact, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
-        var (collection, plan, queries, filter, fields, partitions) = search;
-        var request = new SearchRequest
-        {
-            Collection = collection.Id,
-            Channels = collection.Channels,
-            Partitions = partitions,
-            VectorField = plan.Field.Id,
-            Metric = plan.Metric,
-            TopK = plan.TopK,
-            Queries = queries.Values,
-            QueryCount = queries.Count,
-            ByteQueries = queries.Bytes,
-            Filter = filter?.ToText() ?? "",
-            OutputFields = fields,
-            SchemaVersion = collection.Schema.Version,
-            Guarantee = guarantee,
-            IsExact = isExact,
-            Cut = search.Cut,
-            Options = plan.Options,
-        };
+        var (collection, plan, queries) = (search.Collection, search.Plan, search.Queries);
         Report(Station.SearchSent, collection, guarantee, collection.Channels.Length);
         var point = new ReadPoint(guarantee, isExact, search.Cut)
         {
@@ -45,8 +28,7 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             IsIndependentOfRouting = plan.Options.IsPage && plan.Metric == Core.Schema.MetricType.BM25,
         };
         var results = await reader.ReadAsync(
-            collection, point, (target, at, token) => target.Node.SearchAsync(
-                request with { Channels = target.Channels, Guarantee = at.Guarantee, IsExact = at.IsExact }, token), ct);
+            collection, point, (target, at, token) => target.Node.SearchAsync(RequestOf(search, target, at), token), ct);
         var reduced = ResultReducer.Reduce(results, queries.Count, plan.Metric, plan.Offset, plan.Limit);
         search.Budget.Charge(reduced);
         metrics.Searched(queries.Count, reduced.Cost.DistancesComputed);
@@ -78,10 +60,15 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             data.ElementIndices.Data.AddRange(result.Elements.Select(e => (long)e));
         }
 
-        data.Topks.AddRange(result.Counts.Select(c => (long)c));
-        data.Scores.AddRange(roundDecimal < 0 ? result.Scores : result.Scores.Select(s => Rounded(s, roundDecimal)));
+        foreach (var count in result.Counts)
+        {
+            data.Topks.Add(count);
+        }
+
+        var scores = roundDecimal < 0 ? result.Scores : ImmutableArray.CreateRange(result.Scores, Rounded, roundDecimal);
+        data.Scores.AddRange(scores.AsSpan());
         output.AddTo(data.FieldsData, result.Columns);
-        data.OutputFields.AddRange(output.Names);
+        data.OutputFields.AddRange(output.Names.AsSpan());
         if (grouping is not null)
         {
             data.GroupByFieldValue = grouping.Key.ToWire(grouping.Key.ColumnOf(result.Columns));
@@ -95,6 +82,26 @@ internal sealed class Searcher(QueryFanOut reader, ProxyMetrics metrics, IStatio
             SessionTs = result.Snapshot.Value,
         };
     }
+
+    private static SearchRequest RequestOf(PreparedSearch search, QueryTarget target, ReadPoint at) => new()
+    {
+        Collection = search.Collection.Id,
+        Channels = target.Channels,
+        Partitions = search.Partitions,
+        VectorField = search.Plan.Field.Id,
+        Metric = search.Plan.Metric,
+        TopK = search.Plan.TopK,
+        Queries = search.Queries.Values,
+        QueryCount = search.Queries.Count,
+        ByteQueries = search.Queries.Bytes,
+        Filter = search.Filter.Text,
+        OutputFields = search.Fields,
+        SchemaVersion = search.Collection.Schema.Version,
+        Guarantee = at.Guarantee,
+        IsExact = at.IsExact,
+        Cut = search.Cut,
+        Options = search.Plan.Options,
+    };
 
     /// <summary>Halves go away from zero, as in Milvus: 0.125 is 0.13.</summary>
     internal static float Rounded(float score, int decimals)

@@ -1,0 +1,60 @@
+using Google.Protobuf.Collections;
+using MiniMilvus.Contracts.Wire.Milvus;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Proxy.Access;
+using MiniMilvus.Proxy.Ddl;
+using MiniMilvus.Proxy.Reading;
+using MiniMilvus.Storage.Catalog;
+using NodaTime;
+
+namespace MiniMilvus.Proxy.Search;
+
+/// <summary>
+/// Parses the parts of a search that usually repeat. Each has its own cache, so a search with a new filter still reuses its plan. Names
+/// and privileges are resolved before this step, for every request.
+/// </summary>
+internal sealed class SearchPlanner(ProxyOptions options)
+{
+    private readonly PlanCache<SearchPlan> _plans = new(), _partPlans = new();
+    private readonly PlanCache<SearchFilter> _filters = new();
+    private readonly PlanCache<OutputFields> _outputs = new();
+
+    /// <param name="isPart">Whether the request is part of a hybrid search.</param>
+    public SearchPlan PlanOf(SearchRequest request, CollectionRecord collection, bool isPart)
+    {
+        var pairs = request.SearchParams;
+        var key = new string[2 * pairs.Count];
+        for (var i = 0; i < pairs.Count; i++)
+        {
+            (key[2 * i], key[(2 * i) + 1]) = (pairs[i].Key, pairs[i].Value);
+        }
+
+        return (isPart ? _partPlans : _plans).GetOrParse(collection, key, () =>
+        {
+            var parameters = RequestParams.Of(pairs);
+            if (!isPart)
+            {
+                Catalog.RequireSame(collection, parameters);
+            }
+
+            return SearchPlan.Of(parameters, collection, options, isPart);
+        });
+    }
+
+    /// <summary>A filter with template values is not cached, because the parser folds the values into the tree.</summary>
+    public SearchFilter FilterOf(SearchRequest request, CollectionRecord collection, DateTimeZone zone)
+    {
+        return request.ExprTemplateValues.Count > 0 ? Parse() : _filters.GetOrParse(collection, [request.Dsl, zone.Id], Parse);
+
+        SearchFilter Parse()
+        {
+            var filter = FilterText.Parse(request.Dsl, collection, request.ExprTemplateValues, zone);
+            TenantIsolation.Check(collection, filter);
+            return new SearchFilter(filter);
+        }
+    }
+
+    public OutputFields OutputOf(RepeatedField<string> names, CollectionRecord collection) => names.Count == 0
+        ? OutputFields.None
+        : _outputs.GetOrParse(collection, [.. names], () => OutputFields.Of(names, collection.Schema, withKey: false));
+}
