@@ -136,6 +136,11 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         try
         {
             app.Use(StreamReuseRepair.InvokeAsync);
+            app.Use((context, next) =>
+            {
+                context.RequestServices = app.Services; // No service is scoped, so a request needs no scope of its own.
+                return next(context);
+            });
             app.Use(ports.InvokeAsync);
             app.Use((context, next) => roles.Version?.InvokeAsync(context, next) ?? next(context));
             app.Use(api.InvokeAsync);

@@ -48,6 +48,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     private readonly ReplicaReporter _reporter;
     private readonly CrowdedNode _crowded;
     private readonly ShardDrain _drain;
+    private readonly PlanCache<CompiledFilter?> _filters = new();
     private readonly AsyncSignal _reconciledChanged = new();
 
     /// <summary>The catalog snapshot for which shards were last started and stopped. Null while the node is not running.</summary>
@@ -248,6 +249,9 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             && record.Channels.Any(c => _shards.Find(c) is not null) ? record : null;
     }
 
+    private CompiledFilter? Compile(string filter, CollectionSchema schema) =>
+        filter.Length == 0 ? null : _filters.GetOrParse(schema, [filter], () => CompiledFilter.Of(filter, schema));
+
     private ISegmentSource SourceOf(ReadView view, CollectionRecord record, ReadOnlySpan<FieldId> searched, ImmutableArray<FieldId> output)
     {
         if (view.Cold.IsEmpty || ColdRead.Of(view, record, searched, output, _parts.Cold, _reads) is not { } cold)
@@ -305,7 +309,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
                     $"snapshot read at {guarantee}: rows deleted up to {view.Horizon} have been purged; retry the read");
         }
 
-        ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(shards, partitions, ignoreGrowing, at, record.Schema, filter,
+        ReadView Open(Timestamp at, CatalogSnapshot catalog) => ReadView.Of(
+            shards, partitions, ignoreGrowing, at, record.Schema, Compile(filter, record.Schema),
             TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
     }
 

@@ -87,7 +87,7 @@ public sealed class MappedFileTests
     {
         var shard = BareShard.Of(VChannel.Of(new PChannel("p"), World.Collection, 0));
         var pool = new TestPool { Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) };
-        var view = ReadView.Of([shard], [], false, Timestamp.Zero, World.Schema, "");
+        var view = ReadView.Of([shard], [], false, Timestamp.Zero, World.Schema, filter: null);
         var hasRun = false;
         var part = view.RunAsync(pool, false, () => hasRun = true, default);
         view.Dispose();

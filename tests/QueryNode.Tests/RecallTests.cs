@@ -173,7 +173,7 @@ public sealed class RecallTests
         var segment = GrowingSegment.Create(new(1), World.Partition, World.Schema, _ => new GrowingSearch(MetricType.L2, new()), new());
         segment.Append(new RowBatch(World.Id,
             [new ScalarColumn<long>(World.Id, DataType.Int64, keys), new FloatVectorColumn(World.Vector, World.Dim, vectors)]), new(1), 1);
-        using var empty = ReadView.Of([], [], ignoreGrowing: false, new Timestamp(1), World.Schema, "");
+        using var empty = ReadView.Of([], [], ignoreGrowing: false, new Timestamp(1), World.Schema, filter: null);
         return empty.Over([segment]);
     }
 

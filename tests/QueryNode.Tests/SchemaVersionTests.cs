@@ -26,6 +26,11 @@ public sealed class SchemaVersionTests
         await using var world = await World.ReadyAsync();
         world.Insert(10, [1, 2]);
         world.Tick(20);
+        for (var i = 0; i < 3; i++)
+        {
+            Assert.Empty(await world.KeysAsync(15, "stars > 2")); // Cached as a filter on a dynamic key.
+        }
+
         var stars = new FieldSchema
         {
             Id = new FieldId(104), Name = "stars", Type = DataType.Int64, IsNullable = true, DefaultValueJson = "3",

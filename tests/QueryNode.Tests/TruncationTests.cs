@@ -46,7 +46,7 @@ public sealed class TruncationTests
         }
 
         var before = GC.GetAllocatedBytesForCurrentThread();
-        ReadView.Of([shard], [], false, new Timestamp(1), World.Schema, "",
+        ReadView.Of([shard], [], false, new Timestamp(1), World.Schema, filter: null,
             known: [new PartitionRecord(new PartitionId(9000), "_default", DdlState.Created, default)]).Dispose();
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
     }

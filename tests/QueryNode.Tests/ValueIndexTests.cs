@@ -67,7 +67,7 @@ public sealed class ValueIndexTests
 
         bool IsShort()
         {
-            using var view = ReadView.Of([shard], [], false, new Timestamp(99), World.Schema, "age == 42");
+            using var view = ReadView.Of([shard], [], false, new Timestamp(99), World.Schema, CompiledFilter.Of("age == 42", World.Schema));
             return view.IsShort;
         }
     }

@@ -28,10 +28,10 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
     private const int HitMemoryFactor = 2;
 
     private readonly FieldSchema _key = view.Schema.PrimaryKey;
-    private readonly long _fixedBytes =
-        HitBytes + fields.Sum(f => view.Schema.Find(f) is { Type: DataType.FloatVector } v ? sizeof(float) * v.Dim : 0);
+    private readonly long _fixedBytes = fields.IsEmpty ? HitBytes
+        : HitBytes + fields.Sum(f => view.Schema.Find(f) is { Type: DataType.FloatVector } v ? sizeof(float) * v.Dim : 0);
 
-    private readonly (FieldId Field, long DefaultBytes)[] _variableFields =
+    private readonly (FieldId Field, long DefaultBytes)[] _variableFields = fields.IsEmpty ? [] :
     [
         .. fields.Select(f => view.Schema.Find(f)).OfType<FieldSchema>()
             .Where(f => f.Type is DataType.VarChar or DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector)
@@ -66,6 +66,11 @@ internal sealed class OutputColumns(ImmutableArray<FieldId> fields, ReadView vie
         }
 
         CheckRows(rows.Count);
+        if (fields.IsEmpty)
+        {
+            await node.Messages.EnterAsync(Check(rows.Count, rows.Count * _fixedBytes), ct);
+            return [];
+        }
 
         // A FoundRow already has its key and tick, so only other fields need a fetch.
         var runOf = fields.All(f => f == _key.Id || f == FieldId.Timestamp) ? _ => default : await segments.FetchAsync(rows, ct);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MiniMilvus.Analysis;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
@@ -41,7 +40,7 @@ internal sealed class ReadView : ISegmentSource
     public ImmutableArray<ColdPart> Cold { get; private init; } = [];
 
     /// <summary>An upper bound for the number of visible rows.</summary>
-    public long Rows => Segments.Sum(s => (long)s.Rows) + Cold.Sum(p => p.Stored.Record.Rows);
+    public long Rows => Segments.Aggregate(0L, (sum, s) => sum + s.Rows) + Cold.Aggregate(0L, (sum, p) => sum + p.Stored.Record.Rows);
 
     /// <summary>
     /// The read's timestamp. Shards in a <see cref="ReadCut"/> are read at earlier timestamps: see <see cref="TimestampOf"/>.
@@ -75,12 +74,10 @@ internal sealed class ReadView : ISegmentSource
     /// <summary>The read timestamps of the segments that are read earlier than <see cref="At"/>.</summary>
     private Dictionary<SegmentId, Timestamp>? CutSegments { get; init; }
 
-    public static ReadView Of(IEnumerable<LoadedShard> shards, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, Timestamp at,
-        CollectionSchema schema, string filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default,
+    public static ReadView Of(ImmutableArray<LoadedShard> shards, ImmutableArray<PartitionId> partitions, bool ignoreGrowing, Timestamp at,
+        CollectionSchema schema, CompiledFilter? filter, Timestamp expired = default, ImmutableArray<PartitionRecord> known = default,
         ReadCut? cut = null)
     {
-        var parsed = FilterExpression.ParseWritten(filter, schema);
-        var predicate = parsed is null ? null : ColumnPredicate.Compile(TextFilter.WithAnalyzers(parsed, FieldAnalyzers.DefaultOf));
         var cold = new List<ColdPart>();
         var acquired = ImmutableArray.CreateBuilder<Segment>();
         var gone = new GonePartitions(known);
@@ -109,9 +106,8 @@ internal sealed class ReadView : ISegmentSource
             throw;
         }
 
-        var remaining = acquired.Where(s => !gone.Has(s.Partition)).ToImmutableArray();
-        ReleaseAll(acquired.Except(remaining));
-        return new ReadView(remaining, at, expired, horizon, schema, parsed, predicate)
+        ReleaseGone(acquired, gone);
+        return new ReadView(acquired.ToImmutable(), at, expired, horizon, schema, filter?.Expression, filter?.Predicate)
         {
             IsCatalogStale = gone.IsCatalogStale, Earliest = earliest, CutSegments = cutSegments,
             Cold = cold.Count == 0 ? [] : [.. cold.Where(p => !gone.Has(p.Stored.Partition) && earliest < p.Stored.EmptyFrom)],
@@ -199,11 +195,20 @@ internal sealed class ReadView : ISegmentSource
     }
 
     private ImmutableArray<VisibleRows> FindRows(
-        ColumnPredicate? predicate, FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
-    [
-        .. Segments.Select(s => VisibleRows.At(s, TimestampOf(s.Id), predicate, Expired, keys is { } some ? RowsOf(s, some, ct) : null, ct))
-            .Where(v => v.Rows > 0).Select(v => searched is { IsNullable: true } ? v.With(searched.Id) : v),
-    ];
+        ColumnPredicate? predicate, FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct)
+    {
+        var found = ImmutableArray.CreateBuilder<VisibleRows>(Segments.Length);
+        foreach (var segment in Segments)
+        {
+            var keyRows = keys is { } some ? RowsOf(segment, some, ct) : null;
+            if (VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, ct) is { Rows: > 0 } visible)
+            {
+                found.Add(searched is { IsNullable: true } ? visible.With(searched.Id) : visible);
+            }
+        }
+
+        return found.DrainToImmutable();
+    }
 
     // Retries if a segment is freed before it can be acquired. The next snapshot no longer contains that segment.
     private static ShardSnapshot Acquire(
@@ -247,6 +252,18 @@ internal sealed class ReadView : ISegmentSource
         }
 
         return true;
+    }
+
+    private static void ReleaseGone(ImmutableArray<Segment>.Builder acquired, GonePartitions gone)
+    {
+        for (var i = acquired.Count - 1; i >= 0; i--)
+        {
+            if (gone.Has(acquired[i].Partition))
+            {
+                acquired[i].Release();
+                acquired.RemoveAt(i);
+            }
+        }
     }
 
     private static void AddCold(

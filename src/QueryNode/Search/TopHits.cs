@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -23,6 +24,9 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
     /// The threshold is refreshed once there are more than k / RefreshDivisor surplus hits. Sorting more often costs more than it saves.
     /// </summary>
     private const int RefreshDivisor = 16;
+
+    /// <summary>Up to this many hits are allocated at once, and checked for duplicates without a hash set.</summary>
+    private const int FewHits = 16;
 
     private readonly SearchOptions _options = request.Options;
     private readonly bool _isDistance = request.Metric.IsDistance();
@@ -57,8 +61,11 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
         }
 
         _isSorted = _isSorted && (_hits.Count == 0 || Compare(_hits[^1], hit) <= 0);
+        _hits.EnsureCapacity(Math.Min(_k, FewHits));
         _hits.Add(hit);
-        if (_hits.Count >= (2L * _k) + SpareHits)
+
+        // An index offers its hits best first, so the first k set a threshold that rejects the rest.
+        if ((Count == 0 && _hits.Count == _k) || _hits.Count >= (2L * _k) + SpareHits)
         {
             Sorted();
         }
@@ -94,8 +101,7 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
 
         if (_hits.Count > Count)
         {
-            var seen = new HashSet<(PrimaryKey, int)>(Math.Min(_hits.Count, _k));
-            _hits.RemoveAll(hit => seen.Count == _k || !seen.Add((hit.Row.Key, hit.Element)));
+            KeepDistinct();
             (Count, Threshold, _isSorted) = (_hits.Count, _hits.Count == _k ? _hits[^1].Score : Threshold, true);
         }
 
@@ -109,6 +115,36 @@ internal sealed class TopHits(SearchRequest request, float? threshold = null) : 
         order = order != 0 ? order : a.Row.Key.CompareTo(b.Row.Key);
         order = order != 0 ? order : b.Row.LogOrder.CompareTo(a.Row.LogOrder);
         return order != 0 ? order : a.Element.CompareTo(b.Element);
+    }
+
+    /// <summary>Keeps the first k hits that differ in key or element.</summary>
+    private void KeepDistinct()
+    {
+        var hits = CollectionsMarshal.AsSpan(_hits);
+        var (kept, keptMax) = (0, Math.Min(hits.Length, _k));
+        var seen = keptMax > FewHits ? new HashSet<(PrimaryKey, int)>(keptMax) : null;
+        for (var i = 0; i < hits.Length && kept < keptMax; i++)
+        {
+            if (seen?.Add((hits[i].Row.Key, hits[i].Element)) ?? IsNew(hits[i], hits[..kept]))
+            {
+                hits[kept++] = hits[i];
+            }
+        }
+
+        _hits.RemoveRange(kept, hits.Length - kept);
+    }
+
+    private static bool IsNew(in Hit hit, ReadOnlySpan<Hit> kept)
+    {
+        foreach (ref readonly var other in kept)
+        {
+            if (other.Row.Key == hit.Row.Key && other.Element == hit.Element)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private int Compare(float a, float b) => _isDistance ? a.CompareTo(b) : b.CompareTo(a);
