@@ -42,7 +42,7 @@ public static class ColumnFile
     internal static ReadOnlySequence<byte> Around(Column like, int rows, bool[]? valid, ReadOnlyMemory<byte>[] pieces)
     {
         var valueBytes = pieces.Sum(piece => (long)piece.Length);
-        var content = ColumnCodec.HeaderBytes + (valid?.Length ?? 0) + valueBytes;
+        var content = ColumnCodec.HeaderBytes + (valid is null ? 0 : rows) + valueBytes;
         _ = SealedFile.TotalBytes(content, HeaderBytes);
         var start = new ArrayBufferWriter<byte>(HeaderBytes + ColumnCodec.HeaderBytes);
         SealedFile.Begin(start, Magic, VersionOf(like), like.Field.Value, content, HeaderBytes);

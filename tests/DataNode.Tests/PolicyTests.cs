@@ -129,11 +129,11 @@ public sealed class PolicyTests
         var time = new ManualTime();
         var policy = new SealPolicy(new DataNodeOptions { SealIdle = idleMinutes * Minute }, time);
         using var buffer = new WriteBuffer(new SegmentId(1), new CollectionId(10), new PartitionId(2), 1, default, time.GetTimestamp(), 0,
-            MemoryBudget.Unbounded.Charge());
+            new(), MemoryBudget.Unbounded.Charge());
         time.Advance(9 * Minute);
         Assert.Null(policy.SealReason(buffer, 0, time.GetTimestamp()));
         var insert = (InsertBody)World.Insert(VChannel.Of(World.PChannel, buffer.Collection, 0), buffer.Segment, 1);
-        buffer.Add(insert.Rows, default, time.GetTimestamp());
+        buffer.Add(insert.Rows, default, default, time.GetTimestamp());
         Assert.Equal(isSealed ? 10 * Minute : 51 * Minute, policy.TimeUntilNextCheck(buffer, time.GetTimestamp()));
         time.Advance(9 * Minute);
         Assert.Null(policy.SealReason(buffer, 0, time.GetTimestamp()));

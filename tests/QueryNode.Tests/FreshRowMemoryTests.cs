@@ -1,5 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
@@ -51,7 +52,7 @@ public sealed class FreshRowMemoryTests(ITestOutputHelper output)
 
         var held = Held() - before;
         Assert.Equal(Batches * BatchRows, segment.Rows);
-        GC.KeepAlive(segment);
+        segment.Retire();
         return held / (double)columns;
     }
 
@@ -59,7 +60,7 @@ public sealed class FreshRowMemoryTests(ITestOutputHelper output)
     {
         GC.Collect();
         GC.WaitForPendingFinalizers();
-        return GC.GetTotalMemory(forceFullCollection: true);
+        return GC.GetTotalMemory(forceFullCollection: true) + NativePages.TotalBytes;
     }
 
     /// <summary>Rows as a reader of the log gets them: out of a message's bytes.</summary>

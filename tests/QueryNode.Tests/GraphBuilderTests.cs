@@ -155,7 +155,7 @@ public sealed class GraphBuilderTests
         var options = new HnswOptions { EfConstruction = 40 };
         var vectors = new GrowingVectors(
             World.Vector, new VectorSpace(MetricType.L2, dim), new GrowingSearch(MetricType.L2, options), step);
-        vectors.Append(values);
+        vectors.Append(new Core.Rows.FloatVectorColumn(World.Vector, dim, values), 0, rows);
         var linked = new List<int>();
         while (vectors.TryLockGraph())
         {

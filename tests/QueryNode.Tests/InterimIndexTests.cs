@@ -60,6 +60,7 @@ public sealed class InterimIndexTests
         using var metrics = new QueryNodeMetrics();
         flushed.Interim = new InterimIndex(growing, [vectors.Field], metrics, new MemoryQuota(1).Charge());
         Assert.True(growing.TryAcquire());
+        growing.Retire();
 
         flushed.ShareRowsWithInterim();
         flushed.Release();

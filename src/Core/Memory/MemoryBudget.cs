@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Concurrency;
+using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Core.Memory;
 
@@ -29,6 +30,9 @@ public sealed class MemoryBudget
     public MemoryBudget(long bytesMax) => (BytesMax, _usedBytes) = (bytesMax, () => ReservedBytes);
 
     public long BytesMax { get; }
+
+    /// <summary>The unflushed rows of the roles that share this budget.</summary>
+    internal SharedRows Rows { get; } = new();
 
     /// <summary>Where large messages wait until there is memory for them.</summary>
     public MessageRoom Messages { get; init; } = MessageRoom.Unbounded;

@@ -6,7 +6,7 @@ namespace MiniMilvus.Core.Messages;
 
 /// <summary>
 /// One entry of a pchannel's log: a header that every consumer understands and a body. Immutable and shared:
-/// in one process the tail buffer, the growing segment and the write buffer hold the same instance.
+/// in one process the tail buffer and all its readers see the same instance.
 /// </summary>
 public sealed record LogMessage
 {

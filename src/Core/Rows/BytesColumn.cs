@@ -11,18 +11,17 @@ public abstract class BytesColumn(FieldId field, DataType type, ReadOnlyMemory<R
 
     internal override long ValueBytes => Length + VariableValues.OffsetBytes(Count);
 
-    private long Length
-    {
-        get
-        {
-            long sum = 0;
-            foreach (var value in Values.Span)
-            {
-                sum += value.Length;
-            }
+    private long Length => LengthOf(Values.Span);
 
-            return sum;
+    private static long LengthOf(ReadOnlySpan<ReadOnlyMemory<byte>> values)
+    {
+        long sum = 0;
+        foreach (var value in values)
+        {
+            sum += value.Length;
         }
+
+        return sum;
     }
 
     internal override void Encode(IBufferWriter<byte> to)
@@ -52,6 +51,17 @@ public abstract class BytesColumn(FieldId field, DataType type, ReadOnlyMemory<R
         }
 
         return New(field, 1, rows, valid);
+    }
+
+    private protected override void Copy(ReadOnlySpan<ReadOnlyMemory<byte>> from, Span<ReadOnlyMemory<byte>> to)
+    {
+        Memory<byte> free = new byte[LengthOf(from)];
+        for (var row = 0; row < from.Length; row++)
+        {
+            from[row].CopyTo(free);
+            to[row] = free[..from[row].Length];
+            free = free[from[row].Length..];
+        }
     }
 
     private protected override long ValueBytesAt(int row) => sizeof(int) + Values.Span[row].Length;

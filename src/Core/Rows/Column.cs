@@ -4,10 +4,7 @@ using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Core.Rows;
 
-/// <summary>
-/// The values of one field for a run of rows. Immutable once built: an unflushed row's columns are shared by reference
-/// between the tail buffer, the growing segment and the write buffer.
-/// </summary>
+/// <summary>The values of one field for a run of rows. Immutable once built.</summary>
 public abstract class Column(FieldId field, DataType type, int count, bool[]? valid)
 {
     public FieldId Field { get; } = field;
@@ -16,7 +13,9 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
     /// <summary>Rows, nulls included.</summary>
     public int Count { get; } = count;
 
-    /// <summary>One flag a row, false = null; or null when every row has a value. Values of null rows are fillers.</summary>
+    /// <summary>
+    /// One flag per row, false for a null, whose value is a filler. Null if every row has a value. Flags beyond the last row are ignored.
+    /// </summary>
     public bool[]? Valid { get; } = valid;
 
     /// <summary>About how many bytes the values take in memory.</summary>
@@ -64,6 +63,10 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
     /// <param name="count">Rows of all of them.</param>
     /// <param name="valid">Flags of all of them.</param>
     internal abstract Column Concat(IReadOnlyList<Column> parts, int count, bool[]? valid);
+
+    /// <summary>Allocates storage for rows of this field and type. It must not reference this column's memory.</summary>
+    /// <param name="chunks">Receives the native memory, which the caller must free.</param>
+    internal abstract ColumnBlock NewBlock(int rows, List<IDisposable> chunks);
 
     /// <summary>Elements of a vector; 0 for scalars.</summary>
     internal virtual int EncodedDim => 0;

@@ -39,11 +39,11 @@ public static class ColumnCodec
         to.Advance(HeaderBytes);
         if (valid is not null)
         {
-            to.Write(MemoryMarshal.AsBytes<bool>(valid));
+            to.Write(MemoryMarshal.AsBytes(valid.AsSpan(0, rows)));
         }
     }
 
-    public static long EncodedBytes(Column column) => HeaderBytes + (column.Valid?.Length ?? 0) + column.ValueBytes;
+    public static long EncodedBytes(Column column) => HeaderBytes + (column.Valid is null ? 0 : column.Count) + column.ValueBytes;
 
     /// <summary>Reads one column and moves <paramref name="bytes"/> past it. Throws Corrupted when the bytes are not a column.</summary>
     public static Column Decode(ref ReadOnlyMemory<byte> bytes)

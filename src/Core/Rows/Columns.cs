@@ -79,7 +79,7 @@ public static class Columns
             var to = valid.AsSpan(at, part.Count);
             if (part.Valid is { } from)
             {
-                from.CopyTo(to);
+                from.AsSpan(0, part.Count).CopyTo(to);
             }
             else
             {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Core.Rows;
 
@@ -17,6 +18,14 @@ internal static class FixedValues
             ? ByteView<T>.Of(values)
             : throw MiniMilvusException.Corrupted(
                 $"column {field}: expected {count * Unsafe.SizeOf<T>()} value bytes, found {values.Length}");
+
+    public static Memory<T> Allocate<T>(int length, List<IDisposable> chunks)
+        where T : unmanaged
+    {
+        var chunk = new NativeChunk<T>(length);
+        chunks.Add(chunk);
+        return chunk.Memory;
+    }
 
     public static bool AreSame<T>(ReadOnlySpan<T> values, ReadOnlySpan<T> others)
         where T : unmanaged => MemoryMarshal.AsBytes(values).SequenceEqual(MemoryMarshal.AsBytes(others));

@@ -40,6 +40,8 @@ public sealed class FloatVectorColumn(FieldId field, int dim, ReadOnlyMemory<flo
         ? new FloatVectorColumn(field, dim, FixedValues.Decode<float>(field, values, (long)count * dim), valid)
         : throw MiniMilvusException.Corrupted($"column {field}: expected a dim of at least 1, found {dim}");
 
+    private protected override Memory<float> Allocate(int length, List<IDisposable> chunks) => FixedValues.Allocate<float>(length, chunks);
+
     private protected override long ValueBytesAt(int row) => 4L * Dim;
 
     private protected override string Text(int row) => FormattableString.Invariant($"a vector of {Dim}");

@@ -55,6 +55,8 @@ public sealed class NarrowVectorColumn(FieldId field, DataType type, int dim, Re
                 field, Type, dim, FixedValues.Decode<byte>(field, values, (long)count * dim * VectorElements.BytesOf(Type)), valid)
             : throw MiniMilvusException.Corrupted($"column {field}: expected a dim of 1 to {int.MaxValue / 2}, found {dim}");
 
+    private protected override Memory<byte> Allocate(int length, List<IDisposable> chunks) => FixedValues.Allocate<byte>(length, chunks);
+
     private protected override long ValueBytesAt(int row) => Width;
 
     private protected override string Text(int row) => FormattableString.Invariant($"a vector of {Dim}");

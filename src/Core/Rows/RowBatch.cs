@@ -26,7 +26,18 @@ public sealed class RowBatch
     public int Count { get; }
     public long Bytes => Columns.Sum(c => c.Bytes);
 
-    public Column? Find(FieldId field) => Columns.FirstOrDefault(c => c.Field == field);
+    public Column? Find(FieldId field)
+    {
+        foreach (var column in Columns)
+        {
+            if (column.Field == field)
+            {
+                return column;
+            }
+        }
+
+        return null;
+    }
 
     public PrimaryKey KeyAt(int row) => KeyOf(PrimaryKeyColumn, row);
 

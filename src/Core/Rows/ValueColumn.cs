@@ -100,6 +100,14 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
         return New(Field, Width, joined, valid);
     }
 
+    internal override ColumnBlock NewBlock(int rows, List<IDisposable> chunks) =>
+        new Block(Field, Type, Width, Allocate(rows * Width, chunks));
+
+    private protected virtual Memory<T> Allocate(int length, List<IDisposable> chunks) => new T[length];
+
+    /// <summary>Copies values so that they no longer reference the message that they were decoded from.</summary>
+    private protected virtual void Copy(ReadOnlySpan<T> from, Span<T> to) => LongCopy.Copy(from, to);
+
     /// <summary>A column of this type.</summary>
     private protected abstract Column New(FieldId field, int width, ReadOnlyMemory<T> values, bool[]? valid);
 
@@ -124,6 +132,18 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
         }
 
         return taken;
+    }
+
+    private sealed class Block(FieldId id, DataType type, int width, Memory<T> values) : ColumnBlock(id, values.Length / width)
+    {
+        public override bool Accepts(Column? column) => column is ValueColumn<T> typed && typed.Type == type && typed.Width == width;
+
+        public override Column Write(int at, Column from, int fromRow, int count)
+        {
+            var source = (ValueColumn<T>)from;
+            source.Copy(source.Values.Span.Slice(fromRow * width, count * width), values.Span[(at * width)..]);
+            return source.New(Field, width, values[..((at + count) * width)], WriteValid(at, from, fromRow, count));
+        }
     }
 
     private sealed class Builder : ColumnBuilder

@@ -34,7 +34,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 {
                     shard.AddBuffer(
                         new WriteBuffer(create.Segment, create.Collection, create.Partition, create.SchemaVersion,
-                            ResumePoint.Before(message), now, LogBytes, context.Budget.Charge()));
+                            ResumePoint.Before(message), now, LogBytes, context.Memory.Rows, context.Budget.Charge()));
                 }
 
                 break;
@@ -84,7 +84,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
             Log.CreateSegmentMissing(context.Log, insert.Segment, shard.Channel, message.Position);
             buffer = new WriteBuffer(
                 insert.Segment, insert.Collection, insert.Partition, insert.SchemaVersion, ResumePoint.Before(message), now, LogBytes,
-                context.Budget.Charge());
+                context.Memory.Rows, context.Budget.Charge());
             shard.AddBuffer(buffer);
         }
 
@@ -100,7 +100,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         }
 
         LogBytes += insert.Rows.Bytes;
-        buffer.Add(insert.Rows, message.CommitTick, now);
+        buffer.Add(insert.Rows, message.CommitTick, message.Position, now);
         context.Metrics.Consumed("insert", insert.Rows.Count);
         context.Metrics.Buffered(insert.Rows.Count);
         if (context.Stations.IsEnabled)

@@ -6,23 +6,24 @@ using MiniMilvus.Segments;
 namespace MiniMilvus.DataNode.Flush;
 
 /// <summary>Concatenates a segment's batches column by column, in log order.</summary>
-internal static class ColumnAssembly
+/// <param name="Ticks">The commit tick of each row.</param>
+internal sealed record ColumnAssembly(IReadOnlyList<RowBatch> Batches, ReadOnlyMemory<long> Ticks)
 {
     // One segment has one schema version (S11), so every batch has the same fields.
-    public static EncodedColumn Encode(IReadOnlyList<BufferedRows> batches, FieldId field)
+    public EncodedColumn Encode(FieldId field)
     {
-        var first = batches[0].Rows;
-        return EncodedColumn.Concat([.. batches.Select(GetCheckedColumn)]);
+        var first = Batches[0];
+        return EncodedColumn.Concat([.. Batches.Select(GetCheckedColumn)]);
 
-        Column GetCheckedColumn(BufferedRows batch) =>
-            batch.Rows.Columns.Length == first.Columns.Length
-            && batch.Rows.Find(field) is { } found && ColumnTypes.KeptAs(found.Type) == ColumnTypes.KeptAs(first.Find(field)!.Type)
+        Column GetCheckedColumn(RowBatch batch) =>
+            batch.Columns.Length == first.Columns.Length
+            && batch.Find(field) is { } found && ColumnTypes.KeptAs(found.Type) == ColumnTypes.KeptAs(first.Find(field)!.Type)
                 ? found
                 : throw MiniMilvusException.Internal(
                     $"field {field}: the segment's batches differ in their columns or in this field's type");
     }
 
-    public static long[] Ticks(IReadOnlyList<BufferedRows> batches)
+    public static ColumnAssembly Of(IReadOnlyList<BufferedRows> batches)
     {
         var ticks = new long[batches.Sum(b => b.Rows.Count)];
         var at = 0;
@@ -32,6 +33,6 @@ internal static class ColumnAssembly
             at += batch.Rows.Count;
         }
 
-        return ticks;
+        return new ColumnAssembly([.. batches.Select(b => b.Rows)], ticks);
     }
 }

@@ -34,15 +34,15 @@ internal sealed class SegmentFlusher(
 
         var startedAt = time.GetTimestamp();
         var record = CreateRecord(channel, buffer, SegmentState.Flushed) with { Rows = buffer.Rows };
-        var batches = buffer.IsEvicted ? await TryReplayAsync(record, ct) : buffer.Batches;
-        if (batches is null)
+        var rows = buffer.IsEvicted ? await TryReplayAsync(record, ct) : buffer.Read();
+        if (rows is null)
         {
             return false;
         }
 
-        using var replayMemory = budget.Charge(buffer.IsEvicted ? batches.Sum(b => b.Rows.Bytes) : 0);
+        using var replayMemory = budget.Charge(buffer.IsEvicted ? rows.Batches.Sum(b => b.Bytes) : 0);
         using var attempt = live.Begin();
-        record = await UploadAsync(lease, attempt, record, batches, ct);
+        record = await UploadAsync(lease, attempt, record, rows, ct);
         var committed = await CommitAsync(lease, channel, record, ct);
         if (committed)
         {
@@ -63,11 +63,11 @@ internal sealed class SegmentFlusher(
         using var slot = await slots.ReserveAsync(1, ct);
         var segments = catalog.Current.SegmentsOf(damaged.Collection);
         var originals = OriginalSegmentsOf(damaged, LogPosition.Beginning).ToList();
-        var batches = await replay.CollectAsync(damaged, originals, ct);
-        using var replayMemory = budget.Charge(batches.Sum(b => b.Rows.Bytes));
+        var rows = ColumnAssembly.Of(await replay.CollectAsync(damaged, originals, ct));
+        using var replayMemory = budget.Charge(rows.Batches.Sum(b => b.Bytes));
         using var attempt = live.Begin();
         return await CommitAsync(lease, damaged.Channel,
-            await UploadAsync(lease, attempt, damaged with { IsDamaged = false, Indexes = [] }, batches, ct), ct);
+            await UploadAsync(lease, attempt, damaged with { IsDamaged = false, Indexes = [] }, rows, ct), ct);
 
         IEnumerable<LoggedSegment> OriginalSegmentsOf(SegmentRecord segment, LogPosition deletesUntil)
         {
@@ -86,11 +86,11 @@ internal sealed class SegmentFlusher(
     /// Reads an evicted segment's rows from the log. Returns null if they are gone because the collection or partition is being dropped.
     /// The log is not retained for a dropped collection, and this node may not have read the drop message yet.
     /// </summary>
-    private async ValueTask<List<BufferedRows>?> TryReplayAsync(SegmentRecord segment, CancellationToken ct)
+    private async ValueTask<ColumnAssembly?> TryReplayAsync(SegmentRecord segment, CancellationToken ct)
     {
         try
         {
-            return await replay.CollectAsync(segment, [new LoggedSegment(segment, segment.DeletesUntil)], ct);
+            return ColumnAssembly.Of(await replay.CollectAsync(segment, [new LoggedSegment(segment, segment.DeletesUntil)], ct));
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
         {
@@ -107,11 +107,10 @@ internal sealed class SegmentFlusher(
     }
 
     private async Task<SegmentRecord> UploadAsync(
-        ChannelLease lease, LiveAttempts.Attempt live, SegmentRecord segment, IReadOnlyList<BufferedRows> batches, CancellationToken ct)
+        ChannelLease lease, LiveAttempts.Attempt live, SegmentRecord segment, ColumnAssembly rows, CancellationToken ct)
     {
-        var (ticks, keys) = await AssembleAsync(
-            segment, () => (ColumnAssembly.Ticks(batches), KeyRange.Around(batches.Where(b => b.Rows.Count > 0)
-                .Select(b => KeyRange.Of(b.Rows.PrimaryKeyColumn)))), ct);
+        var ticks = rows.Ticks;
+        var keys = await AssembleAsync(segment, () => KeyRange.Around(rows.Batches.Select(b => KeyRange.Of(b.PrimaryKeyColumn))), ct);
         if (segment.CompactedFrom.IsEmpty && ticks.Length != segment.Rows)
         {
             throw MiniMilvusException.Internal($"segment {segment.Id}: expected {segment.Rows} rows, assembled {ticks.Length} (S2)");
@@ -126,10 +125,10 @@ internal sealed class SegmentFlusher(
                 ? null
                 : new CompactionTrace(segment.CompactedFrom, segment.DeletesUntil, segment.PurgedUntil),
         };
-        var firstBatch = batches[0].Rows;
+        var firstBatch = rows.Batches[0];
         var (manifest, path) = await SegmentWriter.WriteEncodedAsync(
             objects, origin, firstBatch.PrimaryKeyColumn.Field, [.. firstBatch.Columns.Select(c => c.Field)],
-            (field, token) => AssembleAsync(segment, () => ColumnAssembly.Encode(batches, field), token), ticks, ct);
+            (field, token) => AssembleAsync(segment, () => rows.Encode(field), token), ticks, ct);
         Emit(Station.SegmentFlushed, segment, manifest.MaxTick, ticks.Length);
         return segment with
         {

@@ -11,7 +11,7 @@ namespace MiniMilvus.DataNode.Flush;
 internal readonly record struct BufferedRows(RowBatch Rows, Timestamp CommitTick);
 
 /// <summary>
-/// Station 15: holds the rows of one unflushed segment in log order, without copying them from their messages. An evicted buffer keeps
+/// Station 15: holds the rows of one unflushed segment in log order, in blocks that a query node may share. An evicted buffer keeps
 /// only the row count, and its rows are read from the log again when it is flushed.
 /// </summary>
 internal sealed class WriteBuffer(
@@ -22,9 +22,10 @@ internal sealed class WriteBuffer(
     ResumePoint resumeFrom,
     long now,
     long logBytes,
+    SharedRows shared,
     Reservation memory) : IDisposable
 {
-    private List<BufferedRows> _batches = [];
+    private SharedRows.Lease? _lease;
 
     public SegmentId Segment { get; } = segment;
     public CollectionId Collection { get; } = collection;
@@ -38,7 +39,6 @@ internal sealed class WriteBuffer(
     public long LastRowAt { get; private set; } = now;
     public long Rows { get; private set; }
     public long Bytes => memory.Bytes;
-    public IReadOnlyList<BufferedRows> Batches => _batches;
     public bool IsEvicted { get; private set; }
     public bool IsSealed { get; private set; }
     /// <summary>Whether a seal has been requested for the shard since this segment was created.</summary>
@@ -48,15 +48,24 @@ internal sealed class WriteBuffer(
     /// <summary>The position of the segment's Flush message.</summary>
     public LogPosition End { get; private set; }
 
-    public void Add(RowBatch rows, Timestamp commitTick, long at)
+    public void Add(RowBatch rows, Timestamp commitTick, LogPosition position, long at)
     {
-        Rows += rows.Count;
-        LastRowAt = at;
         if (!IsEvicted)
         {
-            _batches.Add(new BufferedRows(rows, commitTick));
+            _lease ??= shared.Open(Segment, position);
+            _lease.Rows.Append(rows, commitTick, (int)Rows);
             memory.Add(rows.Bytes);
         }
+
+        Rows += rows.Count;
+        LastRowAt = at;
+    }
+
+    /// <summary>The rows of a sealed buffer that is neither empty nor evicted. They are valid until it is disposed.</summary>
+    public ColumnAssembly Read()
+    {
+        var (blocks, ticks) = _lease!.Rows.Read();
+        return new ColumnAssembly([.. blocks.Select(b => b.Rows)], ticks);
     }
 
     public void Seal(LogPosition end)
@@ -80,7 +89,7 @@ internal sealed class WriteBuffer(
     /// <summary>Releases the rows. The segment's metadata stays valid.</summary>
     public void Dispose()
     {
-        _batches = [];
+        _lease?.Dispose();
         memory.Dispose();
     }
 }

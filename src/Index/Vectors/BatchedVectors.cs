@@ -6,7 +6,7 @@ using MiniMilvus.Index.Scan;
 namespace MiniMilvus.Index.Vectors;
 
 /// <summary>
-/// The append-only vectors of a growing segment, kept as zero-copy views of log messages. While one writer appends, readers may access any
+/// The append-only vectors of a growing segment, kept as views of its column blocks. While one writer appends, readers may access any
 /// row below <see cref="Count"/> without locks. This is safe because a full array is replaced by a larger copy, and the old array stays
 /// valid for its readers. The overhead is 4 to 8 bytes per row (twice that for cosine) and a small record per batch.
 /// </summary>
@@ -46,18 +46,30 @@ public sealed class BatchedVectors(VectorSpace space) : VectorSource(space)
         Append(new Batch(default, rows, rows.Valid, _count), rows.Count);
     }
 
+    /// <summary>Publishes the rows of a block up to segment row <paramref name="end"/>. The block is new, or the last one grown.</summary>
+    internal void Extend(Column block, int firstRow, int end)
+    {
+        ArgumentOutOfRangeException.ThrowIfNotEqual(block.EncodedDim, Space.Dimension);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(firstRow, _count);
+        ReadOnlyMemory<float> floats = (block as FloatVectorColumn)?.Values ?? default;
+        Append(new Batch(floats, block as NarrowVectorColumn, block.Valid, firstRow), end - _count);
+    }
+
     private void Append(Batch batch, int count)
     {
-        int first = batch.FirstRow;
+        int first = _count;
         if (count == 0) return;
         if (_batchCount == _batches.Length) Grow(ref _batches, _batchCount + 1);
         if (first + count > _batchOfRow.Length) Grow(ref _batchOfRow, first + count);
-        _batches[_batchCount] = batch;
-        _batchOfRow.AsSpan(first, count).Fill(_batchCount++);
+        if (batch.FirstRow == first) _batchCount++;
+
+        // Readers may see a mix of the old and new fields of a grown batch. Both describe the same memory and cover the published rows.
+        _batches[_batchCount - 1] = batch;
+        _batchOfRow.AsSpan(first, count).Fill(_batchCount - 1);
         if (Space.Metric == MetricType.Cosine)
         {
             if (_inverseNorms.Length < _batchOfRow.Length) Grow(ref _inverseNorms, _batchOfRow.Length);
-            WriteInverseNorms(first, count, batch.Values.Span, batch.Narrow, _inverseNorms);
+            WriteInverseNorms(first - batch.FirstRow, count, batch.Values.Span, batch.Narrow, _inverseNorms.AsSpan(batch.FirstRow));
         }
 
         Volatile.Write(ref _count, first + count);

@@ -97,14 +97,14 @@ public abstract class VectorSource
     /// <summary>Whether the vector is null. It is stored as zeros, and searches must not return it.</summary>
     internal virtual bool IsAbsent(int row) => false;
 
-    private protected void WriteInverseNorms(int first, int count, ReadOnlySpan<float> floats, NarrowVectorColumn? narrow, float[] to)
+    private protected void WriteInverseNorms(int first, int count, ReadOnlySpan<float> floats, NarrowVectorColumn? narrow, Span<float> to)
     {
         int dimension = Space.Dimension;
         float[] widened = narrow is null ? [] : new float[dimension];
-        for (int i = 0; i < count; i++)
+        for (int i = first; i < first + count; i++)
         {
             narrow?.Widen(i, widened);
-            to[first + i] = InnerProduct.InverseNorm(narrow is null ? floats.Slice(i * dimension, dimension) : widened);
+            to[i] = InnerProduct.InverseNorm(narrow is null ? floats.Slice(i * dimension, dimension) : widened);
         }
     }
 

@@ -87,7 +87,7 @@ internal sealed class LoadedShard(
     /// <summary>The buffered deletes. The result is immutable.</summary>
     public ReadOnlyMemory<LoggedDelete> Buffered => _deletes.All;
 
-    // Estimated overhead per message and per row: objects, and the key and tick tables.
+    // Estimated overhead per message and per row: objects, unused block capacity, and the key and tick tables.
     private const long MessageBytes = 400;
     private const long RowBytes = 50;
 
@@ -426,7 +426,8 @@ internal sealed class LoadedShard(
     private GrowingSegment AddGrowingSegment(InsertBody insert, LogPosition position)
     {
         _startPositions[insert.Segment] = position;
-        var segment = GrowingSegment.Create(insert.Segment, insert.Partition, schema(), searchOf, parts.Options);
+        var segment = GrowingSegment.Create(
+            insert.Segment, insert.Partition, schema(), searchOf, parts.Options, () => parts.Memory.Rows.Open(insert.Segment, position));
         segment.ChargeTo(parts.Growing);
         segment.Postings.IndexValues(IndexedValues);
         parts.SavedGraphs.Follow(insert.Collection, segment, isReplayed: !_hasCaughtUp);

@@ -63,7 +63,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         GrowingSegment segment, IndexRecord index, HnswOptions wanted, CancellationToken ct)
     {
         if (segment.Vectors.FirstOrDefault(v => v.Field == index.Field && v.Space.Metric == index.Metric) is not { } vectors
-            || !vectors.Meets(wanted) || !segment.TryAcquire())
+            || !vectors.Meets(wanted) || segment.TryPin() is not { } pin)
         {
             return null;
         }
@@ -82,7 +82,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         finally
         {
             Offer(segment); // If the export was cancelled, the workers continue.
-            segment.Release();
+            pin.Release();
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
 
         Volatile.Write(ref segment.IsQueued, 0);
-        if (!MayGrow(segment) || !segment.TryAcquire())
+        if (!MayGrow(segment) || segment.TryPin() is not { } pin)
         {
             return;
         }
@@ -127,7 +127,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
         }
         finally
         {
-            segment.Release();
+            pin.Release();
         }
     }
 

@@ -13,19 +13,31 @@ using MiniMilvus.QueryNode.Segments;
 namespace MiniMilvus.QueryNode.Growing;
 
 /// <summary>
-/// Station 14: a segment that is still receiving rows. It references the columns of its insert messages in log order, so rows are sorted by
-/// tick. A batch is published with one volatile write after its keys and vectors are added, so searches see only complete batches.
+/// Station 14: a segment that is still receiving rows. They are stored in log order (<see cref="SegmentRows"/>), and so are sorted by
+/// tick. A message is published with one volatile write after its keys and vectors are added, so searches see only complete messages.
 /// </summary>
 internal sealed class GrowingSegment : Segment
 {
     private readonly ImmutableArray<GrowingVectors> _vectors;
     private readonly GrowingKeys _keys = new();
-    private readonly ReferenceCount _references;
-    private volatile Action? _releaseFlushedRows;
-    private State _state = new([], 0, 0, 0);
+    private readonly SharedRows.Lease _lease;
 
-    public GrowingSegment(SegmentId id, PartitionId partition, ImmutableArray<GrowingVectors> vectors)
-        : base(id, partition) => (_vectors, _references) = (vectors, new ReferenceCount(() => _releaseFlushedRows?.Invoke()));
+    /// <summary>Counts the users of the column blocks: the shard, its reads, and the pins taken before <see cref="MoveTo"/>.</summary>
+    private readonly ReferenceCount _references;
+
+    /// <summary>Counts the users of the graphs, which may outlive the blocks: one for all of the above, and the later pins.</summary>
+    private readonly ReferenceCount _graphReferences;
+
+    private volatile Action? _releaseFlushedRows;
+    private State _state = new([], default, 0, 0);
+
+    /// <param name="lease">Where the rows are stored. The segment takes ownership. By default, they are not shared.</param>
+    public GrowingSegment(SegmentId id, PartitionId partition, ImmutableArray<GrowingVectors> vectors, SharedRows.Lease? lease = null)
+        : base(id, partition)
+    {
+        (_vectors, _lease) = (vectors, lease ?? new SharedRows().Open(id, default));
+        (_references, _graphReferences) = (new ReferenceCount(FreeBlocks), new ReferenceCount(FreeGraphs));
+    }
 
     public override bool IsGrowing => true;
     public override bool IsIndexed => _vectors.Any(v => v.IndexBytes > 0);
@@ -39,13 +51,21 @@ internal sealed class GrowingSegment : Segment
     public override void Release() => _references.Release();
 
     /// <summary>
-    /// Replaces the rows with their flushed copy after the handoff, so that the interim index does not keep the insert messages in memory.
-    /// The caller must eventually call <see cref="Release"/> once.
+    /// Keeps the graphs and the rows that they read alive, also across the handoff, until the caller releases the result (Q4). Returns null
+    /// if they have been freed.
+    /// </summary>
+    public ReferenceCount? TryPin() =>
+        _releaseFlushedRows is null && _references.TryAcquire() ? _references
+        : _releaseFlushedRows is not null && _graphReferences.TryAcquire() ? _graphReferences
+        : null;
+
+    /// <summary>
+    /// Replaces the rows with their flushed copy after the handoff, so that the interim index does not keep the blocks in memory. The
+    /// caller must hold a pin.
     /// </summary>
     /// <param name="release">Called when the last reference to this segment is released, so that the copy can be freed (Q4).</param>
     public void MoveTo(RowBatch flushed, Action release)
     {
-        _releaseFlushedRows = release;
         foreach (var vectors in _vectors)
         {
             if (flushed.Find(vectors.Field) is FloatVectorColumn column)
@@ -58,9 +78,8 @@ internal sealed class GrowingSegment : Segment
             }
         }
 
-        var state = _state;
-        Batch[] batches = [.. state.Batches.Take(state.Count).Select(b => b with { Rows = flushed, RowsStart = 0 })];
-        Volatile.Write(ref _state, state with { Batches = batches });
+        Volatile.Write(ref _state, _state with { Blocks = [new RowBlock(flushed, 0)] });
+        _releaseFlushedRows = release; // Last, because new pins then no longer protect the blocks.
     }
 
     /// <summary>
@@ -112,10 +131,11 @@ internal sealed class GrowingSegment : Segment
     public int BacklogOf(RowBatch rows) => rows.Count * _vectors.Count(v => v.HasGraph && rows.Find(v.Field) is not null);
 
     public static GrowingSegment Create(
-        SegmentId id, PartitionId partition, CollectionSchema schema, Func<FieldId, GrowingSearch> searchOf, QueryNodeOptions options) =>
+        SegmentId id, PartitionId partition, CollectionSchema schema, Func<FieldId, GrowingSearch> searchOf, QueryNodeOptions options,
+        Func<SharedRows.Lease>? openRows = null) =>
         new(id, partition, [.. schema.VectorFields.Where(f => f.Type == DataType.FloatVector)
             .Select(f => (Field: f, Search: searchOf(f.Id))).Select(p => new GrowingVectors(
-                p.Field.Id, new VectorSpace(p.Search.Metric, p.Field.Dim), p.Search, options.GraphStepOf(p.Field.Dim)))])
+                p.Field.Id, new VectorSpace(p.Search.Metric, p.Field.Dim), p.Search, options.GraphStepOf(p.Field.Dim)))], openRows?.Invoke())
         {
             Postings = SegmentPostings.Of(schema),
         };
@@ -128,16 +148,19 @@ internal sealed class GrowingSegment : Segment
             return;
         }
 
-        var state = _state;
-        foreach (var vectors in _vectors)
+        var (state, end) = (_state, _state.Rows + rows.Count);
+        _lease.Rows.Append(rows, tick, state.Rows);
+        var (blocks, ticks) = _lease.Rows.Read();
+        for (var row = state.Rows; row < end;)
         {
-            if (rows.Find(vectors.Field) is FloatVectorColumn column)
+            var block = BlockOf(blocks, row);
+            row = Math.Min(block.End, end);
+            foreach (var vectors in _vectors)
             {
-                vectors.Append(column.Values, column.Valid);
-            }
-            else if (rows.Find(vectors.Field) is NarrowVectorColumn narrow)
-            {
-                vectors.Append(narrow);
+                if (block.Rows.Find(vectors.Field) is { } column)
+                {
+                    vectors.Append(column, block.FirstRow, row);
+                }
             }
         }
 
@@ -146,15 +169,8 @@ internal sealed class GrowingSegment : Segment
             _keys.Add(rows.KeyAt(row), state.Rows + row);
         }
 
-        var batches = state.Batches;
-        if (state.Count == batches.Length)
-        {
-            Array.Resize(ref batches, Math.Max(8, batches.Length * 2));
-        }
-
-        batches[state.Count] = new Batch(rows, state.Rows, state.Rows, tick);
         Interlocked.Add(ref _unindexedRows, BacklogOf(rows));
-        Volatile.Write(ref _state, new State(batches, state.Count + 1, state.Rows + rows.Count, state.Bytes + bytes));
+        Volatile.Write(ref _state, new State(blocks, ticks, end, state.Bytes + bytes));
     }
 
     /// <summary>Reduces the count of unindexed rows by at most <paramref name="rows"/>, and returns the actual reduction.</summary>
@@ -181,39 +197,41 @@ internal sealed class GrowingSegment : Segment
         Interim?.ChargeGraphs();
     }
 
-    /// <summary>Marks the segment as retired and frees its reservations. Running searches may still hold references.</summary>
+    /// <summary>Frees the reservations and releases the shard's reference. Running searches may still hold theirs.</summary>
     public void Retire()
     {
         Volatile.Write(ref _isRetired, true);
         RowMemory?.Dispose();
         _graphMemory?.Dispose();
         Postings.Release();
+        Release();
     }
 
     public override int RowsAt(Timestamp at)
     {
         var state = Volatile.Read(ref _state);
-        if (state.Count == 0 || state.Batches[state.Count - 1].Tick <= at)
+        var ticks = state.Ticks.Span[..state.Rows];
+        if (ticks.IsEmpty || (ulong)ticks[^1] <= at.Value)
         {
             return state.Rows;
         }
 
-        int low = 0, high = state.Count;
+        int low = 0, high = ticks.Length;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            (low, high) = state.Batches[middle].Tick <= at ? (middle + 1, high) : (low, middle);
+            (low, high) = (ulong)ticks[middle] <= at.Value ? (middle + 1, high) : (low, middle);
         }
 
-        return state.Batches[low].FirstRow;
+        return low;
     }
 
-    public override Timestamp TickOf(int row) => BatchOf(row).Tick;
+    public override Timestamp TickOf(int row) => new((ulong)Volatile.Read(ref _state).Ticks.Span[row]);
 
     public override PrimaryKey KeyOf(int row)
     {
-        var batch = BatchOf(row);
-        return batch.Rows.KeyAt(row - batch.RowsStart);
+        var block = BlockOf(Volatile.Read(ref _state).Blocks, row);
+        return block.Rows.KeyAt(row - block.FirstRow);
     }
 
     public override void FindKey(PrimaryKey key, Timestamp insertedBefore, Timestamp notDeletedAt, List<int> rows)
@@ -235,23 +253,13 @@ internal sealed class GrowingSegment : Segment
         }
     }
 
-    public override IEnumerable<RowRun> Runs(int rows)
-    {
-        var state = Volatile.Read(ref _state);
-        for (var i = 0; i < state.Count && state.Batches[i].FirstRow < rows; i++)
-        {
-            var batch = state.Batches[i];
-            if (batch.FirstRow == batch.RowsStart) // After MoveTo, only the first batch matches, and its columns cover all rows.
-            {
-                yield return new RowRun(batch.Rows.Columns, batch.FirstRow, Math.Min(batch.Rows.Count, rows - batch.FirstRow));
-            }
-        }
-    }
+    public override IEnumerable<RowRun> Runs(int rows) => Volatile.Read(ref _state).Blocks.TakeWhile(b => b.FirstRow < rows)
+        .Select(b => new RowRun(b.Rows.Columns, b.FirstRow, Math.Min(b.End, rows) - b.FirstRow));
 
     public override RowRun RunOf(int row)
     {
-        var batch = BatchOf(row);
-        return new RowRun(batch.Rows.Columns, batch.RowsStart, batch.Rows.Count);
+        var block = BlockOf(Volatile.Read(ref _state).Blocks, row);
+        return new RowRun(block.Rows.Columns, block.FirstRow, block.Rows.Count);
     }
 
     public override void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to)
@@ -265,7 +273,7 @@ internal sealed class GrowingSegment : Segment
             }
         }
 
-        // The graph was built for another metric, so scan each batch in place.
+        // The graph was built for another metric, so scan each block in place.
         foreach (var run in Runs(rows))
         {
             if (run.Columns.FirstOrDefault(c => c.Field == field) is (FloatVectorColumn or NarrowVectorColumn) and var column)
@@ -275,21 +283,26 @@ internal sealed class GrowingSegment : Segment
         }
     }
 
-    private Batch BatchOf(int row)
+    private static RowBlock BlockOf(RowBlock[] blocks, int row)
     {
-        var state = Volatile.Read(ref _state);
-        int low = 0, high = state.Count - 1;
+        int low = 0, high = blocks.Length - 1;
         while (low < high)
         {
             var middle = (low + high + 1) >>> 1;
-            (low, high) = state.Batches[middle].FirstRow <= row ? (middle, high) : (low, middle - 1);
+            (low, high) = blocks[middle].FirstRow <= row ? (middle, high) : (low, middle - 1);
         }
 
-        return state.Batches[low];
+        return blocks[low];
     }
 
-    /// <param name="RowsStart">The segment row at which the columns begin: the first row of the batch, or 0 once flushed.</param>
-    private readonly record struct Batch(RowBatch Rows, int RowsStart, int FirstRow, Timestamp Tick);
+    private void FreeBlocks()
+    {
+        _lease.Dispose();
+        _graphReferences.Release();
+    }
 
-    private sealed record State(Batch[] Batches, int Count, int Rows, long Bytes);
+    private void FreeGraphs() => _releaseFlushedRows?.Invoke();
+
+    /// <param name="Rows">The number of published rows. The blocks and ticks have more if the data node is ahead.</param>
+    private sealed record State(RowBlock[] Blocks, ReadOnlyMemory<long> Ticks, int Rows, long Bytes);
 }

@@ -87,11 +87,8 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     private bool IsStepDue =>
         HasGraph && Volatile.Read(ref _suspendCount) == 0 && UnindexedRows >= Math.Max(stepRows, Volatile.Read(ref _awaitedRows));
 
-    /// <param name="values">The vectors in row-major order.</param>
-    /// <param name="valid">Which rows have a vector. Null means all.</param>
-    public void Append(ReadOnlyMemory<float> values, bool[]? valid = null) => _rows.Append(values, valid);
-
-    public void Append(NarrowVectorColumn rows) => _rows.Append(rows);
+    /// <inheritdoc cref="BatchedVectors.Extend"/>
+    public void Append(Column block, int firstRow, int end) => _rows.Extend(block, firstRow, end);
 
     /// <inheritdoc cref="BatchedVectors.MoveTo"/>
     public void MoveTo(ReadOnlyMemory<float> copy) => _rows.MoveTo(copy);

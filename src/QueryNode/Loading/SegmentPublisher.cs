@@ -83,6 +83,7 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
         if (snapshot.Growing.FirstOrDefault(g => g.Id == segment.Id) is { } growing
             && await parts.Pool.RunAsync(() => segment.HasRowsOf(growing), ct))
         {
+            segment.ReleaseInterim(); // An earlier attempt to publish may have created one.
             segment.Interim = InterimIndex.TryCreate(segment, growing, collection, parts.Sealed, parts.Metrics);
             if (segment.HasAllFields && stored.Files.Deletes.Select(f => f.From).Append(stored.Files.Checkpoint).Min() >= shard.ReadsFrom)
             {

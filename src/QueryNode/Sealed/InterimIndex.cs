@@ -20,7 +20,10 @@ namespace MiniMilvus.QueryNode.Sealed;
 /// </param>
 internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldId> fields, QueryNodeMetrics metrics, Reservation memory)
 {
-    private volatile bool _hasMovedRows;
+    private readonly Lock _gate = new();
+
+    /// <summary>Null after <see cref="End"/>, or if the growing form had already been freed.</summary>
+    private ReferenceCount? _pin = growing.TryPin();
 
     public GrowingSegment Growing => growing;
 
@@ -32,9 +35,18 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
     {
         var fields = collection.Indexes.Where(i => !segment.HasIndex(i.Field, i.Id)).Select(i => i.Field)
             .Where(f => segment.HasField(f) && growing.Vectors.Any(v => v.Field == f && v.IndexBytes > 0)).ToImmutableArray();
-        return fields.IsEmpty || IsMostlyDeleted(growing) || budget.TryReserveInterim(growing.Bytes + growing.GraphBytes) is not { } memory
-            ? null
-            : growing.Interim = new InterimIndex(growing, fields, metrics, memory);
+        if (fields.IsEmpty || IsMostlyDeleted(growing) || budget.TryReserveInterim(growing.Bytes + growing.GraphBytes) is not { } memory)
+        {
+            return null;
+        }
+
+        if (new InterimIndex(growing, fields, metrics, memory) is { _pin: not null } interim)
+        {
+            return growing.Interim = interim;
+        }
+
+        memory.Dispose();
+        return null;
     }
 
     /// <summary>Whether scanning the remaining rows costs less than keeping an interim graph.</summary>
@@ -58,8 +70,19 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
     /// <inheritdoc cref="GrowingSegment.MoveTo"/>
     public void MoveRowsTo(RowBatch flushed, Action release)
     {
-        _hasMovedRows = true;
-        growing.MoveTo(flushed, release);
+        lock (_gate)
+        {
+            // Searches assume that a row's element type never changes, so floats that were flushed as narrow vectors stay in their blocks.
+            if (_pin is not { } blocks || growing.Runs(growing.Rows).Any(r => r.Columns.Any(c => flushed.Find(c.Field)?.Type != c.Type)))
+            {
+                release();
+                return;
+            }
+
+            growing.MoveTo(flushed, release);
+            _pin = growing.TryPin();
+            blocks.Release();
+        }
     }
 
     /// <summary>Charges for graph growth: rows that were unindexed at the flush are still being inserted.</summary>
@@ -75,9 +98,10 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
             metrics.AddWaitingRows(-growing.SubtractUnindexed(int.MaxValue));
         }
 
-        if (_hasMovedRows)
+        lock (_gate)
         {
-            growing.Release();
+            _pin?.Release();
+            _pin = null;
         }
     }
 }

@@ -142,9 +142,9 @@ internal sealed class SealedSegment : Segment
         foreach (var run in growing.Runs(Rows))
         {
             var keys = run.Columns.First(c => c.Field == _rows.PrimaryKeyColumn.Field);
-            var tick = growing.TickOf(run.FirstRow); // All rows of a run come from one message and share its tick.
             for (var i = 0; i < run.Rows; i++)
             {
+                var tick = growing.TickOf(run.FirstRow + i);
                 if (TickOf(run.FirstRow + i) != tick || KeyOf(run.FirstRow + i) != RowBatch.KeyOf(keys, i))
                 {
                     return false;

@@ -9,12 +9,13 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Filters;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Cold;
+using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
-/// The segments, the timestamp and the filter of one read. The view references its segments, so that their files stay mapped (Q4), until
+/// The segments, the timestamp and the filter of one read. The view references its segments, so that their memory stays valid (Q4), until
 /// it is disposed and its last job has ended.
 /// </summary>
 internal sealed class ReadView : ISegmentSource
@@ -31,7 +32,22 @@ internal sealed class ReadView : ISegmentSource
     {
         (Segments, At, Expired, Horizon, Schema, Filter) = (acquired, at, expired, horizon, schema, filter);
         _predicate = predicate;
-        _references = new ReferenceCount(() => ReleaseAll(acquired));
+
+        // An interim index may end during the read. If it cannot be pinned, it has already been detached from its segment.
+        List<ReferenceCount>? pins = null;
+        foreach (var segment in acquired)
+        {
+            if ((segment as SealedSegment)?.Interim?.Growing.TryPin() is { } pin)
+            {
+                (pins ??= []).Add(pin);
+            }
+        }
+
+        _references = new ReferenceCount(() =>
+        {
+            pins?.ForEach(pin => pin.Release());
+            ReleaseAll(acquired);
+        });
     }
 
     public ImmutableArray<Segment> Segments { get; }

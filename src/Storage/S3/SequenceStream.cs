@@ -8,6 +8,9 @@ namespace MiniMilvus.Storage.S3;
 /// </summary>
 internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
 {
+    /// <summary>A cancelled request may still be reading when the caller disposes the stream and frees the content.</summary>
+    private readonly Lock _gate = new();
+
     private SequencePosition _at = content.Start;
     private long _position;
     private volatile bool _ended;
@@ -34,6 +37,7 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
 
     public override int Read(Span<byte> buffer)
     {
+        using var scope = _gate.EnterScope();
         ObjectDisposedException.ThrowIf(_ended, this);
         var take = (int)Math.Min(buffer.Length, content.Length - _position);
         var end = content.GetPosition(take, _at);
@@ -55,6 +59,7 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
         foreach (var part in content.Slice(_at))
         {
             ObjectDisposedException.ThrowIf(_ended, this);
+            using var pin = part.Pin();
             await destination.WriteAsync(part, cancellationToken);
         }
 
@@ -75,6 +80,7 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
 
     protected override void Dispose(bool disposing)
     {
+        using var scope = _gate.EnterScope();
         _ended = true;
         base.Dispose(disposing);
     }
