@@ -7,6 +7,7 @@ using MiniMilvus.Core.Texts;
 using MiniMilvus.Index.Formats;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ranking;
+using MiniMilvus.Index.Sealed;
 using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Tests;
@@ -63,6 +64,22 @@ public sealed class IndexFormatTests
     [Theory]
     [InlineData(DataType.FloatVector, "FLAT"), InlineData(DataType.BinaryVector, "BIN_IVF_FLAT"), InlineData(DataType.VarChar, "INVERTED")]
     public void Flat_binary_and_scalar_indexes_have_no_file(DataType field, string type) => Assert.Null(FormatOf(field, type));
+
+    [Fact]
+    public async Task Graph_has_a_released_format_while_older_processes_may_read_it()
+    {
+        var field = new FieldSchema { Id = new(101), Name = "v", Type = DataType.FloatVector, Dim = 32 };
+        var kind = IndexKind.Of(field, new() { Id = 1, Name = "v", Field = field.Id, IndexType = "HNSW", Metric = MetricType.L2 });
+        float[] values = Data.Uniform(1, 100, field.Dim);
+        var build = new IndexBuild(new FloatVectorColumn(field.Id, field.Dim, values), kind, new Threads(), 1)
+        {
+            Vectors = Data.Flat(MetricType.L2, field.Dim, values),
+        };
+
+        Assert.False(SealedGraph.IsSealedGraph((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span));
+        build = build with { HasOlderReaders = true };
+        Assert.True(SealedGraph.IsSealedGraph((await IndexFormat.Graph.BuildAsync(build, default)).Content.Span));
+    }
 
     [Fact]
     public void Every_dense_format_opens_the_oldest_graph_as_a_copy()

@@ -35,7 +35,7 @@ public sealed class MergedLinksTests
 
     [Theory]
     [InlineData("the first is the largest", 900), InlineData("the last is the largest", 900), InlineData("they alternate", 900)]
-    [InlineData("few are deleted", 891), InlineData("a fifth is deleted", 0), InlineData("some are in both", 900)]
+    [InlineData("few are deleted", 891), InlineData("a fifth is deleted", 720), InlineData("some are in both", 900)]
     [Trait("Speed", "Slow")]
     public async Task The_largest_input_keeps_its_lists_and_the_first_row_reaches_all(string kind, int takenOver)
     {
@@ -67,6 +67,30 @@ public sealed class MergedLinksTests
         using QuantizedGraph merged = QuantizedGraph.Open(bytes, source), anew = await BuildAsync(source, s_options);
         Assert.Equal(links.Rows, ReachedFromFirst(merged));
         Assert.InRange(Recall(merged), Recall(anew) - 0.01, 1);
+    }
+
+    /// <summary>Half of the rows are never replaced, so their lists are repaired in every generation.</summary>
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Recall_does_not_decay_over_fifty_generations()
+    {
+        int rows = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 12_000 : 2000;
+        var (random, values, live) = (new Random(1), Data.Uniform(1, 16 * rows, Dimension), Enumerable.Range(0, rows).ToList());
+        QuantizedGraph graph = await BuildAsync(Rows(values, live), s_options);
+        for (int generation = 0, next = rows; generation < 50; generation++)
+        {
+            int deleted = live.RemoveAll(row => row >= rows / 2 && random.Next(2) == 0);
+            live.AddRange(Enumerable.Range(next, deleted));
+            next += deleted;
+            using QuantizedGraph input = graph;
+            MergedLinks links = Links(Rows(values, live), s_options, input);
+            Assert.InRange(links.ChooseReusedLists().Count(isReused => isReused), 0.99 * (rows - deleted), rows - deleted);
+            graph = QuantizedGraph.Open(await MergeAsync(links), links.Source);
+        }
+
+        using QuantizedGraph repaired = graph, rebuilt = await BuildAsync(graph.Source, s_options);
+        Assert.Equal(rows, ReachedFromFirst(repaired));
+        Assert.InRange(Recall(repaired), Recall(rebuilt) - 0.01, 1);
     }
 
     /// <summary>As when the same documents are written into each: a row's old neighbors may all lie far from its new ones.</summary>

@@ -46,7 +46,7 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
             _ => await QuantizedGraphBuilder.BuildAsync(build.Vectors!, options, links.Quantized, build.Pool, build.Workers, ct),
         };
         return quantized is { } content
-            ? new(content, links.Merged?.Rows ?? links.Quantized?.Rows ?? 0)
+            ? new(content, links.Merged?.ChooseReusedLists().AsSpan().Count(true) ?? links.Quantized?.Rows ?? 0)
             : await build.BuildHnswAsync(links.FullPrecision, ct);
     }
 

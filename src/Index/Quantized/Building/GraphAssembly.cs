@@ -188,20 +188,12 @@ internal sealed unsafe class GraphAssembly<TKernels>
             for (int position = first; position < Math.Min(first + RowsPerClaim, RowsToImport); position++)
             {
                 int row = _order.RowAt(position);
-                ReadOnlySpan<int> links = _savedLinks is null ? _merged!.Of(row) : _savedLinks.Of(row);
-                ulong mutual = 0;
-                for (int slot = 0; slot < links.Length; slot++)
+                if (_savedLinks is null) _linkers[worker].Repair(row, _merged!);
+                else
                 {
-                    int neighbor = links[slot];
-                    if (neighbor < 0 || _equal.First[neighbor] != neighbor || _order.PositionOf(neighbor) >= RowsToImport) continue;
-                    _linkers[worker].Write(row, slot, neighbor);
-                    if (_merged is not null && _merged.Of(neighbor).Contains(row)) mutual |= 1UL << slot;
+                    _savedLinks.Of(row).CopyTo(new Span<int>(_records.Links(row), _layout.Slots));
+                    (_selected[row], _permanent[row]) = (_savedLinks.Selected[row], _savedLinks.Permanent[row]);
                 }
-
-                // Graph files do not record which neighbors were selected for diversity and which only fill spare slots. In a merge, treat
-                // bidirectional links as selected.
-                (_selected[row], _permanent[row]) =
-                    _savedLinks is null ? (mutual, 0) : (_savedLinks.Selected[row], _savedLinks.Permanent[row]);
             }
 
             if (YieldsWhileEncoding) Thread.Yield();
@@ -215,6 +207,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         for (int position = 1; _savedLinks is null && position < RowsToImport; position++)
         {
             int row = _order.RowAt(position);
+            _linkers[0].RestoreReverseLinks(row);
             if (!_linkers[0].TryNeighborAsParent(row, mayLink: false)) _linkers[0].AssignParent(row, _equal.First);
             if (position % SerialRowsPerYield == 0) Thread.Yield();
         }

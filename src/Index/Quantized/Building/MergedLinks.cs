@@ -4,15 +4,19 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Reuses the neighbor lists of existing graphs to speed up a merge. Rows of the largest input graph keep their lists. Every other row is
-/// reinserted, but the search for its neighbors starts from its old neighbors and therefore takes few hops.
+/// Reuses the neighbor lists of existing graphs to speed up a merge. Rows of the largest input graph keep their lists, in which each link
+/// to a deleted row is repaired (<see cref="BypassesOf"/>). Every other row is reinserted, but the search for its neighbors starts from its
+/// old neighbors and therefore takes few hops.
 /// </summary>
 public sealed unsafe class MergedLinks
 {
-    private const int PassesMax = 8;
+    private const int BypassesMax = 12;
     private static readonly CooperativeYield s_yield = new(rowsPerYield: 1024);
     private readonly int _slots;
+
+    // A row's list holds its surviving neighbors, then its deleted ones as −2 − (index into _bypasses), then −1 in free slots.
     private readonly int[] _links;
+    private readonly List<int[]> _bypasses = [];
 
     // For each row, the input graph that supplied its neighbor list, numbered from 1; 0 if the row has no list.
     private readonly int[] _origins;
@@ -68,6 +72,13 @@ public sealed unsafe class MergedLinks
             yielder.After(row);
         }
 
+        for (int row = 0; row < rows; row++)
+        {
+            if (newRowOf[row] >= 0) continue;
+            newRowOf[row] = -2 - _bypasses.Count;
+            _bypasses.Add([.. listOf(row).ToArray().Select(old => old < 0 ? -1 : newRowOf[old]).Where(n => n >= 0).Take(BypassesMax)]);
+        }
+
         (int origin, int rowsBefore) = (++_graphCount, Rows);
         for (int row = 0; row < rows; row++)
         {
@@ -81,8 +92,13 @@ public sealed unsafe class MergedLinks
                     list[count++] = newRowOf[old];
             }
 
-            list[count..].Fill(-1);
             if (count > 0) (_origins[newRow], Rows) = (origin, Rows + 1);
+            foreach (int old in listOf(row))
+            {
+                if (old >= 0 && newRowOf[old] < 0) list[count++] = newRowOf[old];
+            }
+
+            list[count..].Fill(-1);
         }
 
         if (Rows - rowsBefore > _largest.Rows) _largest = (origin, Rows - rowsBefore);
@@ -93,35 +109,16 @@ public sealed unsafe class MergedLinks
     internal ReadOnlySpan<int> Of(int row)
     {
         ReadOnlySpan<int> list = _origins[row] == 0 ? [] : _links.AsSpan(row * _slots, _slots);
-        return list.IndexOf(-1) is >= 0 and var end ? list[..end] : list;
+        return list.IndexOfAnyInRange(int.MinValue, -1) is >= 0 and var end ? list[..end] : list;
     }
+
+    /// <summary>If a slot linked to a deleted row, some rows that the deleted one linked to: row → deleted → bypass.</summary>
+    internal ReadOnlySpan<int> BypassesOf(int row, int slot) =>
+        _links[(row * _slots) + slot] is < -1 and var deleted ? _bypasses[-2 - deleted] : [];
 
     /// <summary>
-    /// Returns, for each row, whether its neighbor list is reused. A list qualifies if it comes from the largest input graph and at least
-    /// 3/4 of its slots point to other reused rows. A row that lost more neighbors would be hard to reach, so it is reinserted. That can
-    /// disqualify further lists, so the check is repeated. To protect recall, no list is reused if more than 1/32 of all their slots would
-    /// be empty.
+    /// Returns, for each row, whether its neighbor list is reused. A row that lost more than 3/4 of its neighbors is reinserted instead,
+    /// because its nearest surviving rows are probably more than two links away.
     /// </summary>
-    internal bool[] ChooseReusedLists()
-    {
-        bool[] isReused = [.. _origins.Select(origin => origin != 0 && origin == _largest.Origin)];
-        for (int pass = 0; pass < PassesMax; pass++)
-        {
-            (long slots, long filled, int removed) = (0, 0, 0);
-            for (int row = 0; row < isReused.Length; row++)
-            {
-                s_yield.After(row);
-                if (!isReused[row]) continue;
-                int kept = 0;
-                foreach (int neighbor in Of(row)) kept += isReused[neighbor] ? 1 : 0;
-                if (kept < _slots * 3 / 4) (isReused[row], removed) = (false, removed + 1);
-                else (slots, filled) = (slots + _slots, filled + kept);
-            }
-
-            if (filled < slots * 31 / 32) break;
-            if (removed <= _largest.Rows / 1000) return isReused; // Converged: this pass disqualified at most 0.1% of the lists.
-        }
-
-        return new bool[isReused.Length];
-    }
+    internal bool[] ChooseReusedLists() => [.. _origins.Select((origin, row) => origin == _largest.Origin && Of(row).Length >= _slots / 4)];
 }

@@ -55,6 +55,46 @@ internal sealed unsafe class NodeLinker<TKernels>(
         selected[node] = (1UL << ChosenCount) - 1;
     }
 
+    /// <summary>Writes a list that a merge reuses, and replaces each deleted neighbor by the nearest of its bypasses.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void Repair(int node, MergedLinks merged)
+    {
+        ChosenCount = 0;
+        Choose(node); // DistanceToChosen now returns distances to the node.
+        ReadOnlySpan<int> survivors = merged.Of(node);
+        int count = 0;
+        for (int slot = 0; slot < records.Slots; slot++)
+        {
+            ReadOnlySpan<int> candidates = slot < survivors.Length ? survivors.Slice(slot, 1) : merged.BypassesOf(node, slot);
+            foreach (int other in slot == 0 ? survivors : candidates) records.PrefetchCode(other);
+            ulong nearest = BeamKey.None;
+            foreach (int other in candidates)
+            {
+                if (other != node && order.PositionOf(other) < order.FirstRows && SlotOf(node, other) < 0)
+                    nearest = Math.Min(nearest, BeamKey.Of(Math.Max(0, DistanceToChosen(other, 0)), other));
+            }
+
+            if (nearest == BeamKey.None) continue;
+            Write(node, count, BeamKey.Node(nearest));
+            _slotsByDistance[count++] = nearest;
+        }
+
+        // Files do not record which neighbors were selected for diversity, so select them again.
+        _slotsByDistance.AsSpan(0, count).Sort();
+        LinkFrom(node, _slotsByDistance.AsSpan(0, count));
+    }
+
+    /// <summary>Links a repaired node's selected neighbors back to it, because deletions also took the links that led to it.</summary>
+    public void RestoreReverseLinks(int node)
+    {
+        for (ulong slots = selected[node]; slots != 0; slots &= slots - 1)
+        {
+            int neighbor = records.Links(node)[BitOperations.TrailingZeroCount(slots)];
+            if (SlotOf(neighbor, node) is >= 0 and var slot) selected[neighbor] |= 1UL << slot;
+            else LinkTo(neighbor, node, asParent: false);
+        }
+    }
+
     /// <summary>Adds a reverse link from the target to the node.</summary>
     /// <param name="asParent">Whether to request a permanent link.</param>
     /// <returns>Whether the link is permanent. At most half of a list's slots may hold permanent links.</returns>
