@@ -12,6 +12,7 @@ internal sealed class Metrics : IDisposable
     private readonly Counter<long> _flushRequests;
     private readonly Counter<long> _flushedRows;
     private readonly Counter<long> _flushedBytes;
+    private readonly Counter<long> _graphInsertions;
     private readonly Counter<long> _evictions;
     private readonly Counter<long> _garbageFiles;
     private readonly Histogram<double> _saveLatency;
@@ -31,6 +32,8 @@ internal sealed class Metrics : IDisposable
             "milvus_datanode_flush_req_count", "segments", "Segment flushes requested by the log");
         _flushedRows = _meter.CreateCounter<long>("milvus_datanode_flushed_data_rows", "rows", "Rows and deletes in committed files");
         _flushedBytes = _meter.CreateCounter<long>("milvus_datanode_flushed_data_size", "bytes", "Bytes of committed files");
+        _graphInsertions = _meter.CreateCounter<long>(
+            "minimilvus_datanode_graph_insertions", "rows", "Rows whose graph links could not be reused or repaired");
         _evictions = _meter.CreateCounter<long>(
             "milvus_datanode_buffer_evictions", "buffers", "Growing buffers evicted to stay within the budget");
         _saveLatency = _meter.CreateHistogram<double>("milvus_datanode_save_latency", "ms", "Time from upload start to commit");
@@ -61,6 +64,8 @@ internal sealed class Metrics : IDisposable
     public void FlushRequested() => _flushRequests.Add(1);
 
     public void Collected(long files) => _garbageFiles.Add(files);
+
+    public void InsertedIntoGraph(long rows) => _graphInsertions.Add(rows);
 
     public void Evicted() => _evictions.Add(1);
 

@@ -18,6 +18,8 @@ internal sealed class QueryNodeMetrics : IDisposable
         Searches = _meter.CreateCounter<long>("milvus_querynode_sq_req_count", "{request}", "searches and queries executed");
         Distances = _meter.CreateCounter<long>("minimilvus_querynode_distances_computed", "{distance}", "distances computed by searches");
         GraphsBuilt = _meter.CreateCounter<long>("minimilvus_querynode_growing_graph_steps", "{step}", "graph indexing steps completed");
+        GraphInsertions = _meter.CreateCounter<long>("minimilvus_querynode_graph_insertions", "{row}", "rows inserted into growing graphs");
+        GraphInsertions.Add(0); // Makes the series visible before the first step.
         RowsConsumed = _meter.CreateCounter<long>("milvus_querynode_consumer_msg_count", "{row}", "rows consumed from the log");
         ColdReads = _meter.CreateCounter<long>("minimilvus_querynode_cold_reads", "{request}", "reads that included a cold segment");
         Evictions = _meter.CreateCounter<long>("minimilvus_querynode_evicted_segments", "{segment}", "segments evicted from memory");
@@ -32,6 +34,7 @@ internal sealed class QueryNodeMetrics : IDisposable
     public Counter<long> Searches { get; }
     public Counter<long> Distances { get; }
     public Counter<long> GraphsBuilt { get; }
+    public Counter<long> GraphInsertions { get; }
     public Counter<long> RowsConsumed { get; }
     public Counter<long> ColdReads { get; }
     public Counter<long> Evictions { get; }

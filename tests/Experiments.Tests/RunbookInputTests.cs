@@ -144,6 +144,30 @@ public sealed class RunbookInputTests : IDisposable
         Assert.All(runbook.Phases()[^1].GroupBy(s => s.Operation), steps => Assert.Equal(200, steps.Sum(s => s.Rate)));
     }
 
+    [Theory, InlineData(BuiltInRunbooks.RandomUpserts, false), InlineData(BuiltInRunbooks.SingleUpserts, true)]
+    public void Upsert_runbook_replaces_random_keys_at_its_rate(string name, bool isRowByRow)
+    {
+        var runbook = new BuiltInRunbooks(Window: 800, Turnovers: 1, Rate: 200).Create(name);
+        var upserts = runbook.Steps.Where(step => step.Operation == Operation.Replace).ToList();
+
+        Assert.All(upserts, step => Assert.Equal((200, isRowByRow), (step.Rate, step.IsRowByRow)));
+        Assert.Equal(Enumerable.Range(800, 800), upserts.SelectMany(step => Enumerable.Range(step.FirstRow, step.Count)));
+        Assert.InRange(upserts.SelectMany(step => step.Keys()).Distinct().Count(), 480, 570); // 1 − (7/8)⁸ of the keys.
+    }
+
+    [Fact]
+    public void Write_amplification_excludes_the_warm_up_and_survives_a_restart()
+    {
+        (string Metric, double Value)[] samples =
+        [
+            ("disk_written_mb", 100), ("disk_written_mb", 130), ("disk_written_mb", 10), ("deleted_rows", 500), ("deleted_rows", 0),
+            ("written_rows", 1000), ("written_rows", 3000), ("live_rows", 1000), ("live_mb", 2),
+        ];
+        var trial = new TrialResult(samples.Select((s, time) => new Sample("", default!, 0, "", time, s.Metric, s.Value)));
+
+        Assert.Equal((5, 0.5, double.NaN), (trial.WriteAmplification, trial.DeadRowsPerLiveRow, trial.PerWrittenRow("graph_insertions")));
+    }
+
     private async Task<string> RejectAsync(string step, float[][] queries, params string[] options)
     {
         var output = Path.Combine(_folder.Path, "out");

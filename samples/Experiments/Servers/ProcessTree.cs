@@ -18,6 +18,12 @@ internal sealed class ProcessTree(int root)
     /// <summary>The kernel records a peak only for each process, so callers sample this while there are several.</summary>
     public double PeakBytes => !OperatingSystem.IsLinux() ? double.NaN : Math.Max(ResidentBytes, Bytes(root, "status", "VmHWM:"));
 
+    public double AnonymousBytes => !OperatingSystem.IsLinux() ? double.NaN : Bytes(root, "status", "RssAnon:");
+
+    /// <summary>The bytes sent to storage, which not every kernel counts.</summary>
+    public double WrittenBytes => !File.Exists($"/proc/{root}/io") ? double.NaN : Members(root).SelectMany(id => Read(id, "io").Split('\n'))
+        .Sum(line => line.Split(' ') is ["write_bytes:", var bytes] ? Number(bytes) : 0);
+
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
     private List<int> Members(int id) =>

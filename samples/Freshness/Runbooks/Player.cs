@@ -95,6 +95,8 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
         var (live, hasSearched) = (_expected.Count, _history.Searches.Count > searches);
         record(condition, Now, "cpu_s", target.CpuSeconds - cpu);
         record("", Now, "live_mb", live * 4e-6 * data.Dimension);
+        record("", Now, "live_rows", live);
+        record("", Now, "written_rows", phase.Where(s => s.Operation is Operation.Insert or Operation.Replace).Sum(s => s.Count));
         if (hasSearched)
         {
             record(condition, Now, "step", number);
@@ -113,7 +115,7 @@ internal sealed class Player(Runbook runbook, VectorSet data, Target target, int
     private async Task WriteAsync(Step step, CancellationToken ct)
     {
         var size = step.Rate > 0 ? (int)Math.Clamp(Math.Round(step.Rate / PacedBatchesPerSecond), 1, BatchRows) : BatchRows;
-        size = Math.Clamp(step.End - step.Start, 1, size);
+        size = step.IsRowByRow ? 1 : Math.Clamp(step.End - step.Start, 1, size);
         var (batches, sent) = (step.Keys().Chunk(size).ToList(), 0);
         var latest = new Task?[step.End - step.Start];
         if (step.Rate > 0 && step.Count > 0)

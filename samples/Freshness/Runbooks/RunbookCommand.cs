@@ -13,7 +13,7 @@ internal sealed class RunbookCommand : Command
     private readonly Argument<string?> _runbook = new("RUNBOOK")
     {
         Arity = ArgumentArity.ZeroOrOne,
-        Description = $"A YAML file, burst, or one of {string.Join(", ", BuiltInRunbooks.Names)} (default: these four)",
+        Description = $"A YAML file, burst, or one of {string.Join(", ", BuiltInRunbooks.Names)} (default: the first four)",
     };
 
     private readonly Option<bool> _noFaults = new("--no-faults") { Description = "Skip kill and freeze" };
@@ -100,7 +100,7 @@ internal sealed class RunbookCommand : Command
             window ??= Math.Max(BuiltInRunbooks.WindowMin, all.Rows.Length / WindowsPerDataSet);
             Require(window <= all.Rows.Length, $"expected at least {window} vectors to fill the window, found {all.Rows.Length}");
             var builtIn = new BuiltInRunbooks(window.Value, turnovers ?? 3, rate ?? DefaultRate);
-            return [.. BuiltInRunbooks.Names.Where(n => n == (name ?? n))
+            return [.. (name is null ? BuiltInRunbooks.Defaults : [name])
                 .Select(n => (builtIn.Create(n), n == BuiltInRunbooks.TopicDrift ? all.ByTopic() : all))];
         }
 

@@ -18,7 +18,10 @@ internal static class RunbookReport
         ["rate_share", "the share of its arrival rate that a step achieved"],
         ["live_mb", "the size of the live vectors as float32"],
         ["empty_mb, memory_mb, peak_mb", "resident memory: before the warm-up, now, and the highest since the process started"],
-        ["unindexed_rows, deleted_rows, seals, compiled_methods", "from the /metrics page of MiniMilvus"],
+        ["anonymous_mb", "resident memory without mapped files"],
+        ["live_rows, written_rows", "the rows after a step, and those that it inserted or replaced"],
+        ["disk_mb, disk_written_mb", "the size of the data folder, and the bytes written since the process started"],
+        ["unindexed_rows, deleted_rows, graph_insertions, seals, compiled_methods", "from the /metrics page of MiniMilvus"],
         ["kill_s, freeze_s", "a fault, and the time until the server was ready again"],
     ];
 
@@ -36,8 +39,13 @@ internal static class RunbookReport
         ("arrival rate achieved (%)", t => 100 * TrialResult.MedianOf(t.Values("rate_share"))),
         ("empty server (MB)", t => t.Values("empty_mb").Single()),
         ("peak memory (MB)", t => t.Values("peak_mb").Max()),
+        ("peak anonymous memory (MB)", t => t.Values("anonymous_mb").Max()),
+        ("peak disk (MB)", t => t.Values("disk_mb").Max()),
         ("live vectors (MB)", t => t.Values("live_mb").Max()),
         ("peak above empty / live vectors", t => t.MemoryGrowth / t.Values("live_mb").Max()),
+        ("peak dead rows / live rows", t => t.DeadRowsPerLiveRow),
+        ("bytes written / vector bytes", t => t.WriteAmplification),
+        ("graph insertions / written rows", t => t.PerWrittenRow("graph_insertions")),
         ("ready after kill (s)", t => t.Values("kill_s").Max()),
     ];
 

@@ -26,6 +26,11 @@ internal sealed class TrialResult
 
     public double MemoryGrowth => Values("peak_mb").Max() - Values("empty_mb").Single();
 
+    /// <summary>Bytes written to disk for each byte of the vectors that the client wrote, including the initial load.</summary>
+    public double WriteAmplification => PerWrittenRow("disk_written_mb") / (Values("live_mb").Max() / Values("live_rows").Max());
+
+    public double DeadRowsPerLiveRow => Values("deleted_rows").Max() / Values("live_rows").Max();
+
     /// <summary>The times at which the counter of seals rose. A kill resets it, and its first reading belongs to the warm-up.</summary>
     public IEnumerable<double> Seals => this["seals"].Zip(this["seals"].Select(s => s.Value).Prepend(0))
         .Where(pair => pair.First.Value != pair.Second && pair.First.Value > 0).Select(pair => pair.First.X)
@@ -38,6 +43,11 @@ internal sealed class TrialResult
     public static double MedianOf(IEnumerable<double> values) => MathNet.Numerics.Statistics.Statistics.Median(values);
 
     public IEnumerable<double> Values(string metric) => this[metric].Select(sample => sample.Value).DefaultIfEmpty(double.NaN);
+
+    /// <summary>The growth of a counter, which a kill resets, for each inserted or replaced row.</summary>
+    public double PerWrittenRow(string counter) =>
+        Values(counter).Zip(Values(counter).Skip(1), (before, after) => after >= before ? after - before : after)
+            .DefaultIfEmpty(double.NaN).Sum() / Values("written_rows").Sum();
 
     /// <summary>Counts only the searches before the first kill, because the restarted process is not warm.</summary>
     public double Latency(string condition, double percent)

@@ -63,6 +63,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             await lease.CommitAsync(new CommitIndex(segment.Channel, lease.Term, segment.Id, record), ct);
             Log.IndexBuilt(log, segment.Id, index.Id, rows, reusedRows, bytes);
             metrics.IndexBuilt(time.GetElapsedTime(startedAt));
+            metrics.InsertedIntoGraph(missing.Format.Options.HasFlag(TuningOptions.Ef) ? rows - reusedRows : 0);
             if (stations.IsEnabled)
             {
                 stations.Emit(new StationEvent(

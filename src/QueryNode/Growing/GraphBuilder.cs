@@ -151,6 +151,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
             segment.ChargeGraphs();
             metrics.AddWaitingRows(-segment.SubtractUnindexed(indexedRows));
             metrics.GraphsBuilt.Add(1);
+            metrics.GraphInsertions.Add(restoredRows is null ? Math.Max(0, indexedRows) : 0);
             Extended.Pulse();
             return true;
         }

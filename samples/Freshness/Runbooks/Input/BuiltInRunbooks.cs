@@ -1,15 +1,16 @@
 namespace MiniMilvus.Freshness.Runbooks;
 
 /// <summary>
-/// Except for the burst, each built-in runbook fills a window of live rows and turns it over at full speed. It then continues at an arrival
-/// rate, rests, and continues through a freeze and a kill. The runbooks differ in which rows leave the window.
+/// Each of the default runbooks fills a window of live rows and turns it over at full speed. It then continues at an arrival rate,
+/// rests, and continues through a freeze and a kill. The runbooks differ in which rows leave the window.
 /// </summary>
 internal sealed record BuiltInRunbooks(int Window, int Turnovers, int Rate)
 {
     public const string SlidingWindow = "sliding-window", TopicDrift = "topic-drift", Expiry = "expiry", Replacement = "replacement";
-    public const string Burst = "burst";
+    public const string Burst = "burst", RandomUpserts = "random-upserts", SingleUpserts = "single-upserts";
     public const int WindowMin = 64;
-    public static readonly string[] Names = [SlidingWindow, TopicDrift, Expiry, Replacement];
+    public static readonly string[] Defaults = [SlidingWindow, TopicDrift, Expiry, Replacement];
+    public static readonly string[] Names = [.. Defaults, RandomUpserts, SingleUpserts];
     private const int RoundsPerTurnover = 8, PacedRounds = 8, RestRounds = 4;
     private const double RoundSecondsMax = 2.5, BurstRestSecondsMax = 30;
 
@@ -26,6 +27,11 @@ internal sealed record BuiltInRunbooks(int Window, int Turnovers, int Rate)
 
     public Runbook Create(string name)
     {
+        if (name is RandomUpserts or SingleUpserts)
+        {
+            return CreateUpserts(name);
+        }
+
         var change = name switch
         {
             // Three quarters of the rows pass through a quarter of the window, so the others live nine times as long.
@@ -54,6 +60,22 @@ internal sealed record BuiltInRunbooks(int Window, int Turnovers, int Rate)
         return new(name, [.. steps.Select((step, i) => step with { Number = i + 1 })]);
 
         IEnumerable<Step> Paced() => change(rows).Select((step, i) => step with { Rate = step.Count / seconds, IsConcurrent = i > 0 });
+    }
+
+    /// <summary>All turnovers run at the arrival rate, because the cost of compaction depends on that rate.</summary>
+    private Runbook CreateUpserts(string name)
+    {
+        var rows = Window / RoundsPerTurnover;
+        Step[] steps =
+        [
+            new(Operation.Insert, 0, Window), new(Operation.Search),
+            .. Enumerable.Range(0, Turnovers * RoundsPerTurnover).Select(round => new Step(Operation.Replace, 0, Window)
+            {
+                FirstRow = Window + (round * rows), RandomWrites = rows, Rate = Rate, IsRowByRow = name == SingleUpserts,
+            }),
+            .. Enumerable.Repeat(new Step(Operation.Rest) { Seconds = Math.Min(RoundSecondsMax, (double)rows / Rate) }, RestRounds),
+        ];
+        return new(name, [.. steps.Select((step, i) => step with { Number = i + 1 })]);
     }
 
     /// <summary>Divides new rows among first-in, first-out queues, and deletes the rows that overflow them.</summary>

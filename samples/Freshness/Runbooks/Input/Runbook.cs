@@ -34,6 +34,8 @@ internal sealed record Step(Operation Operation, int Start = 0, int End = 0)
     /// <summary>If set, the step writes this many rows, and cycles through its keys in a random order.</summary>
     public int? RandomWrites { get; init; }
 
+    public bool IsRowByRow { get; init; }
+
     public int Count => RandomWrites ?? End - Start;
 
     public int RowsNeeded => Math.Max(End, FirstRow + Count);

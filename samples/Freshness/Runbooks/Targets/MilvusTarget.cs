@@ -9,6 +9,8 @@ internal sealed class MilvusTarget(TargetSpec spec, VectorSet data, int ef, stri
     {
         ["minimilvus_querynode_rows_waiting_for_graph"] = "unindexed_rows",
         ["minimilvus_querynode_deleted_rows"] = "deleted_rows",
+        ["minimilvus_querynode_graph_insertions"] = "graph_insertions",
+        ["minimilvus_datanode_graph_insertions"] = "graph_insertions",
         ["milvus_datanode_flush_req_count"] = "seals",
         ["dotnet_jit_compiled_methods"] = "compiled_methods",
     };
@@ -90,7 +92,8 @@ internal sealed class MilvusTarget(TargetSpec spec, VectorSet data, int ef, stri
     {
         var text = _metrics is null ? "" : await _http.GetStringAsync(_metrics, ct);
         var gauges = text.Split('\n').Select(line => line.Split(' ', '{')).Where(words => s_gauges.ContainsKey(words[0]))
-            .Select(words => (s_gauges[words[0]], double.Parse(words[^1], CultureInfo.InvariantCulture)));
+            .GroupBy(words => s_gauges[words[0]], words => double.Parse(words[^1], CultureInfo.InvariantCulture))
+            .Select(values => (values.Key, values.Sum()));
         return [.. await base.ObserveAsync(ct), .. gauges];
     }
 

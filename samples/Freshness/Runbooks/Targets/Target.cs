@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.IO.Enumeration;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Freshness.Runbooks;
@@ -7,7 +8,9 @@ namespace MiniMilvus.Freshness.Runbooks;
 internal abstract class Target : IAsyncDisposable
 {
     protected static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(Player.RequestSecondsMax);
+    private static readonly EnumerationOptions s_recursive = new() { RecurseSubdirectories = true };
     private BackgroundProcess? _process;
+    private string _folder = "";
     private double _cpuBeforeCrashes;
 
     /// <summary>The version and the index. Like <see cref="Durability"/>, it is known after <see cref="OpenAsync"/>.</summary>
@@ -55,7 +58,12 @@ internal abstract class Target : IAsyncDisposable
     public abstract Task<Dictionary<int, float[]>> ReadAsync(int[] keys, bool withVectors, CancellationToken ct);
 
     public virtual Task<List<(string Metric, double Value)>> ObserveAsync(CancellationToken ct) =>
-        Task.FromResult<List<(string, double)>>([("memory_mb", ResidentMegabytes), ("peak_mb", Usage?.PeakBytes / 1e6 ?? double.NaN)]);
+        Task.FromResult<List<(string, double)>>(Usage is not { } usage ? [] :
+        [
+            ("memory_mb", usage.ResidentBytes / 1e6), ("peak_mb", usage.PeakBytes / 1e6), ("anonymous_mb", usage.AnonymousBytes / 1e6),
+            ("disk_written_mb", usage.WrittenBytes / 1e6),
+            ("disk_mb", new FileSystemEnumerable<long>(_folder, (ref entry) => entry.Length, s_recursive).Sum() / 1e6),
+        ]);
 
     /// <summary>Killing a server that promises no durability would only show that it restarts empty.</summary>
     public virtual bool Supports(Operation fault) =>
@@ -93,5 +101,5 @@ internal abstract class Target : IAsyncDisposable
     protected abstract Task DropAsync(CancellationToken ct);
 
     protected BackgroundProcess Start(string folder, string[] command) =>
-        _process = new(command[0], new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = folder }, linesMax: 200);
+        _process = new(command[0], new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = _folder = folder }, linesMax: 200);
 }
