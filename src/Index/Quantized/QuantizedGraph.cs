@@ -29,7 +29,6 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         _layout = layout;
         _bytes = bytes;
         byte* start = bytes.Pointer;
-        int[] entries = new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray();
         var centroid = new ReadOnlySpan<float>(start + layout.CentroidOffset, layout.Dimension);
         var encoder = new Int8Encoder(layout, centroid);
         int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
@@ -37,6 +36,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         byte[]? signs = layout.Version == 2 ? GC.AllocateArray<byte>(layout.Rows * layout.SignBytes, pinned: true) : null;
         var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : (byte*)Unsafe.AsPointer(ref signs[0]));
         for (int row = 0; signs is not null && row < layout.Rows; row++) records.EncodeSigns(row);
+        var entries = new EntryPoints(new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray(), records);
         Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, (bytes, signs))
         {
             Growth = kernels switch

@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using MiniMilvus.Index.Quantized.Kernels;
@@ -72,12 +73,11 @@ internal readonly unsafe struct QuantizedQuery
 
     /// <summary>Estimates the squared distances to four nodes from their sign bits. See <see cref="SignFactors"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining | MethodImplOptions.AggressiveOptimization)]
-    public Vector128<float> Estimate4<TKernels>(int* nodes, in QuantizedRecords records, out Vector128<float> deviations)
+    public Vector128<float> Estimate4<TKernels>(ulong* a, ulong* b, ulong* c, ulong* d, int padded, out Vector128<float> deviations)
         where TKernels : struct, IGraphKernels
     {
-        ulong* a = records.Signs(nodes[0]), b = records.Signs(nodes[1]), c = records.Signs(nodes[2]), d = records.Signs(nodes[3]);
-        Vector128<int> products = (TKernels.MaskedSums(a, b, c, d, _codes, records.Padded) << 1) - Vector128.Create(_dotBias >> 7);
-        nint end = records.Padded >> 6;
+        Vector128<int> products = (TKernels.MaskedSums(a, b, c, d, _codes, padded) << 1) - Vector128.Create(_dotBias >> 7);
+        nint end = padded >> 6;
         SignFactors* w = (SignFactors*)(a + end), x = (SignFactors*)(b + end), y = (SignFactors*)(c + end), z = (SignFactors*)(d + end);
         deviations = Vector128.Create(w->Deviation, x->Deviation, y->Deviation, z->Deviation);
         return Vector128.Create(_norm) + Vector128.Create(w->Norm, x->Norm, y->Norm, z->Norm)
@@ -89,7 +89,7 @@ internal readonly unsafe struct QuantizedQuery
     /// to be within <paramref name="limit"/>, or if it could be within <paramref name="kth"/> despite its estimate. Data that the sign bits
     /// describe poorly therefore costs time, not recall.
     /// </summary>
-    /// <param name="nodes">Needs three spare slots for padding, as does <paramref name="kept"/>.</param>
+    /// <param name="nodes">At most 64, followed by three spare slots for padding.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public int Preselect<TKernels>(int* nodes, int count, in QuantizedRecords records, ulong limit, ulong kth, int* kept)
         where TKernels : struct, IGraphKernels
@@ -97,44 +97,19 @@ internal readonly unsafe struct QuantizedQuery
         // The distance of an empty slot is NaN, which rejects nothing.
         float near = BeamKey.Distance(Math.Min(kth, limit)) + Tolerance, margin = Deviations * MathF.Sqrt(near);
         int found = nodes[count] = nodes[count + 1] = nodes[count + 2] = 0;
+        ulong isKept = 0;
         for (int first = 0; first < count; first += 4)
         {
-            Vector128<float> estimates = Estimate4<TKernels>(nodes + first, records, out Vector128<float> deviations);
+            Vector128<float> estimates = Estimate4<TKernels>(records.Signs(nodes[first]), records.Signs(nodes[first + 1]),
+                records.Signs(nodes[first + 2]), records.Signs(nodes[first + 3]), records.Padded, out Vector128<float> deviations);
             uint isFar = (Vector128.GreaterThan(estimates, Vector128.Create(BeamKey.Distance(limit)))
                 & Vector128.GreaterThan(estimates, Vector128.Create(near) + (deviations * margin))).ExtractMostSignificantBits();
-            int isKept = (int)~isFar & ((1 << Math.Min(4, count - first)) - 1);
-            for (int i = 0; i < 4; i++)
-            {
-                kept[found] = nodes[first + i];
-                found += (isKept >> i) & 1; // Branchless, because the outcome is unpredictable.
-            }
+            isKept |= (ulong)(isFar ^ 15) << first;
         }
 
-        for (int i = 0; i < found; i++) records.PrefetchCode(kept[i]);
+        for (; isKept != 0 && BitOperations.TrailingZeroCount(isKept) is var i && i < count; isKept &= isKept - 1)
+            records.PrefetchCode(kept[found++] = nodes[i]);
         return found;
-    }
-
-    /// <summary>The entry point with the smallest estimated distance. This replaces the descent through HNSW's upper levels.</summary>
-    /// <param name="entries">A multiple of four nodes.</param>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public int NearestOf<TKernels>(ReadOnlySpan<int> entries, in QuantizedRecords records)
-        where TKernels : struct, IGraphKernels
-    {
-        (float best, int nearest) = (float.MaxValue, entries[0]);
-        fixed (int* nodes = entries)
-        {
-            for (int first = 0; first < entries.Length; first += 4)
-            {
-                for (int i = first + 16; i < Math.Min(entries.Length, first + 20); i++) records.PrefetchSigns(nodes[i]);
-                Vector128<float> estimates = Estimate4<TKernels>(nodes + first, records, out _);
-                for (int i = 0; i < 4 && Vector128.LessThanAny(estimates, Vector128.Create(best)); i++)
-                {
-                    if (estimates[i] < best) (best, nearest) = (estimates[i], nodes[first + i]);
-                }
-            }
-        }
-
-        return nearest;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

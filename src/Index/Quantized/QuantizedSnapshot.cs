@@ -30,7 +30,7 @@ internal sealed unsafe class QuantizedSnapshot
 
     private readonly VectorSource _source;
     private readonly QuantizedRecords _records;
-    private readonly int[] _entries;
+    private readonly EntryPoints _entries;
     private readonly Int8Encoder _encoder;
     private readonly int* _duplicates;
     private readonly object _owner;
@@ -39,7 +39,8 @@ internal sealed unsafe class QuantizedSnapshot
     /// <param name="duplicates">Each row's next duplicate; null if there are none.</param>
     /// <param name="owner">Keeps the underlying memory alive.</param>
     public QuantizedSnapshot(
-        VectorSource source, in QuantizedRecords records, int[] entries, Int8Encoder encoder, int* duplicates, int rows, object owner)
+        VectorSource source, in QuantizedRecords records, in EntryPoints entries, Int8Encoder encoder, int* duplicates, int rows,
+        object owner)
     {
         (_source, _records, _entries, _encoder, _owner, Count) = (source, records, entries, encoder, owner, rows);
         _duplicates = duplicates;
@@ -123,7 +124,7 @@ internal sealed unsafe class QuantizedSnapshot
         memory.Prepare(_records, reach.Width, frontier);
         QuantizedQuery quantized = QuantizedQuery.Of(query, _encoder, _records, memory);
         var walk = new QuantizedWalk<TKernels>(_records, quantized, memory);
-        int entry = quantized.NearestOf<TKernels>(_entries, _records);
+        int entry = _entries.Nearest<TKernels>(quantized, _records.Padded);
         bool isDone = true;
         if (isUnfiltered) walk.Nearest(entry, reach, ref stats);
         else

@@ -51,7 +51,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
     /// data's intrinsic dimension. Sample rows serve as queries. Returns 0 if the rows are too few or too similar.
     /// </summary>
     public static float EstimateGrowth<TKernels>(
-        VectorSource source, Int8Encoder encoder, in QuantizedRecords records, int[] entries)
+        VectorSource source, Int8Encoder encoder, in QuantizedRecords records, in EntryPoints entries)
         where TKernels : struct, IGraphKernels
     {
         if (records.Rows <= FarRank) return 0;
@@ -65,7 +65,7 @@ internal readonly unsafe record struct WalkReach(int K, int Width, float Factor)
             if (row.IsEmpty) continue;
             scratch.Prepare(records, FarRank + 1, frontier: 0);
             QuantizedQuery query = QuantizedQuery.Of(encoder.QueryFor(row), encoder, records, scratch);
-            int entry = query.NearestOf<TKernels>(entries, records);
+            int entry = entries.Nearest<TKernels>(query, records.Padded);
             new QuantizedWalk<TKernels>(records, query, scratch).Nearest(entry, FixedWidth(FarRank + 1, FarRank), ref unused);
             float near = BeamKey.Distance(scratch.Beam[NearRank]), far = BeamKey.Distance(scratch.Beam[FarRank]);
             exponents[i] = near > query.Tolerance && far > near ? Math.Log(far / near) / Math.Log((double)FarRank / NearRank) : 0;

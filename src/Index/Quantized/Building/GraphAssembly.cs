@@ -49,7 +49,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly CoveringRows<TKernels> _covering;
     private NodeLinker<TKernels>[] _linkers = [];
     private LinkedRows? _savedLinks;
-    private int[] _entries = []; // Replaced as a whole, because running searches still read the previous array.
+    private EntryPoints _entries;
     private int _entryRows; // The row count when the entry points were last sampled.
     private int _coveredRows; // The number of rows already considered for _covering.
     private float _growthExponent;
@@ -213,7 +213,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
 
         (LinkedCount, RowsToImport, _savedLinks) = (RowsToImport, 0, null);
-        if (UpdateCoveringRows(LinkedCount) && _entryRows > 0) _entries = SelectEntries(_entryRows);
+        if (UpdateCoveringRows(LinkedCount) && _entryRows > 0) _entries = new(SelectEntries(_entryRows), _records);
     }
 
     /// <summary>Begins the next batch; false if no rows remain.</summary>
@@ -288,7 +288,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
         LinkedCount = BatchEnd;
         IsConsistent = true;
-        if (UpdateCoveringRows(LinkedCount)) _entries = SelectEntries(_entryRows);
+        if (UpdateCoveringRows(LinkedCount)) _entries = new(SelectEntries(_entryRows), _records);
     }
 
     /// <summary>Creates a searchable snapshot of the first rows.</summary>
@@ -395,7 +395,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     {
         _entryRows = rows;
         UpdateCoveringRows(rows);
-        _entries = SelectEntries(_entryRows);
+        _entries = new(SelectEntries(_entryRows), _records);
         var records = new QuantizedRecords(_layout, _start, rows);
         if (_isGrowing) _growthExponent = WalkReach.EstimateGrowth<TKernels>(_source, _encoder, records, _entries);
     }

@@ -17,7 +17,7 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     private readonly int _seededWidth = WidthOf(efConstruction * 6 / 25, records.Slots);
 
     /// <param name="batchStart">The insertion position of the first row that is not in the graph yet.</param>
-    public ReadOnlySpan<ulong> FindCandidates(int row, int batchStart, int[] entries, QuantizedScratch scratch)
+    public ReadOnlySpan<ulong> FindCandidates(int row, int batchStart, in EntryPoints entries, QuantizedScratch scratch)
     {
         ReadOnlySpan<int> oldNeighbors = merged is null ? [] : merged.Of(row);
         int seedCount = 0;
@@ -33,12 +33,12 @@ internal sealed unsafe class NeighborSearch<TKernels>(
         return beam;
     }
 
-    public ReadOnlySpan<ulong> Walk(int row, int width, int[] entries, QuantizedScratch scratch, out QuantizedQuery query)
+    public ReadOnlySpan<ulong> Walk(int row, int width, in EntryPoints entries, QuantizedScratch scratch, out QuantizedQuery query)
     {
         scratch.Prepare(records, width, frontier: 0);
         query = QuantizedQuery.Of(row, records, scratch);
         var unused = default(SearchStats);
-        int entry = query.NearestOf<TKernels>(entries, records);
+        int entry = entries.Nearest<TKernels>(query, records.Padded);
         new QuantizedWalk<TKernels>(records, query, scratch)
             .Nearest(entry, WalkReach.FixedWidth(width, width / 8), ref unused, order.RowAt(0));
         return new ReadOnlySpan<ulong>(scratch.Beam, width);
@@ -51,12 +51,12 @@ internal sealed unsafe class NeighborSearch<TKernels>(
     /// those neighbors.
     /// </summary>
     private ReadOnlySpan<ulong> SearchFromOldNeighbors(
-        int row, int batchStart, ReadOnlySpan<int> oldNeighbors, int[] entries, QuantizedScratch scratch)
+        int row, int batchStart, ReadOnlySpan<int> oldNeighbors, in EntryPoints entries, QuantizedScratch scratch)
     {
         scratch.Prepare(records, _width, frontier: 0);
         QuantizedQuery query = QuantizedQuery.Of(row, records, scratch);
         // Also use an entry point: the old neighbors inserted so far may all be distant.
-        int entry = query.NearestOf<TKernels>(entries, records), pendingCount = 0;
+        int entry = entries.Nearest<TKernels>(query, records.Padded), pendingCount = 0;
         scratch.TryMarkSeen(entry);
         foreach (int other in oldNeighbors)
         {
