@@ -17,6 +17,7 @@ internal static class ScratchCopy
     [
         "global.json", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "BannedSymbols.txt",
         "src/Host/ReadyToRun/ReadyToRun.targets", "src/Release.targets", "tests/AnyDisk.cs", "tests/NoRehearsals.cs",
+        "tests/PoisonedMemory.cs",
     ];
 
     public static bool Holds(string folder, int number) =>

@@ -19,7 +19,7 @@ internal sealed class Engine(RoleHost roles) : IAsyncDisposable
     public static async Task<Engine> StartAsync(HostOptions options, ILoggerFactory logs, CancellationToken ct)
     {
         InstructionSets.Choose(options.SimdType);
-        var memoryBytes = MemoryShares.BytesMax(options, RuntimeHeap.AvailableBytes);
+        var memoryBytes = MemoryShares.BytesMax(options, ProcessMemory.AvailableBytes);
         var roles = new RoleHost(MemoryShares.Fit(options, memoryBytes), showsNames: true, new MemoryBudget(memoryBytes), traces: null);
         var engine = new Engine(roles);
         try

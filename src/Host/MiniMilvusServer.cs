@@ -29,15 +29,13 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
     private readonly RoleHost _roles;
-    private readonly HeapMeter _heap;
     private readonly DiscoveryServices _discovery;
     private readonly ILogger _logger;
     private Task? _stopping;
 
-    private MiniMilvusServer(
-        WebApplication app, RoleHost roles, HeapMeter heap, DiscoveryServices discovery, bool hasRolePort, ILogger logger)
+    private MiniMilvusServer(WebApplication app, RoleHost roles, DiscoveryServices discovery, bool hasRolePort, ILogger logger)
     {
-        (_app, _roles, _heap, _discovery, _logger) = (app, roles, heap, discovery, logger);
+        (_app, _roles, _discovery, _logger) = (app, roles, discovery, logger);
         var addresses = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses
             .Take(hasRolePort ? 3 : 2)
             .Select(a => new Uri(a).Authority)
@@ -110,12 +108,14 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             api.ListenToHttp1(kestrel);
             StreamLimits.Set(kestrel.Limits, servesClients: options.Has(Roles.Proxy));
         });
-        var memoryBytes = MemoryShares.BytesMax(options, RuntimeHeap.AvailableBytes);
+        var memoryBytes = MemoryShares.BytesMax(options, ProcessMemory.AvailableBytes);
         options = MemoryShares.Fit(options, memoryBytes);
         var messages = new MessageWaiting(memoryBytes / 3);
         messages.AddServices(builder.Services);
-        var heap = new HeapMeter(new RuntimeHeap(), memoryBytes, TimeProvider.System);
-        var budget = new MemoryBudget(memoryBytes, heap.UsedBytes) { Messages = messages.Room, Released = heap.Released };
+        var process = new ProcessMemory(ProcessMemory.Measure, TimeProvider.System);
+        var processBytes = MemoryShares.ProcessBytesMax(options, ProcessMemory.AvailableBytes);
+        MemoryBudget? budget = null;
+        budget = new MemoryBudget(processBytes, () => process.UsedBytes(budget!.ReservedBytes)) { Messages = messages.Room };
         var roles = new RoleHost(options, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
         {
             Hooks = hooks with { WarmUpStandby = hooks.WarmUpStandby ?? (StandbyWarmUp.IsEnabled ? StandbyWarmUp.RunAsync : null) },
@@ -170,7 +170,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
             roleTls?.Logger = logger;
             await hooks.BeforeListening();
             await StartListeningAsync(app, options, ct);
-            var server = new MiniMilvusServer(app, roles, heap, discovery, ports.HasRolePort, logger);
+            var server = new MiniMilvusServer(app, roles, discovery, ports.HasRolePort, logger);
             if (ports.HasRolePort)
             {
                 Log.RolesListening(logger, server.RoleAddress);
@@ -192,7 +192,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         {
             await roles.DisposeAsync();
             await app.DisposeAsync();
-            heap.Dispose();
             throw;
         }
     }
@@ -214,7 +213,6 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         await _roles.DisposeAsync();
         Log.Stopped(_logger);
         await _app.DisposeAsync();
-        _heap.Dispose();
     }
 
     private static async Task StartListeningAsync(WebApplication app, HostOptions options, CancellationToken ct)

@@ -1,4 +1,5 @@
 using System.Buffers;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized;
@@ -25,8 +26,8 @@ public abstract class GrowingIndex : VectorIndex
     /// </summary>
     public virtual bool ServesRows => true;
 
-    /// <summary>The native memory held by all growing indexes in this process, including those that await garbage collection.</summary>
-    public static long NativeBytes => GraphMemory.TotalBytes;
+    /// <summary>The native memory of all graphs and growing rows in this process, including spare capacity.</summary>
+    public static long NativeBytes => NativePages.TotalBytes;
 
     /// <summary>Creates an empty graph: quantized if the dimension and M permit, otherwise full-precision.</summary>
     public static GrowingIndex Create(VectorSource source, HnswOptions options) => Create(InstructionSets.Chosen, source, options);
@@ -63,4 +64,12 @@ public abstract class GrowingIndex : VectorIndex
 
     /// <summary>Serializes the index for <see cref="Continue"/>. Must not run during an insert.</summary>
     public abstract void WriteTo(IBufferWriter<byte> writer);
+
+    /// <summary>
+    /// Frees the native memory once the running searches end; later ones scan the source. Must not run during an insert or a save.
+    /// Without this call, the memory is freed when the index is garbage-collected.
+    /// </summary>
+    internal virtual void Free()
+    {
+    }
 }

@@ -47,26 +47,6 @@ public sealed class GrowingQuantizedTests
         }
     }
 
-    /// <summary>The second step moves the graph into reserved memory, and the third grows it there.</summary>
-    [Fact]
-    public void Graph_is_intact_after_its_earlier_stages_are_collected()
-    {
-        float[] values = Data.Clustered(1, 3300, Dimension);
-        GrowingIndex graph = GrowingIndex.Create(Data.Batches(MetricType.L2, Dimension, values), s_options);
-        var stats = default(SearchStats);
-        foreach (int end in (int[])[1000, 2100, 3300])
-        {
-            graph.AddUpTo(end, 8, default);
-            GC.Collect();
-            GC.WaitForPendingFinalizers();
-            Assert.InRange(Recall(graph, values[..(40 * Dimension)], ref stats), 0.95, 1);
-        }
-
-        Assert.Equal(0, stats.ExactScans);
-        Assert.InRange(GrowingIndex.NativeBytes, graph.MemoryBytes, long.MaxValue);
-        GC.KeepAlive(graph);
-    }
-
     [Fact]
     public void Every_row_can_be_reached_while_the_graph_grows()
     {

@@ -129,6 +129,7 @@ public sealed class QuantizedBuildTests
         var search = new IndexSearch(3, 8) { Path = SearchPath.Walk };
         Assert.InRange(Data.Recall(graph, Data.Uniform(2, 50, dimension), search, ref stats), 0.95, 1);
         Assert.Equal(0, stats.ExactScans);
+        Assert.InRange(new Formats.OpenedIndex(graph).DerivedBytes, rows * dimension / 8, rows * dimension);
         Assert.Equal(rows, new MergedLinks(source, new HnswOptions()).Add(graph));
     }
 

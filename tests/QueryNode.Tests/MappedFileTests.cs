@@ -116,6 +116,23 @@ public sealed class MappedFileTests
         Assert.InRange(world.Node.SealedBytes, 1, s_keys.Length * 160);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Sign_codes_of_a_sealed_segment_are_charged_until_they_are_freed(bool isIndexed)
+    {
+        await using var world = await World.ReadyAsync();
+        world.Insert(10, [.. Enumerable.Range(0, 1024).Select(i => (long)i)]);
+        world.Tick(11);
+        var record = await world.FlushAsync(1);
+        var parts = BareShard.PartsOf(world.Options, world);
+        var segment = await parts.LoadAsync(record);
+        var vectors = segment.VectorsOf(World.Vector, MetricType.L2)!;
+
+        Assert.Equal(vectors.Signs.BlockOf(0)!.Bytes, parts.Sealed.Codes.Used);
+        Action free = isIndexed ? () => vectors.Signs.FreeBelow(1024) : segment.Release;
+        free();
+        Assert.Equal(0, parts.Sealed.Codes.Used);
+    }
+
     [Fact]
     public async Task Concurrent_loads_share_the_memory_budget()
     {

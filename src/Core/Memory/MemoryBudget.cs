@@ -37,7 +37,7 @@ public sealed class MemoryBudget
     /// <summary>Where large messages wait until there is memory for them.</summary>
     public MessageRoom Messages { get; init; } = MessageRoom.Unbounded;
 
-    /// <summary>Called with the size of a large structure that has just become garbage, such as the rows of a flushed segment.</summary>
+    /// <summary>Never called. Kept for programs written against earlier releases.</summary>
     public Action<long> Released { get; init; } = static _ => { };
 
     public long UsedBytes => _usedBytes();

@@ -29,6 +29,19 @@ internal sealed unsafe class NativeChunk<T>(int length) : MemoryManager<T>
         return new MemoryHandle(Pointer + elementIndex, default, this);
     }
 
+    /// <summary>Pins the chunk, or returns null if it has been freed.</summary>
+    public MemoryHandle? TryPin()
+    {
+        try
+        {
+            return _pages.IsClosed ? null : Pin();
+        }
+        catch (ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
     public override void Unpin() => _pages.DangerousRelease();
 
     public void Dispose() => Dispose(disposing: true);

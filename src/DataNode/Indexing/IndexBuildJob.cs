@@ -43,16 +43,15 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            var ((content, reusedRows), cold) = await BuildFilesAsync(reader, missing, ct);
+            var (built, cold) = await BuildFilesAsync(reader, missing, ct);
+            using var owner = built.Owner;
             var rows = (int)segment.Rows;
 
             using var upload = live.Begin();
             var attempt = upload.SetNumber(await lease.AllocateIdAsync(ct));
             var path = ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, attempt);
-            var bytes = await IndexFile.WriteAsync(
-                objects, path, index.Id, reader.Indexed(index.Field), content, ct);
-            content = default; // Frees the index before a query node maps its file.
-            memory.Released(bytes);
+            var bytes = await IndexFile.WriteAsync(objects, path, index.Id, reader.Indexed(index.Field), built.Content, ct);
+            owner?.Dispose(); // Before a query node maps the file.
             var record = new SegmentIndexRecord(index.Id, index.Field, path, bytes);
             if (!cold.File.IsEmpty)
             {
@@ -61,9 +60,9 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             }
 
             await lease.CommitAsync(new CommitIndex(segment.Channel, lease.Term, segment.Id, record), ct);
-            Log.IndexBuilt(log, segment.Id, index.Id, rows, reusedRows, bytes);
+            Log.IndexBuilt(log, segment.Id, index.Id, rows, built.ReusedRows, bytes);
             metrics.IndexBuilt(time.GetElapsedTime(startedAt));
-            metrics.InsertedIntoGraph(missing.Format.Options.HasFlag(TuningOptions.Ef) ? rows - reusedRows : 0);
+            metrics.InsertedIntoGraph(missing.Format.Options.HasFlag(TuningOptions.Ef) ? rows - built.ReusedRows : 0);
             if (stations.IsEnabled)
             {
                 stations.Emit(new StationEvent(
@@ -99,7 +98,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         // Disposing is safe even after cancellation: awaiting a compute job returns only once the job has stopped using the view.
         using (view)
         {
-            var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer };
+            var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer, DisposesResult = true };
             if (field.Type != DataType.FloatVector)
             {
                 return (await missing.Format.BuildAsync(build, ct), default);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.DataNode;
+using MiniMilvus.Host.Wiring;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Segments.Compaction;
 using MiniMilvus.StreamingNode;
@@ -14,6 +15,7 @@ internal static class MemoryShares
 {
     private const double OfAvailable = 0.8;
     private const long BytesMin = 1 << 20;
+    private const long ProcessBytesMin = 224L << 20;
     private const long RowsMin = 10_000;
 
     /// <summary>
@@ -30,6 +32,16 @@ internal static class MemoryShares
     /// </param>
     public static long BytesMax(HostOptions options, long availableBytes) =>
         options.MemoryBytesMax > 0 ? options.MemoryBytesMax : (long)(OfAvailable * availableBytes);
+
+    /// <summary>
+    /// The limit of a whole server. The runtime is added to the default, which is a share of the heap, and to a limit too small to hold it.
+    /// </summary>
+    public static long ProcessBytesMax(HostOptions options, long availableBytes) => options.MemoryBytesMax switch
+    {
+        <= 0 => BytesMax(options, availableBytes) + ProcessMemory.RuntimeBytes,
+        < ProcessBytesMin => Math.Min(options.MemoryBytesMax + ProcessMemory.RuntimeBytes, ProcessBytesMin),
+        _ => options.MemoryBytesMax,
+    };
 
     public static HostOptions Fit(HostOptions options, long bytesMax)
     {

@@ -16,7 +16,7 @@ internal static class Gen0Size
 
     private static bool IsSmall =>
         GC.GetConfigurationVariables().GetValueOrDefault("GCGen0MaxBudget") is long most && most < Bytes
-        && RuntimeHeap.AvailableBytes >= MemoryMin;
+        && ProcessMemory.AvailableBytes >= MemoryMin;
 
     /// <summary>Re-executes the process with a larger generation 0 if necessary. Linux only.</summary>
     public static void Enlarge()

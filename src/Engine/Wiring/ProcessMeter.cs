@@ -23,7 +23,7 @@ internal sealed class ProcessMeter(string address, string sessionAddress, bool h
             MeasuredAt = time.GetUtcNow(),
             CpuCores = Environment.ProcessorCount,
             CpuPercent = CpuPercent(),
-            Memory = (Environment.WorkingSet, RuntimeHeap.AvailableBytes),
+            Memory = (Environment.WorkingSet, ProcessMemory.AvailableBytes),
             Disk = (total - free, total),
         };
     }

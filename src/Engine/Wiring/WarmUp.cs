@@ -85,6 +85,9 @@ internal static class WarmUp
         var graph = GrowingIndex.Continue(saved.WrittenSpan, rows, options);
         graph.AddUpTo(Rows, Rows, ct);
         var (search, stats) = (new IndexSearch(Nearest, Nearest) { Path = SearchPath.Walk }, default(SearchStats));
-        return graph.Search(query, search, new HnswScratchPool(), new Neighbor[Nearest], ref stats);
+        var found = graph.Search(query, search, new HnswScratchPool(), new Neighbor[Nearest], ref stats);
+        first.Free();
+        graph.Free();
+        return found;
     }
 }

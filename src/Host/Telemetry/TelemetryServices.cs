@@ -17,8 +17,16 @@ internal static class TelemetryServices
     private const string Prefix = "OTEL_";
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
     private const string MetricsPath = "/metrics";
+    private const int FixedSeriesMax = 64;
     private static readonly string[] s_meters = ["MiniMilvus.*", "System.Runtime"];
     private static readonly double[] s_milliseconds = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000];
+
+    /// <summary>
+    /// Parts of the names of metrics that have a series per RPC, channel, node or collection. The SDK preallocates 2,000 series for each
+    /// metric, about 150 KB, so all others get <see cref="FixedSeriesMax"/>.
+    /// </summary>
+    private static readonly string[] s_manySeries =
+        ["_proxy_req_", "_streamingnode_", "_cluster_", "_object_", "_checkpoint_lag", "_recall", ".exceptions"];
 
     /// <returns>What the stations report to; null when nobody collects traces.</returns>
     public static StationTraces? AddTelemetry(this WebApplicationBuilder builder, bool mayExport)
@@ -65,9 +73,13 @@ internal static class TelemetryServices
         && settings.GetValueOrDefault($"OTEL_{signal}_EXPORTER") != "none"
         && !string.Equals(settings.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase);
 
-    private static MetricStreamConfiguration? ViewOf(Instrument instrument) => StandbyWarmUp.IsRehearsal
-        ? MetricStreamConfiguration.Drop
-        : instrument is Histogram<double> or Histogram<long> && instrument.Meter.Name.StartsWith("MiniMilvus.", StringComparison.Ordinal)
+    private static MetricStreamConfiguration ViewOf(Instrument instrument)
+    {
+        var isOurs = instrument.Meter.Name.StartsWith("MiniMilvus.", StringComparison.Ordinal);
+        var view = isOurs && instrument is Histogram<double> or Histogram<long>
             ? new ExplicitBucketHistogramConfiguration { Boundaries = s_milliseconds }
-            : null;
+            : new MetricStreamConfiguration();
+        view.CardinalityLimit = s_manySeries.Any(instrument.Name.Contains) ? null : FixedSeriesMax;
+        return StandbyWarmUp.IsRehearsal ? MetricStreamConfiguration.Drop : view;
+    }
 }

@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
@@ -6,12 +7,17 @@ using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Ivf;
 using MiniMilvus.Index.Postings;
 using MiniMilvus.Index.Quantized.Building;
+using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Formats;
 
 /// <summary>The content of an index file, and the number of rows whose links came from an existing graph.</summary>
-public readonly record struct BuiltIndex(ReadOnlyMemory<byte> Content, int ReusedRows = 0);
+public readonly record struct BuiltIndex(ReadOnlyMemory<byte> Content, int ReusedRows = 0)
+{
+    /// <summary>Frees the content. Null if it is on the managed heap.</summary>
+    internal IDisposable? Owner { get; init; }
+}
 
 /// <summary>Existing graph links that a build can reuse. At most one member is set.</summary>
 public readonly record struct ReusableLinks(HnswGraph? FullPrecision = null, LinkedRows? Quantized = null, MergedLinks? Merged = null);
@@ -33,21 +39,23 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     /// <summary>Whether processes of an earlier release must read the file. A graph is then built at full precision.</summary>
     internal bool HasOlderReaders { get; init; }
 
+    /// <summary>Whether the caller disposes <see cref="BuiltIndex.Owner"/>. Otherwise, a graph is copied to the managed heap.</summary>
+    internal bool DisposesResult { get; init; }
+
     internal static async Task<BuiltIndex> GraphAsync(IndexBuild build, CancellationToken ct)
     {
         if (build.HasOlderReaders) return await build.BuildHnswAsync(null, ct);
         HnswOptions options = HnswOptions.Of(build.Kind);
         ReusableLinks links = await build.FindLinksAsync(QuantizedGraphBuilder.Serves(build.Vectors!, options));
-        ReadOnlyMemory<byte>? quantized = links switch
-        {
-            // The growing segment already fell back to a full-precision graph, so do not try quantization again.
-            { FullPrecision: not null } => default(ReadOnlyMemory<byte>?),
-            { Merged: { } merged } => await QuantizedGraphBuilder.MergeAsync(merged, build.Pool, build.Workers, ct),
-            _ => await QuantizedGraphBuilder.BuildAsync(build.Vectors!, options, links.Quantized, build.Pool, build.Workers, ct),
-        };
-        return quantized is { } content
-            ? new(content, links.Merged?.ChooseReusedLists().AsSpan().Count(true) ?? links.Quantized?.Rows ?? 0)
-            : await build.BuildHnswAsync(links.FullPrecision, ct);
+        // If the growing segment already fell back to a full-precision graph, do not try quantization again.
+        NativeChunk<byte>? content = links.FullPrecision is not null ? null : await QuantizedGraphBuilder.BuildNativeAsync(
+            InstructionSets.Chosen, links.Merged?.Source ?? build.Vectors!, links.Merged?.Options ?? options, links.Quantized,
+            build.Pool, build.Workers, links.Merged, ct);
+        if (content is null) return await build.BuildHnswAsync(links.FullPrecision, ct);
+        int reusedRows = links.Merged?.ChooseReusedLists().AsSpan().Count(true) ?? links.Quantized?.Rows ?? 0;
+        return build.DisposesResult
+            ? new(content.Memory, reusedRows) { Owner = content }
+            : new(QuantizedGraphBuilder.MoveToHeap(content), reusedRows);
     }
 
     internal static async Task<BuiltIndex> ListsAsync(IndexBuild build, CancellationToken ct) =>

@@ -21,6 +21,9 @@ public sealed record OpenedIndex(VectorIndex? Dense = null, ImmutableArray<Packe
     /// </summary>
     public bool IsInPlace => Dense is not HnswGraph;
 
+    /// <summary>The memory that the index needs in addition to its file.</summary>
+    internal long DerivedBytes => (Dense as QuantizedGraph)?.Snapshot.Memory?.Bytes ?? 0;
+
     public void Dispose() => (Dense as IDisposable)?.Dispose();
 
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
@@ -11,7 +12,8 @@ namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
 /// A quantized graph over a growing source. Each inserted batch publishes a new snapshot; running searches keep the old one. When full, the
-/// graph expands, and requantizes all rows if the data has drifted.
+/// graph expands, and requantizes all rows if the data has drifted. Each search pins its memory, so outgrown memory is
+/// freed when its last search ends.
 /// </summary>
 /// <param name="savedLinks">Saved links to resume from. The first insert must cover their rows.</param>
 internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswOptions options, LinkedRows? savedLinks)
@@ -36,7 +38,7 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     private QuantizedSnapshot? _published;
     private GraphAssembly<TKernels>? _assembly;
     private int _checkedRows;
-    private int _writing; // 1 during an insert, and permanently after a batch was only partly applied.
+    private int _writing; // 1 during an insert, and permanently after Free or a partly applied batch.
     private bool _servesRows = true;
 
     public override int Count => Volatile.Read(ref _published)?.Count ?? 0;
@@ -51,8 +53,10 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         ReadOnlySpan<float> query, in IndexSearch search, HnswScratchPool pool, Span<Neighbor> results, ref SearchStats stats)
     {
         QuantizedSnapshot? published = Volatile.Read(ref _published);
+        using MemoryHandle? pin = published?.Memory!.TryPin();
+        if (pin is null && published != Volatile.Read(ref _published)) return Search(query, search, pool, results, ref stats);
         if (CheckSearch(query, search, published?.Count ?? 0, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
-        int found = published!.Search<TKernels>(query, search, k, limit, allowed, pool, results, ref stats);
+        int found = pin is null ? 0 : published!.Search<TKernels>(query, search, k, limit, allowed, pool, results, ref stats);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 
@@ -91,6 +95,13 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
     public override void Finish() => _equal.Finish();
 
+    internal override void Free()
+    {
+        Volatile.Write(ref _writing, 1);
+        _published?.Memory!.Dispose();
+        _assembly?.Memory.Dispose();
+    }
+
     public override void WriteTo(IBufferWriter<byte> writer)
     {
         if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("cannot save the graph: an insert is unfinished");
@@ -113,7 +124,18 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     // After a partly applied batch, the graph stays searchable but rejects writes.
     private void EndWrite() => Volatile.Write(ref _writing, _assembly is { IsConsistent: false } ? 1 : 0);
 
-    private void Publish(int rows) => Volatile.Write(ref _published, _assembly!.CreateSnapshot(rows));
+    private void Publish(int rows) => FreeIfOutgrown(Interlocked.Exchange(ref _published, _assembly!.CreateSnapshot(rows))?.Memory);
+
+    private GraphAssembly<TKernels> MoveTo(GraphAssembly<TKernels> next)
+    {
+        FreeIfOutgrown(Interlocked.Exchange(ref _assembly, next)?.Memory);
+        return next;
+    }
+
+    private void FreeIfOutgrown(NativeChunk<byte>? memory)
+    {
+        if (memory != _assembly!.Memory && memory != _published?.Memory) memory?.Dispose();
+    }
 
     /// <summary>Ensures capacity. Returns null if there are no new rows or they cannot be quantized.</summary>
     private GraphAssembly<TKernels>? EnsureCapacity(int end, CooperativeYield yielder)
@@ -138,15 +160,15 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, capacity);
         if (Interlocked.Exchange(ref _savedLinks, null) is { } saved
             && (!hasNormBound || squaredNormMax <= saved.Statistics.SquaredLengthMax))
-            return _assembly = new GraphAssembly<TKernels>(Source, layout, saved.Statistics, _equal, saved, isGrowing: true);
+            return MoveTo(new GraphAssembly<TKernels>(Source, layout, saved.Statistics, _equal, saved, isGrowing: true));
         RowStatistics statistics = RowStatistics.Of(Source, end, yielder);
         if (old is { RowsToImport: 0 } && !exceedsBound && old.Statistics.IsValidFor(statistics))
-            return _assembly = new GraphAssembly<TKernels>(Source, layout, old.Statistics, _equal, null, isGrowing: true, previous: old);
+            return MoveTo(new GraphAssembly<TKernels>(Source, layout, old.Statistics, _equal, null, isGrowing: true, previous: old));
 
         // There are no quantized vectors to reuse. Quantize all rows with the new statistics, but keep the old graph's links, if any.
         float headroom = hasNormBound ? NormHeadroom : 1;
         statistics = statistics with { SquaredLengthMax = statistics.SquaredLengthMax * headroom };
-        return _assembly = new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.ExportLinks(), isGrowing: true);
+        return MoveTo(new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.ExportLinks(), isGrowing: true));
     }
 
     /// <summary>

@@ -1,4 +1,4 @@
-using System.Runtime.CompilerServices;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Index.Ranking;
@@ -33,11 +33,11 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         var encoder = new Int8Encoder(layout, centroid);
         int* duplicates = layout.HasDuplicates ? (int*)(start + layout.DuplicatesOffset) : null;
         // Version 2 has no sign bits per row, so they are derived in memory.
-        byte[]? signs = layout.Version == 2 ? GC.AllocateArray<byte>(layout.Rows * layout.SignBytes, pinned: true) : null;
-        var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : (byte*)Unsafe.AsPointer(ref signs[0]));
+        NativeChunk<byte>? signs = layout.Version == 2 ? new(layout.Rows * layout.SignBytes) : null;
+        var records = new QuantizedRecords(layout, start, layout.Rows, signs is null ? null : signs.Pointer);
         for (int row = 0; signs is not null && row < layout.Rows; row++) records.EncodeSigns(row);
         var entries = new EntryPoints(new ReadOnlySpan<int>(start + layout.EntriesOffset, layout.Entries).ToArray(), records);
-        Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, (bytes, signs))
+        Snapshot = new QuantizedSnapshot(source, records, entries, encoder, duplicates, layout.Rows, signs)
         {
             Growth = kernels switch
             {
@@ -95,7 +95,11 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
     }
 
     /// <summary>Releases the bytes. No search may be running or start later.</summary>
-    public void Dispose() => _bytes.Dispose();
+    public void Dispose()
+    {
+        _bytes.Dispose();
+        Snapshot.Memory?.Dispose();
+    }
 
     /// <inheritdoc/>
     public override int Search(
@@ -105,6 +109,7 @@ public sealed unsafe class QuantizedGraph : VectorIndex, IDisposable
         if (CheckSearch(query, search, Count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         int found = Snapshot.Search(_kernels, query, search, k, limit, allowed, pool, results, ref stats);
+        GC.KeepAlive(this);
         return found > 0 ? found : Scan(query, search, k, limit, allowed, results, ref stats);
     }
 }

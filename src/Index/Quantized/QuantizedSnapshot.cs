@@ -1,4 +1,5 @@
 using System.Buffers;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
@@ -33,18 +34,19 @@ internal sealed unsafe class QuantizedSnapshot
     private readonly EntryPoints _entries;
     private readonly Int8Encoder _encoder;
     private readonly int* _duplicates;
-    private readonly object _owner;
 
     /// <param name="records">Must cover all searchable rows.</param>
     /// <param name="duplicates">Each row's next duplicate; null if there are none.</param>
-    /// <param name="owner">Keeps the underlying memory alive.</param>
     public QuantizedSnapshot(
         VectorSource source, in QuantizedRecords records, in EntryPoints entries, Int8Encoder encoder, int* duplicates, int rows,
-        object owner)
+        NativeChunk<byte>? memory)
     {
-        (_source, _records, _entries, _encoder, _owner, Count) = (source, records, entries, encoder, owner, rows);
+        (_source, _records, _entries, _encoder, Memory, Count) = (source, records, entries, encoder, memory, rows);
         _duplicates = duplicates;
     }
+
+    /// <summary>Holds the records that are not in a file. The caller of a search keeps it from being freed.</summary>
+    public NativeChunk<byte>? Memory { get; }
 
     public int Count { get; }
 
@@ -103,7 +105,6 @@ internal sealed unsafe class QuantizedSnapshot
         finally
         {
             pool.Return(scratch);
-            GC.KeepAlive(_owner);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Index.Quantized;
 using MiniMilvus.Index.Vectors;
 
@@ -11,6 +12,9 @@ internal sealed class SignCodes(VectorSource source)
 
     public RandomRotation Rotation => field ??= new((source.Space.Dimension + 63) / 64 * 64, seed: 1);
 
+    /// <summary>Charged for each block. It must be set before the first one is encoded.</summary>
+    public Reservation? Memory { get; set; }
+
     public long Bytes => _blocks.Sum(block => block.Value?.Bytes ?? 0);
 
     /// <summary>Returns the block of a row, and encodes it if needed. Null if it is incomplete, or another thread is encoding it.</summary>
@@ -20,7 +24,8 @@ internal sealed class SignCodes(VectorSource source)
         if (!_blocks.TryGetValue(index, out SignBlock? block) && index < source.Count / SignBlock.Rows && _blocks.TryAdd(index, null))
         {
             block = new SignBlock(source, index * SignBlock.Rows, Rotation, _blocks.GetValueOrDefault(index - 1));
-            _blocks.TryUpdate(index, block, null);
+            Memory?.Add(block.Bytes);
+            if (!_blocks.TryUpdate(index, block, null)) Memory?.Add(-block.Bytes);
         }
 
         return block;
@@ -43,7 +48,7 @@ internal sealed class SignCodes(VectorSource source)
     {
         foreach ((int index, _) in _blocks)
         {
-            if (index < indexedRows / SignBlock.Rows) _blocks.TryRemove(index, out _);
+            if (index < indexedRows / SignBlock.Rows && _blocks.TryRemove(index, out SignBlock? block)) Memory?.Add(-block?.Bytes ?? 0);
         }
     }
 }

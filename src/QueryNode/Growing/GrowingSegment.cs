@@ -301,7 +301,15 @@ internal sealed class GrowingSegment : Segment
         _graphReferences.Release();
     }
 
-    private void FreeGraphs() => _releaseFlushedRows?.Invoke();
+    private void FreeGraphs()
+    {
+        foreach (var vectors in _vectors)
+        {
+            vectors.FreeGraph();
+        }
+
+        _releaseFlushedRows?.Invoke();
+    }
 
     /// <param name="Rows">The number of published rows. The blocks and ticks have more if the data node is ahead.</param>
     private sealed record State(RowBlock[] Blocks, ReadOnlyMemory<long> Ticks, int Rows, long Bytes);

@@ -182,14 +182,16 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
             return null;
         }
 
-        await graph.AddUpToAsync(saved.Rows, pool, workers, ct);
-        if (!graph.ServesRows)
+        try
         {
-            return null;
+            await graph.AddUpToAsync(saved.Rows, pool, workers, ct);
+            Volatile.Write(ref _graph, graph.ServesRows ? graph : null);
+            return graph.ServesRows ? saved.Rows : null;
         }
-
-        Volatile.Write(ref _graph, graph);
-        return saved.Rows;
+        finally
+        {
+            FreeIfUnused(graph);
+        }
     }
 
     /// <summary>
@@ -201,19 +203,29 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         var (before, isParallel) = (LinkedRows, workers > 1 && UnindexedRows >= ParallelSteps * stepRows);
         var end = before + Math.Min(UnindexedRows, isParallel ? ParallelSteps * stepRows : stepRows);
         var graph = Graph ?? GrowingIndex.Create(_rows, search.Graph!);
-        if (isParallel)
+        try
         {
-            await graph.AddUpToAsync(end, pool, workers, ct);
-        }
-        else
-        {
-            var rowsPerYield = Math.Clamp(UnindexedRows / BacklogPerYieldDivisor, 1, YieldRowsMax);
-            await pool.RunAsync(() => { graph.AddUpTo(end, rowsPerYield, ct); return true; }, ct);
-        }
+            if (isParallel)
+            {
+                await graph.AddUpToAsync(end, pool, workers, ct);
+            }
+            else
+            {
+                var rowsPerYield = Math.Clamp(UnindexedRows / BacklogPerYieldDivisor, 1, YieldRowsMax);
+                await pool.RunAsync(() => { graph.AddUpTo(end, rowsPerYield, ct); return true; }, ct);
+            }
 
-        Volatile.Write(ref _graph, graph.ServesRows ? graph : new HnswGraph(_rows, search.Graph!));
-        return Graph!.Count - before;
+            Volatile.Write(ref _graph, graph.ServesRows ? graph : new HnswGraph(_rows, search.Graph!));
+            return Graph!.Count - before;
+        }
+        finally
+        {
+            FreeIfUnused(graph);
+        }
     }
+
+    /// <summary>Called when the segment's last reference is released.</summary>
+    public void FreeGraph() => Graph?.Free();
 
     /// <summary>Whether an index with these parameters can be built from the graph.</summary>
     public bool Meets(HnswOptions wanted) => search.Graph?.M == wanted.M && search.Graph.EfConstruction >= wanted.EfConstruction;
@@ -256,6 +268,14 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
         finally
         {
             Interlocked.Decrement(ref _suspendCount);
+        }
+    }
+
+    private void FreeIfUnused(GrowingIndex graph)
+    {
+        if (graph != Graph)
+        {
+            graph.Free();
         }
     }
 

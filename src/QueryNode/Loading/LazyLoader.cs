@@ -99,19 +99,17 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));
         }
 
-        var (wantsAll, freed) = (IsPrewarming || Eviction.IsPinned(record), 0L);
+        var wantsAll = IsPrewarming || Eviction.IsPinned(record);
         foreach (var residency in shard.Snapshot.Sealed.Select(s => s.Residency!))
         {
             residency.Stored.UsedAt = IsPrewarming ? now : residency.Stored.UsedAt;
             var isIdle = !wantsAll && Eviction.IsIdle(residency);
             if (isIdle || IsReleased(residency.Stored, record) || !residency.Skipped.SequenceEqual(SkippedFieldsOf(record)))
             {
-                freed += residency.Heap.Bytes + (residency.Segment!.Interim?.Growing.GraphBytes ?? 0);
                 shard.Evict(residency);
             }
         }
 
-        parts.Memory.Released(freed); // May trigger a garbage collection, which an idle process would never start.
         var snapshot = shard.Snapshot;
         var cold = snapshot.Cold.Where(s => !IsReleased(s, record)).ToList();
         if (IsPrewarming)

@@ -26,6 +26,8 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
 
     public Reservation Heap { get; } = budget.Heap.Charge();
 
+    public Reservation Codes { get; } = budget.Codes.Charge();
+
     public Reservation Disk { get; } = budget.Disk.Charge();
 
     /// <summary>Null until the rows are loaded.</summary>
@@ -56,6 +58,7 @@ internal sealed class Residency(SealedBudget budget, StoredSegment stored, Immut
         }
 
         Heap.Dispose();
+        Codes.Dispose();
         Disk.Dispose();
         budget.Remove(this);
     }

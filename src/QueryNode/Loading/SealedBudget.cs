@@ -22,6 +22,9 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
     /// <summary>The heap memory of rows, index files and interim indexes.</summary>
     public MemoryQuota Heap { get; } = memory.NewQuota();
 
+    /// <summary>The sign codes that searches derive from unindexed rows. They do not prevent a load: an index frees them.</summary>
+    public MemoryQuota Codes { get; } = memory.NewQuota();
+
     public MemoryQuota Postings { get; } = memory.NewQuota();
 
     /// <summary>

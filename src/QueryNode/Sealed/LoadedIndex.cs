@@ -8,7 +8,7 @@ namespace MiniMilvus.QueryNode.Sealed;
 internal sealed record LoadedIndex(long IndexId, OpenedIndex Index, long Bytes, FileView? View) : IDisposable
 {
     /// <summary>The bytes that are neither mapped nor borrowed.</summary>
-    public long MemoryBytes => View is { IsMapped: false } ? Bytes : 0;
+    public long MemoryBytes => View is null ? 0 : Index.DerivedBytes + (View.IsMapped ? 0 : Bytes);
 
     /// <summary>Takes ownership of the view.</summary>
     public static LoadedIndex Of(long indexId, OpenedIndex index, FileView view)

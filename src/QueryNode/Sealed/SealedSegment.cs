@@ -120,7 +120,7 @@ internal sealed class SealedSegment : Segment
     /// <summary>The vectors of a field, cached per metric.</summary>
     public ContiguousVectors? VectorsOf(FieldId field, MetricType metric) =>
         _rows.Find(field) is (FloatVectorColumn or NarrowVectorColumn) and var column
-            ? _vectors.GetOrAdd((field, metric), static (key, c) => ContiguousVectors.Of(key.Item2, c), column)
+            ? _vectors.GetOrAdd((field, metric), static (key, of) => of.Owner.Wrap(of.column, key.Item2), (Owner: _lender ?? this, column))
             : null;
 
     public bool HasField(FieldId field) => _rows.Find(field) is not null;
@@ -285,6 +285,13 @@ internal sealed class SealedSegment : Segment
         {
             to.Add(new VectorPart(source, index, 0, rows));
         }
+    }
+
+    private ContiguousVectors Wrap(Column column, MetricType metric)
+    {
+        var vectors = ContiguousVectors.Of(metric, column);
+        vectors.Signs.Memory = Residency?.Codes;
+        return vectors;
     }
 
     private void FreeResources()

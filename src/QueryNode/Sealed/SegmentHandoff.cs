@@ -213,10 +213,8 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         {
             try
             {
-                var growingBytes = shard.Snapshot.GrowingFormOf(record.Id)?.Bytes ?? 0;
                 hasIndexes = await publisher.PublishAsync([segment], owner, delay, ct);
                 segment.ShareRowsWithInterim();
-                parts.Memory.Released(growingBytes);
             }
             catch (MiniMilvusException e) when (SegmentStore.IsDamage(e))
             {

@@ -20,6 +20,7 @@ public sealed class LocalObjectStore : IObjectStore
     private readonly IDisk _disk;
     private readonly string _root;
     private readonly KeyedGate _gates = new();
+    private readonly SharedViews _views = new();
     private readonly ObjectFolders _folders;
     private readonly StagingFolder _staging;
 
@@ -109,6 +110,7 @@ public sealed class LocalObjectStore : IObjectStore
     {
         await using var file = await OpenAsync(key, ct) ?? throw ObjectKeys.NotFound(key);
         var buffer = ArrayPool<byte>.Shared.Rent(ViewChunkBytes);
+        var shared = _views.TryShare(key);
         try
         {
             var footer = await FooterOfAsync(key, file, ct);
@@ -117,19 +119,21 @@ public sealed class LocalObjectStore : IObjectStore
                 throw MiniMilvusException.Invalid($"object '{key}' has {file.Length} bytes: read it in ranges");
             }
 
-            var state = Crc32C.Start;
+            var (state, isSame) = (Crc32C.Start, shared?.Bytes.Length == file.Length);
             for (var at = 0L; at < footer.Bytes;)
             {
                 var read = await file.ReadAtAsync(at, buffer.AsMemory(0, (int)Math.Min(ViewChunkBytes, footer.Bytes - at)), ct);
                 state = read > 0
                     ? Crc32C.Append(state, buffer.AsSpan(0, read))
                     : throw MiniMilvusException.Corrupted($"object '{key}': expected {footer.Bytes} bytes of content, found {at}");
+                isSame = isSame && shared!.Bytes.Span[(int)at..].StartsWith(buffer.AsSpan(0, read));
                 at += read;
                 Thread.Yield(); // A search may wait for the processor.
             }
 
             return Crc32C.Finish(state) == footer.Checksum
-                ? (await file.ViewAsync(ct)).Shorten((int)footer.Bytes).WithChecksum(footer.Checksum)
+                ? (isSame ? Interlocked.Exchange(ref shared, null)! : _views.Add(key, await file.ViewAsync(ct)))
+                    .Shorten((int)footer.Bytes).WithChecksum(footer.Checksum)
                 : throw MiniMilvusException.Corrupted(
                     $"object '{key}': expected checksum {footer.Checksum:x8}, found {Crc32C.Finish(state):x8}");
         }
@@ -139,6 +143,7 @@ public sealed class LocalObjectStore : IObjectStore
         }
         finally
         {
+            shared?.Dispose();
             ArrayPool<byte>.Shared.Return(buffer);
         }
     }

@@ -35,6 +35,24 @@ public sealed class FileViewTests : IDisposable
     }
 
     [Fact]
+    public async Task Views_share_one_mapping_unless_the_file_has_changed()
+    {
+        var store = await OpenAsync();
+        using var first = await store.ViewAsync("a", default);
+        using var second = await store.ViewAsync("a", default);
+        Assert.True(first.Bytes.Span == second.Bytes.Span);
+        first.Dispose();
+        first.Dispose();
+
+        byte[] changed = [.. s_content[..^1], 0];
+        await store.DeleteAsync("a", default);
+        await store.PutAsync("a", new ReadOnlySequence<byte>(changed), PutCondition.Absent, default);
+        using var third = await store.ViewAsync("a", default);
+        Assert.True(third.Bytes.Span.SequenceEqual(changed));
+        Assert.True(second.Bytes.Span.SequenceEqual(s_content));
+    }
+
+    [Fact]
     public async Task Bytes_that_are_pinned_stay_mapped_although_the_view_is_gone_and_unpinned_ones_cannot_be_reached()
     {
         var view = await (await OpenAsync()).ViewAsync("a", default);

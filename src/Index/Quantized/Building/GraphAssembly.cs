@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Index.Quantized.Kernels;
-using MiniMilvus.Index.Sealed;
 using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
@@ -28,8 +27,6 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private const int SerialRowsPerYield = 1024;
     private readonly VectorSource _source;
     private readonly QuantizedLayout _layout;
-    private readonly Memory<byte> _content; // Empty for a growing graph, which is never sealed.
-    private readonly GraphMemory? _memory;
     private readonly byte* _start;
     private readonly QuantizedRecords _records;
     private readonly int* _nextDuplicate; // Each row's next duplicate, or −1. Null if the layout has no duplicate section.
@@ -71,22 +68,8 @@ internal sealed unsafe class GraphAssembly<TKernels>
         RowsToImport = savedLinks?.Rows ?? _order.FirstRows;
         Capacity = layout.Rows;
         _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length, Shift = statistics.Shift };
-        if (isGrowing)
-        {
-            _memory = previous?._memory is { } reserved && reserved.Layout.Rows >= Capacity ? reserved : new GraphMemory(_layout);
-            _memory.ReportUsage(Capacity);
-            _layout = _memory.Layout;
-            _start = _memory.Start;
-        }
-        else
-        {
-            byte[] buffer = GC.AllocateArray<byte>((int)_layout.TotalBytes + Layouts.Alignment, pinned: true);
-            // An unaligned 64-byte SIMD load would touch two cache lines.
-            int from = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(buffer, 0) & (Layouts.Alignment - 1));
-            _content = buffer.AsMemory(from, (int)_layout.TotalBytes);
-            _start = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(buffer, from);
-        }
-
+        Memory = new NativeChunk<byte>(checked((int)_layout.TotalBytes));
+        _start = Memory.Pointer;
         _records = new QuantizedRecords(_layout, _start, Capacity);
         _nextDuplicate = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
         _encoder = new Int8Encoder(_layout, statistics.Centroid);
@@ -95,6 +78,9 @@ internal sealed unsafe class GraphAssembly<TKernels>
         (_covering, _coveredRows) = (previous?._covering ?? new(), previous?._coveredRows ?? 0);
         if (previous is not null) CopyFrom(previous);
     }
+
+    /// <summary>The codes and links. The caller disposes it after the last insert.</summary>
+    public NativeChunk<byte> Memory { get; }
 
     public int Capacity { get; }
 
@@ -157,23 +143,13 @@ internal sealed unsafe class GraphAssembly<TKernels>
         LinkedCount = other.LinkedCount;
         other._selected.AsSpan(0, LinkedCount).CopyTo(_selected);
         other._permanent.AsSpan(0, LinkedCount).CopyTo(_permanent);
-        if (other._memory == _memory) return;
-        long codes = (long)LinkedCount * _layout.CodeBytes, lists = (long)LinkedCount * _layout.ListBytes;
-        Copy(other._records.Code(0), _records.Code(0), codes);
-        Copy((byte*)other._records.Signs(0), (byte*)_records.Signs(0), (long)LinkedCount * _layout.SignBytes);
-        Copy((byte*)other._records.Links(0), (byte*)_records.Links(0), lists);
-        new ReadOnlySpan<int>(other._nextDuplicate, LinkedCount).CopyTo(new Span<int>(_nextDuplicate, LinkedCount));
-        GC.KeepAlive(other);
-    }
+        Copy(other._records.Code(0), _records.Code(0), _layout.CodeBytes);
+        Copy(other._records.Signs(0), _records.Signs(0), _layout.SignBytes);
+        Copy(other._records.Links(0), _records.Links(0), _layout.ListBytes);
+        Copy(other._nextDuplicate, _nextDuplicate, sizeof(int));
 
-    // The size may exceed a span's maximum length.
-    private static void Copy(byte* from, byte* to, long bytes)
-    {
-        for (long at = 0; at < bytes; at += 1 << 30)
-        {
-            int step = (int)Math.Min(bytes - at, 1 << 30);
-            LongCopy.Copy(new ReadOnlySpan<byte>(from + at, step), new Span<byte>(to + at, step));
-        }
+        void Copy(void* from, void* to, int rowBytes) =>
+            LongCopy.Copy(new ReadOnlySpan<byte>(from, LinkedCount * rowBytes), new Span<byte>(to, LinkedCount * rowBytes));
     }
 
     public void BeginImport() => _nextWorkItem = 0;
@@ -298,7 +274,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
         var records = new QuantizedRecords(_layout, _start, rows);
         long perRow = (long)_layout.CodeBytes + _layout.SignBytes + _layout.ListBytes + sizeof(int) + EqualRows.BytesPerRow;
         long bytes = (rows * perRow) + ((long)Capacity * 2 * sizeof(ulong));
-        return new QuantizedSnapshot(_source, records, _entries, _encoder, _nextDuplicate, rows, this)
+        return new QuantizedSnapshot(_source, records, _entries, _encoder, _nextDuplicate, rows, Memory)
         {
             MemoryBytes = bytes,
             Growth = _growthExponent,
@@ -333,15 +309,15 @@ internal sealed unsafe class GraphAssembly<TKernels>
         }
     }
 
-    /// <summary>Returns the file's content. All rows must be inserted.</summary>
-    public ReadOnlyMemory<byte> Seal()
+    /// <summary>Completes <see cref="Memory"/> as the file's content. All rows must be inserted.</summary>
+    public NativeChunk<byte> Seal()
     {
         // Searches assume that every node is reachable from row 0.
         if (_order.RowAt(0) is > 0 and var root && _linkers[0].SlotOf(0, root) < 0) _linkers[0].LinkTo(0, root, asParent: false);
-        _layout.Encode(_content.Span);
+        _layout.Encode(Memory.GetSpan());
         _statistics.Centroid.CopyTo(new Span<float>(_start + _layout.CentroidOffset, _layout.Dimension));
         SelectEntries(_layout.Rows).CopyTo(new Span<int>(_start + _layout.EntriesOffset, _layout.Entries));
-        return _content;
+        return Memory;
     }
 
     /// <summary>

@@ -1,6 +1,9 @@
+using System.Runtime.InteropServices;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized.Kernels;
+using MiniMilvus.Index.Sealed;
 using MiniMilvus.Index.Vectors;
 
 namespace MiniMilvus.Index.Quantized.Building;
@@ -28,9 +31,30 @@ public static class QuantizedGraphBuilder
         MergedLinks merged, IComputePool pool, int workers, CancellationToken cancellationToken) =>
         BuildAsync(InstructionSets.Chosen, merged.Source, merged.Options, null, pool, workers, cancellationToken, merged);
 
-    internal static Task<ReadOnlyMemory<byte>?> BuildAsync(
+    internal static async Task<ReadOnlyMemory<byte>?> BuildAsync(
         InstructionSet kernels, VectorSource source, HnswOptions options, LinkedRows? begun, IComputePool pool, int workers,
-        CancellationToken ct, MergedLinks? merged = null) => kernels switch
+        CancellationToken ct, MergedLinks? merged = null) =>
+        await BuildNativeAsync(kernels, source, options, begun, pool, workers, merged, ct) is { } content
+            ? MoveToHeap(content)
+            : default(ReadOnlyMemory<byte>?);
+
+    /// <summary>For callers of the public API, which has no way to dispose a result.</summary>
+    internal static ReadOnlyMemory<byte> MoveToHeap(NativeChunk<byte> content)
+    {
+        using (content)
+        {
+            byte[] buffer = GC.AllocateUninitializedArray<byte>(content.Length + Layouts.Alignment, pinned: true);
+            // An unaligned 64-byte SIMD load would touch two cache lines.
+            int from = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(buffer, 0) & (Layouts.Alignment - 1));
+            content.GetSpan().CopyTo(buffer.AsSpan(from));
+            return buffer.AsMemory(from, content.Length);
+        }
+    }
+
+    /// <summary>The caller disposes the result.</summary>
+    internal static Task<NativeChunk<byte>?> BuildNativeAsync(
+        InstructionSet kernels, VectorSource source, HnswOptions options, LinkedRows? begun, IComputePool pool, int workers,
+        MergedLinks? merged, CancellationToken ct) => kernels switch
         {
             InstructionSet.Avx512 => BuildAsync<Avx512Kernels>(source, options, begun, merged, pool, workers, ct),
             InstructionSet.Avx2 => BuildAsync<Avx2Kernels>(source, options, begun, merged, pool, workers, ct),
@@ -38,7 +62,7 @@ public static class QuantizedGraphBuilder
             _ => BuildAsync<ScalarKernels>(source, options, begun, merged, pool, workers, ct),
         };
 
-    private static async Task<ReadOnlyMemory<byte>?> BuildAsync<TKernels>(
+    private static async Task<NativeChunk<byte>?> BuildAsync<TKernels>(
         VectorSource source, HnswOptions options, LinkedRows? begun, MergedLinks? merged, IComputePool pool, int workers,
         CancellationToken ct)
         where TKernels : struct, IGraphKernels
@@ -58,8 +82,16 @@ public static class QuantizedGraphBuilder
                 YieldsWhileEncoding = true,
             },
             ct);
-        await LinkingSteps.RunAsync(graph, source.Count, pool, workers, _ => { }, ct);
-        return await pool.RunAsync(
-            () => graph.IsQuantizationAccurate(0, source.Count, SampledRows) ? graph.Seal() : default(ReadOnlyMemory<byte>?), ct);
+        NativeChunk<byte>? content = null;
+        try
+        {
+            await LinkingSteps.RunAsync(graph, source.Count, pool, workers, _ => { }, ct);
+            content = await pool.RunAsync(() => graph.IsQuantizationAccurate(0, source.Count, SampledRows) ? graph.Seal() : null, ct);
+            return content;
+        }
+        finally
+        {
+            if (content is null) graph.Memory.Dispose();
+        }
     }
 }
