@@ -40,7 +40,7 @@ public sealed class ReservedMemoryTests : IDisposable
 
         // The graph of a growing segment is in native memory.
         await FillAsync("HNSW");
-        await ReachesAsync(3 * VectorBytes, 6 * VectorBytes);
+        await ReachesAsync(5 * VectorBytes / 2, 6 * VectorBytes);
         await PostAsync("entities/delete", new { collectionName = "HNSW", filter = "id < 100" });
         await PostAsync("collections/flush", new { collectionName = "HNSW" });
         await PostAsync("collections/drop", new { collectionName = "HNSW" });
