@@ -66,8 +66,8 @@ public sealed record DataNodeOptions
     /// <summary>A shard's buffered deletes are flushed when the oldest reaches this age.</summary>
     public TimeSpan DeleteAgeMax { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Buffered deletes are flushed early if they could trigger a compaction that frees at least this many bytes.</summary>
-    internal long DeletedBytesMin { get; init; } = 8 << 20;
+    /// <summary>Fewer bytes of dead rows justify neither an early delete file nor an immediate purge.</summary>
+    internal long DeletedBytesMin { get; init; } = 2 << 20;
 
     /// <summary>The minimum time between a shard's checkpoints. A checkpoint that completes a ManualFlush is not delayed.</summary>
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(1);

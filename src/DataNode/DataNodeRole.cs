@@ -14,6 +14,7 @@ using MiniMilvus.DataNode.Deletes;
 using MiniMilvus.DataNode.Flush;
 using MiniMilvus.DataNode.Garbage;
 using MiniMilvus.DataNode.Indexing;
+using MiniMilvus.DataNode.Planning;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
@@ -85,14 +86,12 @@ public sealed class DataNodeRole : IDisposable
         _metrics.ObserveChannels(leases.Count);
         var node = await _retry.RunAsync(
             "registration", token => _coordinator.RegisterAsync(NodeSession.DataNode, _options.Address, token), stop.Token);
-        var trigger = new DeleteRatioTrigger(_files, _compute, _options.Compaction);
-        var merger = new DeleteMerger(_context.Catalog, _files, _compute, _live, _gate, _retry, _log, _options);
+        var merger = new DeleteMerger(_files, _compute, _live, _gate, _log, _options);
+        var runner = new JobRunner(_context, _files, _compute, _gate, _indexBuild, _compaction, merger);
         List<Task> running =
         [
             new ChannelSupervisor(node, leases, _coordinator, _context).RunAsync(stop.Token),
-            new IndexWatcher(_context.Catalog, leases, _indexBuild, _retry, _context.Time, _log, _options).RunAsync(stop.Token),
-            new CompactionWatcher(_context.Catalog, leases, _compaction, merger, trigger, _gate, _retry, _context.Time, _log, _options)
-                .RunAsync(stop.Token),
+            new JobScheduler(_context, leases, runner).RunAsync(stop.Token),
             new FileRepair(_context.Catalog, leases, _context.Flusher, _context.DeleteFlusher, _log).RunAsync(stop.Token),
             new GarbageCollector(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options).RunAsync(stop.Token),
         ];

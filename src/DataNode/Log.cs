@@ -62,7 +62,7 @@ internal static partial class Log
     [LoggerMessage(5016, LogLevel.Debug, "pchannel {Channel}: deleted {Files} unreferenced files")]
     public static partial void GarbageCollected(ILogger logger, PChannel channel, int files);
 
-    [LoggerMessage(5017, LogLevel.Warning, "pchannel {Channel}: garbage collection failed; retrying in the next cycle: {Reason}")]
+    [LoggerMessage(5017, LogLevel.Warning, "pchannel {Channel}: garbage collection failed; retrying later: {Reason}")]
     public static partial void GarbageNotCollected(ILogger logger, PChannel channel, string reason);
 
     [
@@ -81,7 +81,7 @@ internal static partial class Log
     [LoggerMessage(5020, LogLevel.Information, "{Channel}: compaction abandoned, the catalog no longer needs it: {Reason}")]
     public static partial void CompactionUnwanted(ILogger logger, VChannel channel, string reason);
 
-    [LoggerMessage(5021, LogLevel.Error, "{Channel}: compaction failed; these segments are skipped until the next restart: {Reason}")]
+    [LoggerMessage(5021, LogLevel.Error, "{Channel}: compaction failed; retrying later or after a repair: {Reason}")]
     public static partial void NotCompacted(ILogger logger, VChannel channel, string reason);
 
     [

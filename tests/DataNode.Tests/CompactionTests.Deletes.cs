@@ -13,7 +13,7 @@ public sealed partial class CompactionTests
     public async Task Deletes_of_a_mostly_deleted_segment_are_written_without_waiting_for_its_flush()
     {
         await using var world = new World();
-        world.Options = world.Options with { DeleteCountMax = 20 };
+        world.Options = world.Options with { DeletedBytesMin = 1 };
         var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var node = world.Start();
         node.Life.HoldCommit = commit => commit is CommitFlush ? released.Task : Task.CompletedTask;
@@ -30,7 +30,7 @@ public sealed partial class CompactionTests
     }
 
     [Fact]
-    public async Task Deletes_of_a_fifth_of_the_flushed_rows_are_written_without_a_flush()
+    public async Task Deletes_of_a_twentieth_of_the_flushed_rows_are_written_without_a_flush()
     {
         await using var world = new World();
         world.Options = world.Options with { DeletedBytesMin = 1 };
@@ -39,10 +39,10 @@ public sealed partial class CompactionTests
         var segment = await world.CreateSegmentAsync(shard);
         world.Log.Append(shard, World.Insert(shard, segment, Keys(0, 100)));
         await world.ManualFlushAsync(shard, segment);
-        world.Log.Append(shard, World.Delete(shard, Keys(0, 20)));
+        world.Log.Append(shard, World.Delete(shard, Keys(0, 5)));
 
         var snapshot = await world.UntilAsync(s => !s.DeleteFilesOf(shard).IsEmpty);
-        Assert.Equal(20, Assert.Single(snapshot.DeleteFilesOf(shard).Values).Deletes);
+        Assert.Equal(5, Assert.Single(snapshot.DeleteFilesOf(shard).Values).Deletes);
     }
 
     [Fact]
@@ -62,29 +62,55 @@ public sealed partial class CompactionTests
     }
 
     [Fact]
-    public async Task Segment_is_not_rewritten_while_recent_deletes_cover_most_of_the_rest()
+    public async Task Overdue_purge_starts_without_waiting_for_an_interval_after_a_restart()
     {
-        await using var world = Compacting(Eager with { IsAutomatic = false });
+        await using var world = new World();
         var shard = await world.CreateCollectionAsync(10);
-        var (dying, worn) = (await world.CreateSegmentAsync(shard), await world.CreateSegmentAsync(shard));
         await using (world.Start())
         {
-            world.Log.Append(shard, World.Insert(shard, dying, Keys(0, 10)));
-            world.Log.Append(shard, World.Insert(shard, worn, Keys(100, 10)));
-            world.Log.Append(shard, World.Delete(shard, [.. Keys(0, 3), .. Keys(100, 3)]));
-            await world.ManualFlushAsync(shard, dying, worn);
-            world.Log.Append(shard, World.Delete(shard, Keys(3, 7)));
-            await world.ManualFlushAsync(shard);
+            var segment = await world.CreateSegmentAsync(shard);
+            world.Log.Append(shard, World.Insert(shard, segment, Keys(0, 10)));
+            world.Log.Append(shard, World.Delete(shard, Keys(0, 2)));
+            await world.ManualFlushAsync(shard, segment);
         }
 
-        var recent = world.View.Current.DeleteFilesOf(shard).Values.MaxBy(f => f.Until)! with { MaxTick = Timestamp.Max };
-        await world.Coordinator.PutAsync(CatalogKeys.DeleteFile(Collection, shard, recent.Id), CatalogCodec.Encode(recent));
-        world.Options = world.Options with { Compaction = Eager with { SmallProportion = 0 } };
+        world.Options = world.Options with { Compaction = new() { TriggerInterval = TimeSpan.FromDays(1) } };
         await using var node = world.Start();
 
-        var snapshot = await world.UntilAsync(s => s.FindSegment(Collection, worn)!.State == SegmentState.Compacted);
-        var first = snapshot.SegmentsOf(Collection).Values.Where(s => !s.CompactedFrom.IsEmpty).MinBy(s => s.Id.Value)!;
-        Assert.Equal(worn, Assert.Single(first.CompactedFrom));
+        await world.UntilAsync(s => Flushed(s) is [{ Rows: 8 }]);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Erasure_removes_one_unflushed_dead_row_and_its_key_without_automatic_compaction(bool isExpired)
+    {
+        await using var world = new World();
+        var shard = await world.CreateCollectionAsync(10);
+        var (segment, intact) = (await world.CreateSegmentAsync(shard), await world.CreateSegmentAsync(shard));
+        world.Log.Append(shard, World.Insert(shard, segment, 50));
+        world.Log.Pass(TimeSpan.FromSeconds(61));
+        world.Log.Append(shard, World.Insert(shard, segment, Keys(1, 20)));
+        var requestedAt = world.Log.Append(shard, World.Insert(shard, intact, 0, 100));
+        if (isExpired)
+        {
+            var record = (await world.View.RefreshAsync(default)).FindCollection(Collection)!;
+            record = record with { Properties = record.Properties.Add(TimeToLive.Property, "60") };
+            await world.Coordinator.PutAsync(CatalogKeys.Collection(Collection), CatalogCodec.Encode(record));
+        }
+        else
+        {
+            requestedAt = world.Log.Append(shard, World.Delete(shard, 50));
+        }
+
+        var request = new CompactionRecord(7, Collection, requestedAt, []) { IsErasure = true };
+        await world.Coordinator.PutAsync(CatalogKeys.Compaction(Collection, 7), CatalogCodec.Encode(request));
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        world.OnSeal = (_, _) => new ValueTask(Task.FromResult(asked.TrySetResult()));
+        await using var node = world.Start();
+        await asked.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        await world.ManualFlushAsync(shard, segment, intact);
+
+        var snapshot = await world.UntilAsync(s => Flushed(s).Sum(f => f.Rows) == 22 && s.DeleteFilesOf(shard).IsEmpty);
+        Assert.Equal(SegmentState.Flushed, snapshot.FindSegment(Collection, intact)!.State);
     }
 
     [Fact]

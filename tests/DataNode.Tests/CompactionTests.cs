@@ -7,8 +7,8 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
-using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Garbage;
+using MiniMilvus.DataNode.Planning;
 using MiniMilvus.DataNode.Tests.Support;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Compaction;
@@ -45,11 +45,8 @@ public sealed partial class CompactionTests
         Assert.True(snapshot.SegmentsOf(Collection).Values.Max(s => s.PurgedUntil) > Timestamp.Zero);
     }
 
-    /// <summary>
-    /// As where rows are upserted that are new: many deletes come, and none is of this segment, though its keys lie around them.
-    /// </summary>
     [Fact]
-    public async Task Segment_is_not_compared_with_all_deletes_again_for_each_new_file()
+    public async Task Counting_reads_each_delete_file_once_and_counts_each_row_once()
     {
         await using var world = new World();
         await using var node = world.Start();
@@ -59,21 +56,22 @@ public sealed partial class CompactionTests
         await world.ManualFlushAsync(shard, segment);
         for (var file = 1; file <= 20; file++)
         {
-            world.Log.Append(shard, World.Delete(shard, [.. Enumerable.Range(100 * file, 10).Select(k => (long)k)]));
+            world.Log.Append(shard, World.Delete(shard, [2, .. Enumerable.Range(100 * file, 10).Select(k => (long)k)]));
             await world.ManualFlushAsync(shard);
         }
 
         using var files = new CountingObjectStore(world.Objects);
-        var share = new DeleteRatioTrigger(files, world, new CompactionOptions());
+        var dead = DeadRows.None;
         var record = world.View.Current.FindSegment(Collection, segment)!;
         var deletes = world.View.Current.DeleteFilesOf(shard).Values.OrderBy(f => f.From).ToList();
         Assert.Equal(20, deletes.Count);
         for (var known = 1; known <= deletes.Count; known++)
         {
-            Assert.False(await share.IsWorthCompactingAsync(record, deletes[..known], default));
+            dead = await dead.CountAsync(files, world, record, deletes[..known], default);
         }
 
-        Assert.InRange(files.TotalsOf("deletes/10").Gets, deletes.Count / 2, 3 * deletes.Count);
+        Assert.Equal(deletes.Count, files.TotalsOf("deletes/10").Gets);
+        Assert.Equal(1, dead.Total);
     }
 
     [Fact]

@@ -40,9 +40,13 @@ internal sealed class CompactionDdl(DdlContext context, CompactionOptions option
         }
 
         var now = await context.NowAsync(ct);
-        var compaction = new CompactionRecord(command.Id, record.Id, now, [.. await PlanAsync(record, command, now, ct)]);
-        var old = earlier
-            .Where(e => e.Record.IsCompleted).OrderByDescending(e => e.Record.Id).Skip(RecordsKept - 1).Take(RecordsKept).ToList();
+        var compaction = new CompactionRecord(command.Id, record.Id, now, [.. await PlanAsync(record, command, now, ct)])
+        {
+            IsErasure = command.Partition == PartitionId.All && command.Channel.Length == 0 && command.Segments.IsDefaultOrEmpty,
+        };
+        var lastErasure = earlier.Where(e => e.Record.IsErasure).Max(e => (long?)e.Record.Id); // It may still await the retention period.
+        var old = earlier.Where(e => e.Record.IsCompleted).OrderByDescending(e => e.Record.Id).Skip(RecordsKept - 1)
+            .Where(e => e.Record.Id != lastErasure).Take(RecordsKept).ToList();
         var result = await context.Meta.TransactAsync(
             [MetaCompare.IsAbsent(key), new MetaCompare.CreateRevision(entry.Key, entry.CreateRevision)],
             [new MetaOperation.Put(key, CatalogCodec.Encode(compaction)), .. old.Select(e => new MetaOperation.Delete(e.Key))], ct);
@@ -69,14 +73,15 @@ internal sealed class CompactionDdl(DdlContext context, CompactionOptions option
         var isForceMerge = command.TargetBytes > 0;
         limits = isForceMerge ? limits with { SegmentBytesMax = Math.Min(limits.SegmentBytesMax, command.TargetBytes) } : limits;
         var homeOf = CompactionPlanner.HomesOf(collection, options, now, horizon);
-        return CompactionPlanner.Plan(segments, limits, s => isForceMerge || HasDeletes(s), isForced: true, homeOf)
+        return CompactionPlanner.Plan(segments, limits, s => isForceMerge || HasDeadRows(s), isForced: true, homeOf)
             // A force merge reports a plan for every segment, but rewriting one alone would only cost its index.
-            .Select(p => p.Inputs is [var alone] && !HasDeletes(alone)
+            .Select(p => p.Inputs is [var alone] && !HasDeadRows(alone)
                 ? new CompactionPlan(p.Channel, p.Partition, [alone.Id], CompactionPlanState.Completed, alone.Id)
                 : new CompactionPlan(
                     p.Channel, p.Partition, [.. p.Inputs.Select(s => s.Id)], CompactionPlanState.Executing, SegmentId.None));
 
-        bool HasDeletes(SegmentRecord s) => s.MaxTick > s.RowsUntil
+        bool HasDeadRows(SegmentRecord s) => s.MaxTick > s.RowsUntil
+            || (TimeToLive.LongestSince(collection, horizon) is { } ttl && s.MinTick <= horizon.Minus(ttl))
             || (files.TryGetValue(s.Channel, out var of) && of.Any(f => CompactionPlanner.Concerns(f, s)));
     }
 }

@@ -26,6 +26,9 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
     /// <summary>The collections that this node has written files for. Used by garbage collection.</summary>
     public IEnumerable<CollectionId> WrittenCollections => _writtenCollections.Keys;
 
+    /// <summary>The tick of the latest delete that the channel's worker has read, by shard.</summary>
+    public ConcurrentDictionary<VChannel, Timestamp> LastDeletes { get; } = new();
+
     public void ForgetCollection(CollectionId collection) => _writtenCollections.TryRemove(collection, out _);
 
     /// <summary>Commits, retrying while the coordinator is unavailable. Throws Fenced if the term is stale.</summary>

@@ -4,7 +4,6 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Checkpoints;
-using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Flush;
 
 namespace MiniMilvus.DataNode.Channels;
@@ -119,6 +118,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
 
         LogBytes += delete.Keys.Bytes;
         shard.Deletes.Add(message, delete, now);
+        shard.LastDeleteAt = message.CommitTick;
         context.Metrics.Consumed("delete", delete.Keys.Count);
         if (shard.Deletes.Count >= context.Options.DeleteCountMax || shard.Deletes.Bytes >= context.Options.DeleteBytesMax)
         {
@@ -133,11 +133,9 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         {
             buffer.Seal(end);
             context.Metrics.FlushRequested();
-            if (buffer.Bytes >= DyingSegments.LargeBytes
-                || shard.Deletes.Count >= Math.Max(buffer.Rows / 2, context.Options.DeleteCountMax / 4))
+            if (buffer.Bytes >= context.Options.DeletedBytesMin)
             {
-                // Flush the deletes before the segment. The index watcher can then see that many of the segment's rows may be deleted, and
-                // postpone its index build (see DyingSegments).
+                // Flush the deletes before the segment, so that the planner knows its dead rows before it chooses to index it.
                 shard.DeletesDue = true;
                 scheduler.StartDeleteFlush(shard);
             }

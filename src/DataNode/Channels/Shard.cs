@@ -27,6 +27,7 @@ internal sealed class Shard(
     /// <summary>Unflushed segments, including sealed ones.</summary>
     public IReadOnlyDictionary<SegmentId, WriteBuffer> Segments => _segments;
     public DeleteBuffer Deletes { get; } = new(buffers.Charge());
+    public Timestamp LastDeleteAt { get; set; }
     public bool IsDropped { get; set; }
     /// <summary>Whether the shard has received a message since its last checkpoint.</summary>
     public bool IsActive { get; set; }

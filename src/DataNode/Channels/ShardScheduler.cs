@@ -23,6 +23,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     public void StartDueWork(Shard shard, ResumePoint consumed, long now)
     {
         var deletes = shard.Deletes;
+        lease.LastDeletes[shard.Channel] = shard.LastDeleteAt;
         if (deletes.Count > 0
             && (context.Time.GetElapsedTime(deletes.OldestAt, now) >= context.Options.DeleteAgeMax || HasManyDeletes(shard)))
         {
@@ -157,30 +158,21 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         Log.AskingForSeal(context.Log, shard.Channel, reason);
         jobs.Start(async () =>
         {
-            try
-            {
-                await context.SealRequester.RequestSealAsync(shard.Channel, shard.Collection, ct);
-            }
-            catch (MiniMilvusException e)
-                when (e.Kind is ErrorKind.Unavailable or ErrorKind.NotFound or ErrorKind.Conflict or ErrorKind.Fenced)
-            {
-                Log.SealFailed(context.Log, shard.Channel, e.Message); // Fenced refers to the streaming node's term, not this node's.
-            }
-
+            await context.TryRequestSealAsync(shard.Channel, shard.Collection, ct);
             return new JobOutcome.SealRequested(shard);
         });
     }
 
     /// <summary>
-    /// Whether the buffered deletes could remove enough flushed rows to justify a compaction. If so, they are flushed early, because
-    /// compaction sees only the deletes that are in files.
+    /// Whether the buffered deletes could remove a quarter of the rows that justify a purge. If so, they are flushed early, because the
+    /// planner counts only the deletes that are in files.
     /// </summary>
     private bool HasManyDeletes(Shard shard)
     {
         var flushed = context.Catalog.Current.SegmentsOf(shard.Collection).Values
             .Where(s => s.Channel == shard.Channel && s.State == SegmentState.Flushed).ToList();
         var deletedFraction = Math.Min(1, (double)shard.Deletes.Count / flushed.Sum(s => s.Rows));
-        return deletedFraction >= context.Options.Compaction.DeletedShare
+        return deletedFraction >= context.Options.Compaction.DeletedShare / 4
             && deletedFraction * flushed.Sum(s => s.Bytes) >= context.Options.DeletedBytesMin;
     }
 
@@ -233,6 +225,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         if (isIdle)
         {
             shards.Remove(shard);
+            lease.LastDeletes.TryRemove(shard.Channel, out _);
         }
 
         return isIdle;

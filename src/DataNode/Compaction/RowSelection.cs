@@ -25,10 +25,9 @@ internal sealed class RowSelection
     public int Kept => Inputs.Sum(i => i.Kept);
 
     /// <param name="files">The delete files to apply, all older than the retention period.</param>
-    /// <param name="dropLimit">No more files are read once this many rows have been dropped.</param>
     public static async ValueTask<RowSelection> CreateAsync(
         IObjectStore objects, IComputePool compute, IReadOnlyList<SegmentRecord> segments, IReadOnlyList<DeleteFileRecord> files,
-        CancellationToken ct, Expiry expiry = default, int dropLimit = int.MaxValue, Timestamp importedUntil = default)
+        CancellationToken ct, Expiry expiry = default, Timestamp importedUntil = default)
     {
         var inputs = new List<KeptRows>(segments.Count);
         foreach (var segment in segments)
@@ -47,7 +46,7 @@ internal sealed class RowSelection
         foreach (var file in files)
         {
             var affected = inputs.Where(i => i.Kept > 0 && CompactionPlanner.Concerns(file, i.Segment)).ToList();
-            if (affected.Count > 0 && inputs.Sum(i => i.Dropped) < dropLimit)
+            if (affected.Count > 0)
             {
                 var batch = await DeleteFile.ReadAsync(objects, file, ct);
                 var last = await compute.RunAsync(() => ApplyDeletes(batch, affected), ct);

@@ -59,9 +59,7 @@ internal sealed class DeleteMatch
     {
         for (var row = 0; row < rows.Count; row++)
         {
-            var (key, tick) = (RowBatch.KeyOf(rows.Keys, row), rows.TickOf(row));
-            var first = Math.Min(
-                FindFirstDelete(key, PartitionId.All, tick), FindFirstDelete(key, rows.Segment.Partition.Whole, tick));
+            var first = FindFirstDelete(rows, row);
             if (first < int.MaxValue)
             {
                 _isNeeded[first] = true;
@@ -69,10 +67,16 @@ internal sealed class DeleteMatch
         }
     }
 
+    /// <summary>The batch index of the first delete that removes the row, or int.MaxValue if none does.</summary>
+    public int FindFirstDelete(KeptRows rows, int row)
+    {
+        var (key, tick) = (RowBatch.KeyOf(rows.Keys, row), rows.TickOf(row));
+        return Math.Min(FindFirstDelete(key, PartitionId.All, tick), FindFirstDelete(key, rows.Segment.Partition.Whole, tick));
+    }
+
     /// <summary>The batch indexes of the deletes to keep, ascending.</summary>
     public int[] NeededIndexes() => [.. Enumerable.Range(0, _isNeeded.Length).Where(i => _isNeeded[i])];
 
-    /// <summary>The batch index of the first delete that removes a row inserted at this tick, or int.MaxValue if none does.</summary>
     private int FindFirstDelete(PrimaryKey key, PartitionId partition, ulong tick)
     {
         if (!_groups.TryGetValue((key, partition.Value), out var group))

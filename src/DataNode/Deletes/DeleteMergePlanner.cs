@@ -32,11 +32,11 @@ internal static class DeleteMergePlanner
     /// <param name="horizon">The start of the retention period. Rows deleted by this time may be purged.</param>
     /// <param name="rows">The row count of the shard's sealed segments, or null if any is unreadable.</param>
     public static List<PlannedMerge> Plan(IEnumerable<DeleteFileRecord> files, LogPosition checkpoint, Timestamp horizon,
-        TimeSpan retention, long? rows, CompactionOptions options)
+        TimeSpan retention, long? rows, CompactionOptions options, bool isForced = false)
     {
         var checkpointed = files.OrderBy(f => f.From).ThenBy(f => f.Until).TakeWhile(f => f.Until <= checkpoint).ToList();
         var unmatched = checkpointed.Where(f => !f.IsDamaged).Sum(f => f.Deletes - (f.Matched ?? 0));
-        if (unmatched > 0 && RowLookupsPerDeleteMax * unmatched >= rows
+        if (isForced ? rows is not null : unmatched > 0 && RowLookupsPerDeleteMax * unmatched >= rows
             && (unmatched >= DeletesToMatchMin || checkpointed.Count >= options.DeleteFilesMin))
         {
             return [

@@ -2,15 +2,14 @@ using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Garbage;
+using MiniMilvus.DataNode.Planning;
 using MiniMilvus.Segments;
 using MiniMilvus.Segments.Compaction;
-using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Deletes;
@@ -21,60 +20,52 @@ namespace MiniMilvus.DataNode.Deletes;
 /// are merged, because every row that they can affect is already flushed (S7).
 /// </summary>
 internal sealed class DeleteMerger(
-    CatalogView catalog, IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, Retry retry, ILogger log,
-    DataNodeOptions options)
+    IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, ILogger log, DataNodeOptions options)
 {
-    /// <summary>Merges until no worthwhile plan is left.</summary>
-    /// <param name="horizon">The start of the retention period. Rows deleted by this time may be purged.</param>
-    /// <param name="isCompactionDue">
-    /// Merging stops after the current round if this returns true. Otherwise, a steady stream of deletes would starve segment compaction.
-    /// </param>
-    public async Task RunAsync(
-        ChannelLease lease, VChannel channel, CollectionId id, Timestamp horizon, Func<bool> isCompactionDue, CancellationToken ct)
+    /// <param name="isForced">Whether to drop the obsolete deletes however few they are.</param>
+    /// <returns>The worthwhile merges, and the segments whose rows the deletes may remove.</returns>
+    public static (List<PlannedMerge> Merges, List<SegmentRecord> Segments) Plan(ShardView view, bool isForced, DataNodeOptions options)
     {
-        bool isChanged;
-        do
+        var (snapshot, collection, channel, _, horizon) = view;
+        if (snapshot.DeleteFilesOf(channel).IsEmpty || snapshot.CheckpointOf(channel) is not { } checkpoint)
         {
-            var snapshot = await retry.RunAsync("reading the catalog", catalog.RefreshAsync, ct);
-            if (snapshot.FindCollection(id) is not { State: DdlState.Created } collection
-                || snapshot.CheckpointOf(channel) is not { } checkpoint)
-            {
-                return;
-            }
-
-            var retainedPartitions = collection.Partitions.Where(p => p.State != DdlState.Dropping)
-                .Concat(CollectionHistory.DroppedAfter(collection, collection.RowsDroppedAt)).Select(p => p.Id).ToHashSet();
-            var segments = snapshot.SegmentsOf(id).Values
-                .Where(s => s.State == SegmentState.Flushed && s.Channel == channel
-                    && retainedPartitions.Contains(s.Partition)).ToList();
-            // Do not merge files inherited from a fork's source. Their deletes are not in this shard's log, so a merged file could not be
-            // rebuilt if it were damaged (F6).
-            var ownFiles = snapshot.DeleteFilesOf(channel).Values.Where(f => f.Inherited is null);
-            var retention = RetentionPeriod.Of(collection, options.Retention.RetentionDuration);
-            var plans = DeleteMergePlanner.Plan(ownFiles, checkpoint.Position, horizon,
-                retention, segments.Exists(s => s.IsDamaged) ? null : segments.Sum(s => s.Rows), options.Compaction);
-            isChanged = false;
-            foreach (var plan in plans)
-            {
-                isChanged |= await TryMergeAsync(lease, channel, plan, segments, ct);
-            }
+            return ([], []);
         }
-        while (isChanged && !isCompactionDue());
+
+        var retainedPartitions = collection.Partitions.Where(p => p.State != DdlState.Dropping)
+            .Concat(CollectionHistory.DroppedAfter(collection, collection.RowsDroppedAt)).Select(p => p.Id).ToHashSet();
+        var segments = snapshot.SegmentsOf(collection.Id).Values
+            .Where(s => s.State == SegmentState.Flushed && s.Channel == channel && retainedPartitions.Contains(s.Partition)).ToList();
+        // Do not merge files inherited from a fork's source. Their deletes are not in this shard's log, so a merged file could not be
+        // rebuilt if it were damaged (F6).
+        var ownFiles = snapshot.DeleteFilesOf(channel).Values.Where(f => f.Inherited is null);
+        var retention = RetentionPeriod.Of(collection, options.Retention.RetentionDuration);
+        var plans = DeleteMergePlanner.Plan(ownFiles, checkpoint.Position, horizon,
+            retention, segments.Exists(s => s.IsDamaged) ? null : segments.Sum(s => s.Rows), options.Compaction, isForced);
+        return (plans, segments);
     }
 
-    private async Task<bool> TryMergeAsync(
-        ChannelLease lease, VChannel channel, PlannedMerge plan, List<SegmentRecord> segments, CancellationToken ct)
+    /// <returns>Whether any file was replaced, or null if a merge failed.</returns>
+    public async Task<bool?> RunAsync(ChannelLease lease, ShardView view, bool isForced, CancellationToken ct)
     {
-        try
+        var (plans, segments) = Plan(view, isForced, options);
+        var (isChanged, hasFailed) = (false, false);
+        foreach (var plan in plans)
         {
-            await gate.WaitAsync(ct);
-            return await MergeAsync(lease, channel, plan, segments, ct);
+            try
+            {
+                await gate.WaitAsync(ct);
+                isChanged |= await MergeAsync(lease, view.Channel, plan, segments, ct);
+            }
+            catch (Exception e) when (
+                e is OutOfMemoryException or MiniMilvusException { Kind: ErrorKind.Conflict or ErrorKind.NotFound or ErrorKind.Corrupted })
+            {
+                Log.DeletesNotMerged(log, view.Channel, e.Message);
+                hasFailed = true;
+            }
         }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Conflict or ErrorKind.NotFound or ErrorKind.Corrupted)
-        {
-            Log.DeletesNotMerged(log, channel, e.Message);
-            return false;
-        }
+
+        return hasFailed ? null : isChanged;
     }
 
     private async Task<bool> MergeAsync(

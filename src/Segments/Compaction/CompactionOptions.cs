@@ -21,7 +21,7 @@ public sealed record CompactionOptions
     [ConfigurationKeyName("Compaction:EnableAutoCompaction")]
     public bool IsAutomatic { get; init; } = true;
 
-    /// <summary>How often segments are looked through for something to compact, while anything changes.</summary>
+    /// <summary>How long a merge, or a purge that is not urgent, waits for further flushes and deletes.</summary>
     [ConfigurationKeyName("Compaction:Mix:TriggerInterval")]
     [TimeRange("00:00:00.010", "1.00:00:00")]
     public TimeSpan TriggerInterval { get; init; } = TimeSpan.FromSeconds(60);

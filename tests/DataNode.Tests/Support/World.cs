@@ -51,6 +51,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
     public DataNodeOptions Options { get; set; } = new()
     {
         PChannels = [PChannel],
+        Compaction = new() { IsAutomatic = false }, // The log's ticks are decades old, so every job would be overdue.
         CheckpointInterval = TimeSpan.FromMilliseconds(1),
         IdleCheckpointInterval = TimeSpan.FromMilliseconds(2),
         RetryDelayMin = TimeSpan.FromMilliseconds(1),

@@ -1,0 +1,45 @@
+using System.Collections.Concurrent;
+
+namespace MiniMilvus.DataNode.Planning;
+
+/// <summary>
+/// Suspends work after a failure, which leaves the counts unchanged and would otherwise be repeated at once. Segments are identified by
+/// their manifest path, which a repair changes. Work on the whole shard has an empty path.
+/// </summary>
+internal sealed class JobBackoff(TimeSpan initialDelay, TimeProvider time)
+{
+    /// <summary>Identifies counting and compaction. Other work has the id of its index or request.</summary>
+    public const long Rewrite = long.MinValue;
+
+    private const int FactorMax = 64;
+
+    private readonly ConcurrentDictionary<(string Manifest, long Work), (long Since, TimeSpan Delay)> _entries = [];
+
+    /// <summary>The remaining time of each suspension.</summary>
+    public IEnumerable<TimeSpan> Remaining => _entries.Values.Select(RemainingOf).Where(r => r > TimeSpan.Zero);
+
+    public bool Allows(string manifest, long work) => !_entries.TryGetValue((manifest, work), out var e) || RemainingOf(e) <= TimeSpan.Zero;
+
+    /// <returns>The delay, which doubles with each failure.</returns>
+    public TimeSpan Postpone(string manifest, long work)
+    {
+        var previous = _entries.GetValueOrDefault((manifest, work)).Delay;
+        var delay = previous == TimeSpan.Zero ? initialDelay : previous < FactorMax * initialDelay ? 2 * previous : previous;
+        _entries[(manifest, work)] = (time.GetTimestamp(), delay);
+        return delay;
+    }
+
+    public void Reset(string manifest, long work) => _entries.TryRemove((manifest, work), out _);
+
+    public void GiveUp(string manifest, long work) => _entries[(manifest, work)] = (time.GetTimestamp(), TimeSpan.MaxValue);
+
+    public void Retain(Func<string, long, bool> isNeeded)
+    {
+        foreach (var key in _entries.Keys.Where(key => !isNeeded(key.Manifest, key.Work)))
+        {
+            _entries.TryRemove(key, out _);
+        }
+    }
+
+    private TimeSpan RemainingOf((long Since, TimeSpan Delay) entry) => entry.Delay - time.GetElapsedTime(entry.Since);
+}

@@ -1,0 +1,155 @@
+using System.Collections.Concurrent;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
+using MiniMilvus.DataNode.Channels;
+using MiniMilvus.DataNode.Deletes;
+using MiniMilvus.DataNode.Indexing;
+using MiniMilvus.Segments.Compaction;
+
+namespace MiniMilvus.DataNode.Planning;
+
+/// <summary>
+/// Keeps a shard's counts, and lists its jobs: those of <see cref="JobPlanner"/>, those of manual compactions, and the upkeep of counts and
+/// delete files. All of its state is a cache that the next owner rebuilds.
+/// <code>
+/// erasure requested at T → flush up to T → retention period → count → purge the rows dead at T → drop their deletes
+/// </code>
+/// </summary>
+internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNodeOptions options)
+{
+    private const string AutomaticProperty = "collection.autocompaction.enabled";
+
+    /// <summary>Counting reads all keys, so it waits for one trigger interval or until there is a delete for this many rows.</summary>
+    private const int RowsPerDeleteMax = 32;
+
+    public ChannelLease Lease => lease;
+    public JobBackoff Backoff { get; } = new(options.RetryDelayMax, time);
+    /// <summary>By manifest path, because a repair may renumber the rows.</summary>
+    public ConcurrentDictionary<string, DeadRows> Dead { get; } = new(StringComparer.Ordinal);
+    /// <summary>Erasures requested up to this time are complete.</summary>
+    public Timestamp ErasedUntil { get; set; }
+
+    /// <returns>The jobs that are due, and how long that list is valid if the catalog does not change.</returns>
+    public (List<Job> Due, TimeSpan ValidFor) Plan(ShardView view, IReadOnlyList<CompactionRecord> requests)
+    {
+        var (collection, compaction) = (view.Collection, options.Compaction);
+        var segments = view.Catalog.SegmentsOf(collection.Id).Values
+            .Where(s => s.Channel == view.Channel && s.State == SegmentState.Flushed && view.StateOf(s.Partition) != DdlState.Dropping)
+            .ToList();
+        var manifests = segments.Select(s => s.ManifestPath).ToHashSet();
+        Dead.Keys.Except(manifests).ToList().ForEach(path => Dead.TryRemove(path, out _));
+        Backoff.Retain((path, work) =>
+            path.Length > 0 ? manifests.Contains(path) : work == JobBackoff.Rewrite || requests.Any(r => r.Id == work));
+        var waits = Backoff.Remaining.ToList(); // Read first, so that a suspension that ends during planning is not missed.
+
+        var isAutomatic = compaction.IsEnabled && compaction.IsAutomatic
+            && !"false".Equals(collection.Properties.GetValueOrDefault(AutomaticProperty), StringComparison.OrdinalIgnoreCase);
+        var erasures = requests.Where(r => r.IsErasure).Select(r => r.RequestedAt).ToList();
+        var eraseUntil = erasures.Where(at => at <= view.Horizon && at <= view.FlushedUntil).DefaultIfEmpty().Max();
+        var rows = segments.Sum(s => s.Rows);
+        var countAt = segments.ToDictionary(s => s.Id, s => CountTime(view, s, rows, isAutomatic, eraseUntil));
+        var retention = RetentionPeriod.Of(collection, options.Retention.RetentionDuration);
+        var counts = new ShardCounts([.. segments.Select(s => CountsOf(view, s, countAt[s.Id] <= view.Now, eraseUntil))], view.Now)
+        {
+            IsAutomatic = isAutomatic,
+            IsLoaded = collection.IsLoaded,
+            Retention = retention,
+            LastDeleteAt = view.Files.Select(f => f.MaxTick).Append(lease.LastDeletes.GetValueOrDefault(view.Channel)).Max(),
+            HomeOf = CompactionPlanner.HomesOf(collection, compaction, view.Horizon.Plus(retention), view.Horizon),
+        };
+        List<Job> jobs =
+        [
+            .. ManualJobs(view, requests),
+            .. segments.Where(s => countAt[s.Id] < Timestamp.Max).GroupBy(s => Timestamp.Later(view.Now, countAt[s.Id]))
+                .Select(group => new Job.Count([.. group]) { DueAt = group.Key, Priority = -group.Min(CountedUntil) }),
+            .. JobPlanner.Plan(counts, compaction.For(collection), options.DeletedBytesMin),
+        ];
+        var erasesKeys = eraseUntil > ErasedUntil && !segments.Exists(s => AwaitsErasure(view, s, eraseUntil));
+        if ((isAutomatic || erasesKeys) && Backoff.Allows("", JobBackoff.Rewrite)
+            && DeleteMerger.Plan(view, erasesKeys, options).Merges.SelectMany(m => m.Files).ToList() is [.., var newest] files)
+        {
+            var dueAt = (files.Find(f => f.Matched is null) ?? newest).MaxTick.Plus(compaction.TriggerInterval);
+            // After compactions, which make deletes obsolete.
+            jobs.Add(new Job.MergeDeleteFiles(erasesKeys ? eraseUntil : null) { DueAt = erasesKeys ? default : dueAt, Priority = -1 });
+        }
+
+        // Time alone changes the list when a job becomes due, a delete or an erasure passes the horizon, or rows and imports age.
+        var deletes = view.Files.Where(_ => erasures.Count > 0 || counts.Segments.Any(s => s.Retained > 0)).Select(f => f.MaxTick);
+        waits.AddRange([.. Until(view.Now, jobs.Select(j => j.DueAt)), .. Until(view.Horizon, deletes.Concat(erasures))]);
+        if (isAutomatic && segments.Exists(s => TimeToLive.Of(collection) is not null || counts.HomeOf(s.Partition).IsPart))
+        {
+            waits.Add(compaction.TriggerInterval);
+        }
+
+        return (jobs.FindAll(j => j.DueAt <= view.Now), waits.Append(TimeSpan.MaxValue).Min());
+
+        long CountedUntil(SegmentRecord s) => DeadOf(s).Last?.MaxTick.UnixMilliseconds ?? 0;
+    }
+
+    public DeadRows DeadOf(SegmentRecord segment) => Dead.GetValueOrDefault(segment.ManifestPath, DeadRows.None);
+
+    private IEnumerable<Job> ManualJobs(ShardView view, IReadOnlyList<CompactionRecord> requests)
+    {
+        // Rows expire by the time of the checkpoint, which only a flush advances on an idle log.
+        var hasTtl = TimeToLive.Of(view.Collection) is not null;
+        var unflushed = requests.Where(r => r.RequestedAt > view.FlushedUntil && (r.IsErasure || (hasTtl && !r.IsCompleted))).ToList();
+        return
+        [
+            .. unflushed.TakeLast(1).Where(r => Backoff.Allows("", r.Id)).Select(r => new Job.FlushShard(r.Id)),
+            .. requests.Where(r => !hasTtl || !unflushed.Contains(r)).SelectMany(
+                r => r.Plans.Where(p => p.Channel == view.Channel && p.State == CompactionPlanState.Executing),
+                (r, plan) => new Job.Manual(r.Id, plan) { Priority = long.MaxValue - r.Id }),
+        ];
+    }
+
+    /// <summary>New deletes are counted only if they could change a decision.</summary>
+    private Timestamp CountTime(ShardView view, SegmentRecord segment, long shardRows, bool isAutomatic, Timestamp eraseUntil)
+    {
+        var dead = DeadOf(segment);
+        var files = dead.Uncounted(segment, view.Files);
+        var deletes = files.Sum(f => f.Deletes);
+        return files.Count == 0 || !IsCompactable(view, segment) ? Timestamp.Max
+            : IsCountedBefore(dead, segment, eraseUntil) ? Timestamp.Zero
+            : !isAutomatic || dead.Total == segment.Rows || !IsWorn(segment, dead.Total + deletes) ? Timestamp.Max
+            : RowsPerDeleteMax * deletes >= shardRows && IsLarge() ? Timestamp.Zero
+            : files[0].MaxTick.Plus(options.Compaction.TriggerInterval);
+
+        bool IsLarge() => segment.Bytes / Math.Max(1, segment.Rows) * shardRows >= options.DeletedBytesMin;
+    }
+
+    private SegmentCounts CountsOf(ShardView view, SegmentRecord segment, bool isCountDue, Timestamp eraseUntil)
+    {
+        var (dead, expiry) = (DeadOf(segment), view.Expiry);
+        var purgeable = view.PurgeableFiles is [.., var last] ? dead.Steps.FindLast(s => s.Until <= last.Until)?.Total ?? 0 : 0;
+        return new SegmentCounts(segment)
+        {
+            Purgeable = purgeable,
+            Retained = dead.Total - purgeable,
+            WornAt = dead.Steps.Find(s => IsWorn(segment, s.Total))?.LastTick ?? default,
+            ExpiredShare = expiry.ExpiredFractionOf(segment),
+            MustErase = (purgeable > 0 && dead.Steps[0].FirstTick <= eraseUntil)
+                || (segment.MinTick <= expiry.Until
+                    && Timestamp.Later(expiry.TtlChangedAt, segment.MinTick.Plus(expiry.Ttl)) <= eraseUntil),
+            AwaitsCount = isCountDue && dead.Last is null,
+            IsCompactable = IsCompactable(view, segment),
+            MissingIndexes = [.. view.Collection.AllIndexes().Where(i =>
+                MissingIndex.IsMissing(view.Collection.Schema, segment, i) && Backoff.Allows(segment.ManifestPath, i.Id))],
+        };
+    }
+
+    private bool AwaitsErasure(ShardView view, SegmentRecord segment, Timestamp until) => DeadOf(segment) is var dead
+        && (dead.Steps.Exists(s => s.FirstTick <= until)
+            || (IsCountedBefore(dead, segment, until) && dead.Uncounted(segment, view.Files).Count > 0));
+
+    private static bool IsCountedBefore(DeadRows dead, SegmentRecord segment, Timestamp tick) =>
+        (dead.Last?.MaxTick ?? segment.MinTick) < tick;
+
+    private bool IsWorn(SegmentRecord segment, long deadRows) => deadRows >= options.Compaction.DeletedShare * segment.Rows;
+
+    private bool IsCompactable(ShardView view, SegmentRecord segment) => !segment.IsDamaged
+        && view.StateOf(segment.Partition) == DdlState.Created && Backoff.Allows(segment.ManifestPath, JobBackoff.Rewrite);
+
+    private static IEnumerable<TimeSpan> Until(Timestamp from, IEnumerable<Timestamp> times) =>
+        times.Where(t => t > from).Select(t => TimeSpan.FromMilliseconds(t.UnixMilliseconds - from.UnixMilliseconds + 1));
+}
