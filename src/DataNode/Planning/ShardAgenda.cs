@@ -91,13 +91,13 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
 
     private IEnumerable<Job> ManualJobs(ShardView view, IReadOnlyList<CompactionRecord> requests)
     {
-        // Rows expire by the time of the checkpoint, which only a flush advances on an idle log.
+        // Plans wait for the flush. Expiry needs one too: it uses the time of the checkpoint, which stands still on an idle log.
         var hasTtl = TimeToLive.Of(view.Collection) is not null;
         var unflushed = requests.Where(r => r.RequestedAt > view.FlushedUntil && (r.IsErasure || (hasTtl && !r.IsCompleted))).ToList();
         return
         [
             .. unflushed.TakeLast(1).Where(r => Backoff.Allows("", r.Id)).Select(r => new Job.FlushShard(r.Id)),
-            .. requests.Where(r => !hasTtl || !unflushed.Contains(r)).SelectMany(
+            .. requests.Except(unflushed).SelectMany(
                 r => r.Plans.Where(p => p.Channel == view.Channel && p.State == CompactionPlanState.Executing),
                 (r, plan) => new Job.Manual(r.Id, plan) { Priority = long.MaxValue - r.Id }),
         ];
