@@ -122,6 +122,20 @@ public sealed class CompactionCatalogTests
         Assert.Empty((await world.Meta.RangeAsync(CatalogKeys.CompactionPrefix, default)).Entries);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Requested_compaction_covers_expired_rows_and_is_an_erasure_unless_it_names_segments(bool isWhole)
+    {
+        using var world = new World();
+        var (role, collection, _) = await FlushedAsync(world, 1);
+        var expiring = CatalogCodec.Encode(collection with { Properties = collection.Properties.Add(TimeToLive.Property, "1") });
+        await world.Meta.TransactAsync([], [new Storage.Meta.MetaOperation.Put(CatalogKeys.Collection(collection.Id), expiring)], default);
+
+        await role.ExecuteAsync(new CompactCollection("default", "books", 40, PartitionId.All, "", isWhole ? [] : Ids(1)), default);
+
+        var record = CatalogCodec.Compaction((await world.Meta.GetAsync(CatalogKeys.Compaction(collection.Id, 40), default))!);
+        Assert.Equal((CompactionPlanState.Executing, isWhole), (Assert.Single(record.Plans).State, record.IsErasure));
+    }
+
     private static async Task<(CoordinatorRole Role, CollectionRecord Collection, Term Term)> FlushedAsync(
         World world, params long[] segments)
     {

@@ -55,11 +55,13 @@ public sealed class JobPlannerTests
     }
 
     [Fact]
-    public void Output_that_holds_its_inputs_is_indexed_first_and_not_purged()
+    public void Output_that_holds_its_inputs_is_indexed_first_unless_it_is_empty_or_must_be_erased()
     {
         var output = Segment(2, 1000, 900) with { MissingIndexes = [Hnsw] };
         output = output with { Record = output.Record with { CompactedFrom = [new(7)] } };
         Assert.Equal("index 2, index 1", Describe(Shard(Segment(1, 10) with { MissingIndexes = [Hnsw] }, output) with { IsLoaded = true }));
+        Assert.Equal("compact 2", Describe(Shard(output with { Purgeable = 1000 }) with { IsLoaded = true }));
+        Assert.Equal("compact 2", Describe(Shard(output with { MustErase = true }) with { IsLoaded = true }));
     }
 
     private static ShardCounts Shard(params SegmentCounts[] segments) =>

@@ -66,7 +66,8 @@ internal static class JobPlanner
             && s.Dead >= Math.Max(s.Live, options.DeletedShare * s.Rows);
 
         // Query nodes keep a compaction's inputs until its output is indexed. Replacing the output first would never release them.
-        bool HoldsInputs(SegmentCounts s) => shard.IsLoaded && !s.Record.CompactedFrom.IsEmpty && !s.MissingIndexes.IsEmpty;
+        bool HoldsInputs(SegmentCounts s) => shard.IsLoaded && !s.Record.CompactedFrom.IsEmpty && !s.MissingIndexes.IsEmpty
+            && !s.MustErase && s.Purgeable < s.Rows;
 
         IEnumerable<PlannedCompaction> Group(IEnumerable<SegmentCounts> segments, Func<SegmentId, bool> isPurged) =>
             CompactionPlanner.Plan(segments.Select(s => s.Record), options, s => isPurged(s.Id), isForced: false, shard.HomeOf);

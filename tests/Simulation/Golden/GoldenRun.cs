@@ -142,6 +142,10 @@ internal sealed class GoldenRun
                 await UntilAsync(step, IsHandedOffAsync);
                 seen = await (await ViewAsync()).HeldAsync();
                 break;
+            case "compact":
+                said.Add(await DoAsync(words));
+                await SettledAsync(); // The data node flushes the collection after the reply.
+                break;
             case "compacted":
                 await UntilAsync(step, _client.IsCompactedAsync);
                 seen = await (await ViewAsync()).SegmentsAsync();
