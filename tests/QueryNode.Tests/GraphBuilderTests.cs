@@ -60,6 +60,25 @@ public sealed class GraphBuilderTests
     }
 
     [Fact]
+    public async Task Export_of_a_backlog_holds_the_blocks_only_for_the_step_that_spans_the_handoff()
+    {
+        var (pool, segment) = (new HeldPool(), NewSegment(100));
+        var builder = new GraphBuilder(pool, 1, new QueryNodeMetrics(), NullLogger.Instance);
+        var block = (FloatVectorColumn)segment.RunOf(0).Find(World.Vector)!;
+        var export = builder.ExportGraphAsync(segment, s_index, new HnswOptions(), default).AsTask();
+        var interim = segment.Interim = new InterimIndex(segment, [World.Vector], new QueryNodeMetrics(), new MemoryQuota(1).Charge());
+        segment.Retire();
+        interim.MoveRowsTo(World.Rows([.. Enumerable.Range(0, 100).Select(i => (long)i)]), () => { });
+        Assert.Equal(World.VectorOf(0), block.Row(0).ToArray());
+
+        await pool.RunAllAsync(() => segment.Vectors[0].LinkedRows > 2 * s_options.GraphStepRows);
+
+        Assert.Throws<ObjectDisposedException>(() => block.Row(0).Length);
+        await pool.RunAllAsync(() => export.IsCompleted);
+        Assert.NotNull(await export);
+    }
+
+    [Fact]
     public async Task Rows_inserted_during_a_graph_step_are_linked_without_another_insert()
     {
         var (builder, pool, segment, stop, building) = Start(workers: 2, rows: 64);

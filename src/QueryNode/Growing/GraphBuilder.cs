@@ -75,6 +75,7 @@ internal sealed class GraphBuilder(IComputePool pool, int workers, QueryNodeMetr
             {
                 await vectors.LockGraphAsync(ct);
                 isWorking = await ExtendAsync(segment, vectors, ct);
+                pin = segment.Renew(pin);
             }
 
             return await vectors.ExportGraphAsync(pool, ct);

@@ -59,6 +59,14 @@ internal sealed class GrowingSegment : Segment
         : _releaseFlushedRows is not null && _graphReferences.TryAcquire() ? _graphReferences
         : null;
 
+    /// <summary>Exchanges a pin for a new one, which no longer holds the blocks after <see cref="MoveTo"/>.</summary>
+    public ReferenceCount Renew(ReferenceCount pin)
+    {
+        var renewed = TryPin()!;
+        pin.Release();
+        return renewed;
+    }
+
     /// <summary>
     /// Replaces the rows with their flushed copy after the handoff, so that the interim index does not keep the blocks in memory. The
     /// caller must hold a pin.

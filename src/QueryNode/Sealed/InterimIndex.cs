@@ -73,15 +73,14 @@ internal sealed class InterimIndex(GrowingSegment growing, ImmutableArray<FieldI
         lock (_gate)
         {
             // Searches assume that a row's element type never changes, so floats that were flushed as narrow vectors stay in their blocks.
-            if (_pin is not { } blocks || growing.Runs(growing.Rows).Any(r => r.Columns.Any(c => flushed.Find(c.Field)?.Type != c.Type)))
+            if (_pin is null || growing.Runs(growing.Rows).Any(r => r.Columns.Any(c => flushed.Find(c.Field)?.Type != c.Type)))
             {
                 release();
                 return;
             }
 
             growing.MoveTo(flushed, release);
-            _pin = growing.TryPin();
-            blocks.Release();
+            _pin = growing.Renew(_pin);
         }
     }
 
