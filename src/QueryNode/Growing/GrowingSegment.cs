@@ -143,7 +143,8 @@ internal sealed class GrowingSegment : Segment
         Func<SharedRows.Lease>? openRows = null) =>
         new(id, partition, [.. schema.VectorFields.Where(f => f.Type == DataType.FloatVector)
             .Select(f => (Field: f, Search: searchOf(f.Id))).Select(p => new GrowingVectors(
-                p.Field.Id, new VectorSpace(p.Search.Metric, p.Field.Dim), p.Search, options.GraphStepOf(p.Field.Dim)))], openRows?.Invoke())
+                p.Field.Id, new VectorSpace(p.Search.Metric, p.Field.Dim), p.Search, options.GraphStepOf(p.Field.Dim)))],
+            openRows?.Invoke())
         {
             Postings = SegmentPostings.Of(schema),
         };
