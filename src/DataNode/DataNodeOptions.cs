@@ -78,7 +78,7 @@ public sealed record DataNodeOptions
     /// </summary>
     public TimeSpan IdleCheckpointInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How often unreferenced files are deleted. Zero means never.</summary>
+    /// <summary>How often all collections are scanned for unreferenced files. Zero disables all garbage collection.</summary>
     public TimeSpan GarbageInterval { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>The compaction policy (section <c>DataCoord</c>).</summary>

@@ -43,6 +43,8 @@ public sealed class DataNodeRole : IDisposable
     private readonly LoadGate _gate;
     private readonly CompactionJob _compaction;
     private readonly IComputePool _compute;
+    private (LeaseSet Leases, GarbageCollector Collector) _run;
+    private JobScheduler? _scheduler;
 
     /// <param name="flushing">A compute pool reserved for flushes, because delayed flushes eventually block writes.</param>
     /// <param name="compute">The compute pool for index builds and compactions.</param>
@@ -83,17 +85,19 @@ public sealed class DataNodeRole : IDisposable
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var leases = new LeaseSet();
+        _run = (leases, new GarbageCollector(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options));
         _metrics.ObserveChannels(leases.Count);
         var node = await _retry.RunAsync(
             "registration", token => _coordinator.RegisterAsync(NodeSession.DataNode, _options.Address, token), stop.Token);
         var merger = new DeleteMerger(_files, _compute, _live, _gate, _log, _options);
         var runner = new JobRunner(_context, _files, _compute, _gate, _indexBuild, _compaction, merger);
+        _scheduler = new JobScheduler(_context, leases, runner);
         List<Task> running =
         [
             new ChannelSupervisor(node, leases, _coordinator, _context).RunAsync(stop.Token),
-            new JobScheduler(_context, leases, runner).RunAsync(stop.Token),
+            _scheduler.RunAsync(stop.Token),
             new FileRepair(_context.Catalog, leases, _context.Flusher, _context.DeleteFlusher, _log).RunAsync(stop.Token),
-            new GarbageCollector(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options).RunAsync(stop.Token),
+            _run.Collector.RunAsync(stop.Token),
         ];
         Task first;
         do
@@ -121,4 +125,22 @@ public sealed class DataNodeRole : IDisposable
     }
 
     public void Dispose() => _metrics.Dispose();
+
+    /// <inheritdoc cref="ChannelLease.DrainAsync"/>
+    internal async Task DrainAsync(PChannel channel, Timestamp until, CancellationToken ct)
+    {
+        ChannelLease? lease;
+        for (var added = _run.Leases.Added; (lease = _run.Leases.Find(channel)) is null; added = _run.Leases.Added)
+        {
+            await added.WaitAsync(ct);
+        }
+
+        await lease.DrainAsync(until, ct);
+    }
+
+    /// <inheritdoc cref="JobScheduler.IsReclaiming"/>
+    internal bool IsReclaiming => _scheduler?.IsReclaiming != false;
+
+    /// <inheritdoc cref="GarbageCollector.CollectDueAsync"/>
+    internal Task CollectGarbageAsync(bool isFullScan, CancellationToken ct) => _run.Collector.CollectDueAsync(isFullScan, ct);
 }

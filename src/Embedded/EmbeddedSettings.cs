@@ -25,7 +25,10 @@ internal static class EmbeddedSettings
             throw MiniMilvusException.Invalid($"setting {key}: does not apply to an embedded database; use `minimilvus run`");
         }
 
-        return options with { DataFolder = folder };
+        // The log's retention protects nodes in other processes, and an embedded database has none.
+        var retainsLog = given.Exists(s => s.Key.Equals("Woodpecker:Logstore:RetentionPolicy:TTL", StringComparison.OrdinalIgnoreCase));
+        var log = retainsLog ? options.Woodpecker : options.Woodpecker with { RetentionTime = TimeSpan.Zero };
+        return options with { DataFolder = folder, Woodpecker = log };
     }
 
     private static bool IsForServersOnly(string key) => key.Contains(':', StringComparison.Ordinal)

@@ -8,6 +8,12 @@ internal static class HostLimits
 
     public static readonly TimeSpan LoadPoll = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>How long overdue cleanup waits after the start, so that it does not compete with the first requests.</summary>
+    public static readonly TimeSpan CleanupDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>A standalone process that stops within <see cref="ShortRun"/> spends up to <see cref="CleanupTime"/> on cleanup.</summary>
+    public static readonly TimeSpan ShortRun = TimeSpan.FromMinutes(1), CleanupTime = TimeSpan.FromSeconds(5);
+
     /// <summary>How long a data node waits for a query node's graph before it builds its own.</summary>
     public static readonly TimeSpan GraphTime = TimeSpan.FromSeconds(30);
 

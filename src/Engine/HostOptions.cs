@@ -125,7 +125,7 @@ public sealed record HostOptions : IValidatableObject
     public SecurityOptions Security { get; init; } = new();
     public TlsOptions Tls { get; init; } = new();
     public InternalTlsOptions InternalTls { get; init; } = new();
-    public WoodpeckerOptions Woodpecker { get; init; } = new() { SpareSegments = 16 };
+    public WoodpeckerOptions Woodpecker { get; init; } = new() { SpareSegments = 16, RetentionTime = TimeSpan.FromSeconds(10) };
     public LogStoreOptions LogStore { get; init; } = new();
 
     /// <summary>Where log and segments lie, for messages.</summary>

@@ -80,6 +80,9 @@ internal static partial class Log
     [LoggerMessage(1063, LogLevel.Information, "waiting {Seconds} s for the previous server's lease on the bucket to expire ({Holder})")]
     public static partial void WaitingForBucket(ILogger logger, double seconds, string holder);
 
+    [LoggerMessage(1068, LogLevel.Debug, "cleanup postponed: {Reason}")]
+    public static partial void CleanupPostponed(ILogger logger, string reason);
+
     [LoggerMessage(1012, LogLevel.Warning, "TLS: rejected a plaintext connection from {Client}")]
     public static partial void PlainTextRefused(ILogger logger, string client);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
@@ -34,6 +35,8 @@ public sealed class StreamingNodeRole(
     IStationSink stations,
     ILogger<StreamingNodeRole> logger)
 {
+    private const long OverdueBytesMin = 16L << 20;
+
     /// <summary>Corruption needs manual repair, and each attempt to open creates a log segment, so retries are rare.</summary>
     private static readonly TimeSpan s_corruptionRetryDelay = TimeSpan.FromMinutes(5);
 
@@ -48,6 +51,8 @@ public sealed class StreamingNodeRole(
     private readonly AppendService _service = new(time, stations);
     private readonly ReopenBackoff _backoff = new();
     private readonly Dictionary<PChannel, (ChannelAssignment Assignment, CancellationTokenSource Stop, Task Running)> _ownerships = [];
+
+    private readonly ConcurrentDictionary<ChannelOwner, LogTruncation> _truncations = new();
 
     private ChannelRebalancer? _rebalancer;
     private long _node; // This node's id, or 0 until it has registered.
@@ -161,6 +166,25 @@ public sealed class StreamingNodeRole(
         }
     }
 
+    /// <summary>
+    /// The channels that should not wait for this process's first truncation interval, because their log is older than that or large.
+    /// </summary>
+    internal List<PChannel> FindOverdueChannels() =>
+    [
+        .. _service.Owners
+            .Where(o => o.Backlog.Bytes >= OverdueBytesMin
+                || o.ReplayedFrom?.Plus(options.TruncationInterval).UnixMilliseconds <= time.GetUtcNow().ToUnixTimeMilliseconds())
+            .Select(o => o.Assignment.Channel),
+    ];
+
+    internal async Task TruncateAsync(PChannel channel, CancellationToken ct)
+    {
+        foreach (var (owner, truncation) in _truncations.Where(t => t.Key.Assignment.Channel == channel))
+        {
+            await truncation.TruncateAsync(owner, ct);
+        }
+    }
+
     private RecoveryStore? Checkpoints =>
         Objects is null || options.RecoveryCheckpointBytes == 0 ? null : new RecoveryStore(Objects, time, logger);
 
@@ -262,6 +286,7 @@ public sealed class StreamingNodeRole(
             finally
             {
                 _service.Remove(owner);
+                _truncations.TryRemove(owner, out _);
                 stopTruncation.Cancel();
                 await truncation;
             }
@@ -330,7 +355,7 @@ public sealed class StreamingNodeRole(
     private async Task RunTruncationLoopAsync(ChannelOwner owner, CancellationToken ct)
     {
         var holds = new SubscriptionHolds(owner.Assignment.Channel, woodpecker, options.SubscriptionHoldBytes, time);
-        var truncation = new LogTruncation(woodpecker, catalog, meta, holds, stations);
+        var truncation = _truncations[owner] = new LogTruncation(woodpecker, catalog, meta, holds, stations);
         var until = LogPosition.Beginning;
         while (!ct.IsCancellationRequested)
         {

@@ -182,12 +182,16 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time);
             var persister = new GroupPersister(log, guard, _stations);
             var commit = new GroupCommit(
-                log, term, _backend, _metadata, persister, watchdog, queue, tail, _stations, segment, number, _time);
+                log, term, _backend, _metadata, persister, watchdog, queue, tail, _stations, segment, number, _time)
+            {
+                RolledOver = () => _gcScheduler.Schedule(log),
+            };
             var writer = new LogWriter(log, term, _options, _admission, queue, guard, tail, _stations);
             writer.Start(commit);
             started = writer;
             _compaction?.OnLogOpening(log);
-            _logs.RegisterWriter(log, writer, tail, last is null || _metadata.IsOwnSegment(last) ? null : _time.GetTimestamp());
+            var isTakeover = last is not null && !_metadata.IsOwnSegment(last) && !_options.IsSingleProcess;
+            _logs.RegisterWriter(log, writer, tail, isTakeover ? _time.GetTimestamp() : null);
             _epochWatch.Start();
             _compaction?.Schedule(log);
             _gcScheduler.Start();
@@ -251,6 +255,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
         // Update the metadata first so that no new reader starts in the truncated range. The data is deleted later, when readers and
         // retention allow it (W12).
         var truncated = await _metadata.RaiseTruncationAsync(log, until, owner, ct);
+        _logs.WriterOf(log)?.OnTruncated(truncated);
         if (!(await _garbageCollector.MarkAsync(log, truncated, await _metadata.ListSegmentsAsync(log, ct), ct)).IsEmpty)
         {
             _gcScheduler.Start();

@@ -75,7 +75,7 @@ public sealed partial record WoodpeckerOptions
     [Range(1, 100_000_000)]
     public int SegmentBlocksMax { get; init; } = 100_000;
 
-    /// <summary>The age at which a segment rolls over.</summary>
+    /// <summary>The age at which a segment rolls over: at the next append or, if the log was truncated, without one.</summary>
     [TimeRange("00:00:00.001", "365.00:00:00")]
     public TimeSpan SegmentAgeMax { get; init; } = TimeSpan.FromMinutes(10);
 
@@ -267,6 +267,9 @@ public sealed partial record WoodpeckerOptions
     /// <summary>The size of a range request to a sealed segment.</summary>
     [Range(4096, 1 << 30)]
     public int SealedReadBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>Whether a log's previous owner has always stopped, so that garbage collection need not wait for its readers.</summary>
+    internal bool IsSingleProcess { get; init; }
 
     private MemoryBudget? Memory { get; init; }
 

@@ -282,6 +282,56 @@ public sealed class GarbageTests
     }
 
     [Fact]
+    public async Task Deadline_survives_a_restart_and_causes_one_collection()
+    {
+        await using var world = new World();
+        var (_, segment) = await FlushedAsync(world);
+        var record = world.View.Current.FindSegment(new CollectionId(10), segment)!;
+        using var lease = await LeaseAsync(world);
+        var collector = Collector(world, lease, new LiveAttempts());
+
+        Assert.InRange(await CollectAsync(minutesAgo: 4), TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(6.1));
+        Assert.Contains(record.ManifestPath, await KeysAsync(world));
+        Assert.Equal(TimeSpan.MaxValue, await CollectAsync(minutesAgo: 11));
+        Assert.Empty(await KeysAsync(world));
+
+        await PutAsync(world, record.ManifestPath); // Only another listing could find it.
+        await collector.CollectDueAsync(isFullScan: false, default);
+        Assert.Single(await KeysAsync(world));
+
+        async Task<TimeSpan> CollectAsync(int minutesAgo)
+        {
+            var at = (await lease.NowAsync(default)).Minus(TimeSpan.FromMinutes(minutesAgo));
+            var compacted = record with { State = SegmentState.Compacted, CompactedAt = at, End = new LogPosition(99, 0) };
+            await world.Coordinator.PutAsync(CatalogKeys.Segment(record.Collection, segment), CatalogCodec.Encode(compacted));
+            await world.View.RefreshAsync(default);
+            return await collector.CollectDueAsync(isFullScan: false, default);
+        }
+    }
+
+    [Theory]
+    [InlineData(true, true, 32, true)]
+    [InlineData(false, true, 32, false)]
+    [InlineData(true, false, 32, false)]
+    [InlineData(true, true, 1000, false)]
+    public async Task Local_backlog_waits_only_for_the_index_and_for_backups(bool isLocal, bool isIndexed, long liveMegabytes, bool isDue)
+    {
+        await using var world = new World();
+        var (_, segment) = await FlushedAsync(world);
+        var flushed = world.View.Current.FindSegment(new CollectionId(10), segment)!;
+        var output = flushed with { Id = new SegmentId(9999), Bytes = liveMegabytes << 20, Indexes = isIndexed ? flushed.Indexes : [] };
+        var input = flushed with { State = SegmentState.Compacted, Bytes = 1 << 30, CompactedTo = output.Id, CompactedAt = new(1UL << 50) };
+        await world.Coordinator.PutAsync(CatalogKeys.Segment(input.Collection, input.Id), CatalogCodec.Encode(input));
+        await world.Coordinator.PutAsync(CatalogKeys.Segment(input.Collection, output.Id), CatalogCodec.Encode(output));
+        var view = await world.View.RefreshAsync(default);
+
+        var horizon = new DropTolerance(new(), isLocal, world.Time)
+            .HorizonOf(view, SharedFiles.Of(view), input.Collection, World.PChannel, input.CompactedAt.Plus(TimeSpan.FromSeconds(5)));
+
+        Assert.Equal(isDue, GarbageFiles.IsPastDropTolerance(input, horizon.OfFiles(input)));
+    }
+
+    [Fact]
     public async Task Data_node_that_lost_the_channel_deletes_nothing()
     {
         await using var world = new World();

@@ -53,6 +53,24 @@ public sealed class PolicyTests
     }
 
     [Fact]
+    public async Task Replayed_rows_and_deletes_keep_their_age()
+    {
+        await using var world = new World();
+        var shard = await world.CreateCollectionAsync(10);
+        world.Log.Append(shard, World.Insert(shard, await world.CreateSegmentAsync(shard), 1));
+        world.Log.Append(shard, World.Delete(shard, 1));
+        world.Log.Pass(20 * Minute);
+        world.Log.Append(shard, World.Delete(shard, 2));
+        var asked = System.Threading.Channels.Channel.CreateUnbounded<VChannel>();
+        world.OnSeal = (channel, _) => asked.Writer.WriteAsync(channel);
+
+        await using var node = world.Start();
+
+        Assert.Equal(shard, await asked.Reader.ReadAsync(Timeout()));
+        await world.UntilAsync(s => !s.DeleteFilesOf(shard).IsEmpty);
+    }
+
+    [Fact]
     public async Task Sweep_delay_may_exceed_the_longest_timer()
     {
         await using var world = new World();

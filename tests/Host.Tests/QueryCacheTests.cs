@@ -1,10 +1,14 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Conformance.Support;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Configuration;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Cache;
+using MiniMilvus.Storage.Catalog;
+using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;
@@ -41,6 +45,28 @@ public sealed class QueryCacheTests : IDisposable
         Assert.NotNull(Open(Options with { DataFolder = path, Cache = new() { Folder = path + "-cache" } }, owned));
         await File.WriteAllTextAsync(path, "not a folder");
         Assert.Null(Open(Options with { Cache = new() { Folder = path } }, owned));
+    }
+
+    [Theory]
+    [InlineData(SegmentState.Flushed, 0, true)]
+    [InlineData(SegmentState.Compacted, 101, true)]
+    [InlineData(SegmentState.Compacted, 99, false)]
+    [InlineData(SegmentState.Dropped, 0, false)]
+    public void Only_files_in_use_stay_cached(SegmentState state, long compactedAt, bool isKept)
+    {
+        string[] own = ["segments/1/2/3/manifest-4.json", "segments/1/2/3/100-4.col", "segments/1/2/3/index/5-6.idx.cold"];
+        string[] unknown = ["segments/1/2/9/100-4.col", "deletes/1/p_1v0/7.del"];
+        var segment = new SegmentRecord
+        {
+            Id = new(3), Collection = new(1), Partition = new(2), Channel = new("p_1v0"), State = state, ManifestPath = own[0],
+            Indexes = [new(5, new(100), "segments/1/2/3/index/5-6.idx", 1)], CompactedAt = Timestamp.FromUnixMilliseconds(compactedAt),
+        };
+        var catalog = CatalogSnapshot.Of(
+            new MetaRange([new(CatalogKeys.Segment(segment.Collection, segment.Id), CatalogCodec.Encode(segment), 1, 1, 1, 0)], 1));
+
+        var obsolete = QueryCache.FindObsolete([.. own, .. unknown], catalog, DateTimeOffset.FromUnixTimeMilliseconds(100));
+
+        Assert.Equal(isKept ? unknown : own.Concat(unknown), obsolete);
     }
 
     [Fact]

@@ -30,6 +30,36 @@ public sealed class CatalogFindingTests
     }
 
     [Fact]
+    public void Everything_that_delays_erasure_is_listed()
+    {
+        var (books, now) = (CatalogCodec.Collection(Collection()), DateTimeOffset.UnixEpoch);
+        books = books with { Properties = books.Properties.Add(RetentionPeriod.Property, "600") };
+        var snapshot = new SnapshotRecord(books.Id, "monday", "", Timestamp.Zero, books with { Id = new CollectionId(8) }, []);
+        var positions = ImmutableSortedDictionary<string, LogPosition>.Empty.Add(Log, new LogPosition(0, 1));
+        var subscription = new SubscriptionRecord(books.Id, "feed", positions, now.AddHours(1));
+        var catalog = Catalog(
+            Entry(CatalogKeys.Collection(books.Id), CatalogCodec.Encode(books)),
+            Entry(CatalogKeys.Snapshot(books.Id, snapshot.Name), CatalogCodec.Encode(snapshot)),
+            Entry(CatalogKeys.Subscription(books.Id, subscription.Name), CatalogCodec.Encode(subscription)),
+            Inherited(snapshot.Contents.Id, source: 7), Inherited(books.Id, source: 3));
+
+        Assert.Empty(ErasureFindings.Of(Catalog(Collection()), now));
+        Assert.Equal(
+            [
+                "erasure in dropped collection 3: fork 'books'",
+                $"erasure in 'books': its retention period of 600 s, snapshot 'monday', subscribers of log {Log}",
+            ],
+            ErasureFindings.Of(catalog, now).Select(f => $"{f.What}: {f.Found.Split(" kept by ")[1]}"));
+
+        static MetaEntry Inherited(CollectionId owner, int source) => Entry(
+            CatalogKeys.Segment(owner, new SegmentId(1)), CatalogCodec.Encode(CatalogCodec.Segment(Growing(1, 0, 0)) with
+            {
+                Collection = owner, State = SegmentState.Flushed, ManifestPath = $"segments/{source}/1/1/manifest-2.json",
+                Inherited = new Inheritance(Shard, 1, Timestamp.Max),
+            }));
+    }
+
+    [Fact]
     public void Subscribers_are_listed_with_their_lag()
     {
         var (id, now) = (new CollectionId(7), DateTimeOffset.UnixEpoch.AddDays(1));

@@ -70,6 +70,35 @@ public sealed class EconomyTests
         Assert.InRange(bytes.Length, data, data + (2 * Math.Max(1024, data)));
     }
 
+    [Theory]
+    [InlineData(16, 10)]
+    [InlineData(8 << 20, 0)]
+    public async Task Truncated_idle_log_deletes_an_old_or_large_segment_and_then_rests(int entryBytes, int minutes)
+    {
+        var time = new ManualTime();
+        var disk = new SimulatedDisk(time, seed: 1);
+        await using var log = new LocalWoodpecker(disk.Mount(), new CountingMeta(), TestLog.Small, time, NoStations.Instance, "writer");
+        await log.CreateAsync(TestLog.Name, Never);
+        var writer = await log.OpenWriterAsync(TestLog.Name, new Term(1), Never);
+        await TestLog.AppendAsync(writer, 0, entryBytes);
+        await TestLog.AppendAsync(writer, 1, entryBytes);
+        await log.TruncateAsync(TestLog.Name, writer.Confirmed, Never);
+
+        time.Advance(TimeSpan.FromMinutes(minutes));
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        while (await log.Backend.SegmentExistsAsync(TestLog.Name, 0, Never))
+        {
+            await Task.Delay(1, limit.Token);
+        }
+
+        await TestLog.AppendAsync(writer, 2);
+        Assert.Equal([2], await TestLog.ReadAsync(log, LogPosition.Beginning, writer.Confirmed));
+        await log.TruncateAsync(TestLog.Name, writer.Confirmed, Never);
+        time.Advance(TimeSpan.FromDays(1));
+        await Task.Delay(20);
+        Assert.Equal(new LogPosition(1, 1), (await log.GetWatermarksAsync(TestLog.Name, Never)).Tail);
+    }
+
     /// <summary>Neither the log's metadata nor its disk hears of readers that wait for the next entry, however long they wait.</summary>
     [Fact]
     public async Task Readers_beside_an_idle_writer_send_no_requests()

@@ -7,6 +7,8 @@ using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.DataNode.Channels;
 
+internal sealed record DrainRequest(Timestamp Until, TaskCompletionSource Done);
+
 /// <summary>
 /// This node's right to persist a pchannel during one term. All commits go through the lease, so none is attempted after the first Fenced
 /// error (S9).
@@ -28,6 +30,26 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
 
     /// <summary>The tick of the latest delete that the channel's worker has read, by shard.</summary>
     public ConcurrentDictionary<VChannel, Timestamp> LastDeletes { get; } = new();
+
+    /// <summary>Wakes the channel's worker.</summary>
+    public AsyncSignal Wake { get; } = new();
+
+    public DrainRequest? Drain { get; private set; }
+
+    /// <summary>Waits until the worker has consumed the log up to the tick, and has committed all due files and checkpoints.</summary>
+    public async Task DrainAsync(Timestamp until, CancellationToken ct)
+    {
+        Drain = new DrainRequest(until, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        try
+        {
+            Wake.Pulse();
+            await Drain.Done.Task.WaitAsync(ct);
+        }
+        finally
+        {
+            Drain = null;
+        }
+    }
 
     public void ForgetCollection(CollectionId collection) => _writtenCollections.TryRemove(collection, out _);
 

@@ -3,6 +3,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Checkpoints;
 using MiniMilvus.DataNode.Flush;
 
@@ -20,11 +21,13 @@ internal sealed class ChannelWorker
 {
     private readonly NodeContext _context;
     private readonly ChannelLease _lease;
-    private readonly AsyncSignal _wake = new();
+    private readonly AsyncSignal _wake;
+    private readonly LogClock _clock;
     private readonly SealPolicy _sealPolicy;
     private readonly ShardSet _shards;
     private readonly JobSet _jobs;
     private ReadProgress _progress;
+    private Timestamp _consumedTick;
     private long? _sweepAt;
     private int _timerFired;
     private long? _lastPressureScanAt;
@@ -33,6 +36,8 @@ internal sealed class ChannelWorker
     {
         _context = context;
         _lease = lease;
+        _wake = lease.Wake;
+        _clock = new LogClock(context.Time);
         _sealPolicy = new SealPolicy(context.Options, context.Time);
         _shards = new ShardSet(lease.Channel, context.Catalog, context.Budget, context.Log);
         _jobs = new JobSet(_wake);
@@ -121,16 +126,22 @@ internal sealed class ChannelWorker
             {
                 var woken = _wake.Next; // Obtained before checking for work, so that no wake-up is lost.
                 ct.ThrowIfCancellationRequested();
-                var now = _context.Time.GetTimestamp();
+                var now = _clock.Now;
                 while (_jobs.TryTake(out var outcome))
                 {
                     scheduler.Complete(outcome, _progress.Point, now);
-                    ScheduleSweep(_context.Options.CheckpointInterval, now, timer);
+                    ScheduleSweep(_context.Options.CheckpointInterval, timer);
                 }
 
-                if (Interlocked.Exchange(ref _timerFired, 0) != 0)
+                var drain = _lease.Drain is { } request && _consumedTick >= request.Until ? request : null;
+                if (Interlocked.Exchange(ref _timerFired, 0) != 0 || drain is not null)
                 {
                     Sweep(consumer, scheduler, now, timer);
+                }
+
+                if (_jobs.IsEmpty)
+                {
+                    drain?.Done.TrySetResult();
                 }
 
                 if (_context.Memory.Pressure > 0)
@@ -149,7 +160,7 @@ internal sealed class ChannelWorker
                     var next = reader.NextAsync(ct);
                     if (next.IsCompletedSuccessfully)
                     {
-                        await HandleEventAsync(next.Result, consumer, scheduler, now, timer, ct);
+                        await HandleEventAsync(next.Result, consumer, scheduler, timer, ct);
                         continue;
                     }
 
@@ -164,7 +175,7 @@ internal sealed class ChannelWorker
                 {
                     var next = await pendingRead;
                     pendingRead = null;
-                    await HandleEventAsync(next, consumer, scheduler, now, timer, ct);
+                    await HandleEventAsync(next, consumer, scheduler, timer, ct);
                 }
             }
         }
@@ -177,7 +188,7 @@ internal sealed class ChannelWorker
     }
 
     private async ValueTask HandleEventAsync(
-        LogEvent next, MessageConsumer consumer, ShardScheduler scheduler, long now, ITimer timer, CancellationToken ct)
+        LogEvent next, MessageConsumer consumer, ShardScheduler scheduler, ITimer timer, CancellationToken ct)
     {
         if (next.Message?.Body is CreateCollectionBody create && _context.Catalog.Current.FindCollection(create.Collection) is null)
         {
@@ -187,8 +198,9 @@ internal sealed class ChannelWorker
         _progress.Advance(next);
         if (next.Message is { } message)
         {
+            var now = _clock.AdvanceTo(_consumedTick = message.CommitTick);
             consumer.Consume(message, _progress.Point, now);
-            ScheduleSweep(_context.Options.CheckpointInterval, now, timer);
+            ScheduleSweep(_context.Options.CheckpointInterval, timer);
             if (_context.Budget.Used >= _context.Options.SealPressureBytes)
             {
                 RequestSealOfLargest(scheduler, now);
@@ -229,7 +241,7 @@ internal sealed class ChannelWorker
 
         if (next is { } nextDelay)
         {
-            ScheduleSweep(nextDelay, now, timer);
+            ScheduleSweep(nextDelay, timer);
         }
     }
 
@@ -288,11 +300,11 @@ internal sealed class ChannelWorker
     }
 
     /// <summary>Sets the timer to sweep after the delay, unless an earlier sweep is already scheduled.</summary>
-    private void ScheduleSweep(TimeSpan delay, long now, ITimer timer)
+    private void ScheduleSweep(TimeSpan delay, ITimer timer)
     {
         // A timer accepts at most 49 days. A sweep that runs early schedules the next one.
         var wait = new TimeSpan(Math.Clamp(delay.Ticks, TimeSpan.TicksPerMillisecond, TimeSpan.TicksPerDay));
-        var at = now + (long)(wait.TotalSeconds * _context.Time.TimestampFrequency);
+        var at = _context.Time.GetTimestamp() + (long)(wait.TotalSeconds * _context.Time.TimestampFrequency);
         if (_sweepAt is null || at < _sweepAt)
         {
             _sweepAt = at;

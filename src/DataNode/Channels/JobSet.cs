@@ -31,14 +31,23 @@ internal sealed class JobSet(AsyncSignal wake)
 {
     private readonly ConcurrentQueue<JobOutcome> _outcomes = new();
     private readonly List<Task> _running = [];
+    private int _pending;
+
+    /// <summary>Whether the outcome of every job has been taken.</summary>
+    public bool IsEmpty => _pending == 0;
 
     public void Start(Func<Task<JobOutcome>> job)
     {
+        _pending++;
         _running.RemoveAll(t => t.IsCompleted);
         _running.Add(RunAsync(job));
     }
 
-    public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out JobOutcome? outcome) => _outcomes.TryDequeue(out outcome);
+    public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out JobOutcome? outcome)
+    {
+        _pending -= _outcomes.TryDequeue(out outcome) ? 1 : 0;
+        return outcome is not null;
+    }
 
     /// <summary>Waits for all jobs. The caller must cancel them first.</summary>
     public Task WhenAllCompletedAsync() => Task.WhenAll(_running);

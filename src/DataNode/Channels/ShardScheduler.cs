@@ -45,7 +45,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         }
 
         var interval = shard.IsActive ? context.Options.CheckpointInterval : context.Options.IdleCheckpointInterval;
-        if (!shard.HasCheckpoint || shard.CompletesManualFlush(candidate) || shard.IsDropped
+        if (!shard.HasCheckpoint || shard.CompletesManualFlush(candidate) || shard.IsDropped || lease.Drain is not null
             || context.Time.GetElapsedTime(shard.CheckpointAt, now) >= interval)
         {
             StartCheckpoint(shard, candidate, consumed, now);

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Compaction;
-using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 
@@ -34,56 +34,133 @@ internal sealed class GarbageCollector(
     ILogger log,
     DataNodeOptions options)
 {
-    // Task.Delay rounds a shorter delay to zero, which would cause a busy loop.
-    private static readonly TimeSpan s_delayMin = TimeSpan.FromMilliseconds(1);
-    private readonly DropTolerance _tolerance = new(options.Compaction, time);
-    private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
+    // The longest chain: mark a segment as dropped, delete its files, remove its record.
+    private const int PassesMax = 3;
 
+    // Limits how often a busy catalog is scanned.
+    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(10);
+    private readonly DropTolerance _tolerance = new(options.Compaction, objects.MapsViews, time);
+    private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
+    private readonly AsyncGate _gate = new();
+
+    // A record can outlive its files (S8, Q7). It causes only one pass, so that an idle node sends no requests.
+    private readonly Dictionary<PChannel, HashSet<object>> _collected = [];
+
+    // Collections in which the last pass removed files or records. Either can make the other obsolete.
+    private readonly HashSet<CollectionId> _changed = [];
+
+    /// <summary>Collects at each deadline. A periodic full scan finds the files that have no record, such as failed uploads.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        while (options.GarbageInterval > TimeSpan.Zero)
+        var (scannedAt, interval) = (time.GetTimestamp(), options.GarbageInterval);
+        while (interval > TimeSpan.Zero)
         {
-            await WaitAsync(ct);
-            foreach (var lease in leases.Where(l => !l.Lost.IsCancellationRequested))
+            await Task.Delay(Clamp(interval, s_pause), time, ct);
+            var revision = catalog.Current.Revision;
+            var isFullScan = time.GetElapsedTime(scannedAt) >= interval;
+            scannedAt = isFullScan ? time.GetTimestamp() : scannedAt;
+            var dueIn = Clamp(await CollectDueAsync(isFullScan, ct), interval - time.GetElapsedTime(scannedAt));
+            using var timeout = new CancellationTokenSource(Clamp(dueIn - s_pause, TimeSpan.FromDays(1)), time);
+            using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            try
             {
-                try
-                {
-                    await CollectAsync(lease, ct);
-                }
-                catch (MiniMilvusException e) when (e.Kind is ErrorKind.Fenced or ErrorKind.Unavailable or ErrorKind.Corrupted)
-                {
-                    // After Fenced, the channel's worker exits. After the other errors, the next pass tries again.
-                    Log.GarbageNotCollected(log, lease.Channel, e.Message);
-                }
+                await catalog.ChangedAsync(revision, wait.Token);
+            }
+            catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+            {
+                // The next deadline is near.
             }
         }
     }
 
-    /// <summary>
-    /// Waits until the next garbage collection pass is due. The interval is shorter while files of replaced segments accumulate.
-    /// </summary>
-    private async Task WaitAsync(CancellationToken ct)
+    /// <summary>Deletes the files whose deadline has passed.</summary>
+    /// <param name="isFullScan">Whether to also list the collections in which nothing is due.</param>
+    /// <returns>The time until the next deadline.</returns>
+    public async Task<TimeSpan> CollectDueAsync(bool isFullScan, CancellationToken ct)
     {
-        var startedAt = time.GetTimestamp();
-        var remaining = Remaining();
-        do
+        using var turn = await _gate.EnterAsync(ct);
+        var (next, snapshot) = (TimeSpan.MaxValue, catalog.Current);
+        var shared = SharedFiles.Of(snapshot);
+        foreach (var lease in leases.Where(l => !l.IsLost && options.GarbageInterval > TimeSpan.Zero))
         {
-            var pause = remaining < DropTolerance.BacklogInterval ? remaining : DropTolerance.BacklogInterval;
-            await Task.Delay(pause < s_delayMin ? s_delayMin : pause, time, ct);
-            remaining = Remaining();
+            try
+            {
+                next = Clamp(await CollectDueAsync(lease, snapshot, shared, isFullScan, ct), next);
+            }
+            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Fenced or ErrorKind.Unavailable or ErrorKind.Corrupted)
+            {
+                // After Fenced, the channel's worker exits. After the other errors, the next pass tries again.
+                Log.GarbageNotCollected(log, lease.Channel, e.Message);
+                next = Clamp(s_retryDelay, next);
+            }
         }
-        while (remaining >= s_delayMin);
 
-        TimeSpan Remaining() =>
-            DropTolerance.IntervalFor(catalog.Current, leases.Select(l => l.Channel).ToHashSet(), options.GarbageInterval)
-            - time.GetElapsedTime(startedAt);
+        return next;
     }
+
+    // A timer rounds less than a millisecond to zero, which would cause a busy loop.
+    private static TimeSpan Clamp(TimeSpan wait, TimeSpan max) =>
+        new(Math.Max(TimeSpan.TicksPerMillisecond, Math.Min(wait.Ticks, max.Ticks)));
+
+    private async Task<TimeSpan> CollectDueAsync(
+        ChannelLease lease, CatalogSnapshot snapshot, SharedFiles shared, bool isFullScan, CancellationToken ct)
+    {
+        var collected = _collected.GetValueOrDefault(lease.Channel) ?? [];
+        var (due, next, now) = (new HashSet<object>(), TimeSpan.MaxValue, default(Timestamp?));
+        var wanted = lease.WrittenCollections.Where(c => snapshot.FindCollection(c) is null).ToHashSet();
+        if (wanted.Count > 0 && live.Numbers() is not { Count: 0 })
+        {
+            (wanted, next) = ([], s_retryDelay); // An upload may still add files to these dropped collections.
+        }
+
+        foreach (var collection in CollectionsOf(snapshot, lease.Channel))
+        {
+            var deadlines = (DropHorizon horizon, Timestamp retainedFrom) => collection.Channels.Where(v => v.PChannel == lease.Channel)
+                .SelectMany(shard => GarbageDeadlines.Of(snapshot, shared, collection, shard, horizon, retainedFrom));
+            if (!deadlines(DropHorizon.None, Timestamp.Zero).Any())
+            {
+                continue; // Without garbage, the oracle is not called.
+            }
+
+            now ??= await lease.NowAsync(ct);
+            foreach (var (record, dueIn) in deadlines(
+                _tolerance.HorizonOf(snapshot, shared, collection.Id, lease.Channel, now.Value), _retention.At(collection, now.Value)))
+            {
+                if (dueIn > TimeSpan.Zero)
+                {
+                    next = Clamp(dueIn, next);
+                }
+                else if (due.Add(record) && !collected.Contains(record))
+                {
+                    wanted.Add(collection.Id);
+                }
+            }
+        }
+
+        for (var pass = 0; pass < PassesMax && (isFullScan || wanted.Count > 0); pass++)
+        {
+            while (await CollectAsync(lease, ct, isFullScan ? null : wanted) is null)
+            {
+                await Task.Delay(options.RetryDelayMin, time, ct);
+            }
+
+            (isFullScan, wanted) = (false, [.. _changed]);
+            _changed.Clear();
+        }
+
+        _collected[lease.Channel] = due;
+        return next;
+    }
+
+    private static IEnumerable<CollectionRecord> CollectionsOf(CatalogSnapshot snapshot, PChannel channel) => snapshot.Collections.Values
+        .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == channel)).OrderBy(c => c.Id);
 
     /// <summary>
     /// Runs one pass over a channel. Returns the number of files deleted, or null if an attempt is still being assigned its number, in
     /// which case no file can be classified safely.
     /// </summary>
-    public async Task<int?> CollectAsync(ChannelLease lease, CancellationToken ct)
+    public async Task<int?> CollectAsync(ChannelLease lease, CancellationToken ct, IReadOnlySet<CollectionId>? only = null)
     {
         var attemptHorizon = await lease.AllocateIdAsync(ct);
         if (live.Numbers() is not { } active)
@@ -100,10 +177,7 @@ internal sealed class GarbageCollector(
         var shared = SharedFiles.Of(snapshot);
         _retention.Prune(snapshot);
         var count = 0;
-        var collections = snapshot.Collections.Values
-            .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == lease.Channel))
-            .OrderBy(c => c.Id);
-        foreach (var collection in collections)
+        foreach (var collection in CollectionsOf(snapshot, lease.Channel).Where(c => only?.Contains(c.Id) != false))
         {
             var files = await ListAsync(collection.Id, ct);
             var segmentsWithFiles = files.Select(key => ObjectPaths.ParseSegment(key)?.Segment).OfType<SegmentId>().ToHashSet();
@@ -115,19 +189,20 @@ internal sealed class GarbageCollector(
             {
                 await objects.DeleteAsync(key, ct);
                 count++;
+                _changed.Add(collection.Id);
             }
 
             foreach (var channel in collection.Channels.Where(c => c.PChannel == lease.Channel))
             {
                 await RemoveObsoleteRecordsAsync(
-                    lease, collection, channel, snapshot, isFinished, dropHorizon,
+                    lease, collection, channel, snapshot, isFinished, dropHorizon.OfRecords,
                     _retention.At(collection, now), segmentsWithFiles, ct);
             }
         }
 
         // An upload by this node can finish after the files of a dropped collection were deleted. This node writes only to collections that
         // it has seen in the catalog, so one that has since disappeared was dropped (D1).
-        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null))
+        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null && only?.Contains(c) != false))
         {
             // Unregister before deleting, so that a concurrent write registers the collection again for the next pass.
             lease.ForgetCollection(collection);
@@ -157,7 +232,7 @@ internal sealed class GarbageCollector(
     /// Removes obsolete catalog records: output segments that failed compactions left in the Compacting state, compacted segments whose
     /// files are gone, delete files that no longer apply to any segment, and dropped indexes.
     /// </summary>
-    private static async Task RemoveObsoleteRecordsAsync(
+    private async Task RemoveObsoleteRecordsAsync(
         ChannelLease lease,
         CollectionRecord collection,
         VChannel channel,
@@ -191,6 +266,7 @@ internal sealed class GarbageCollector(
         if (!orphans.IsEmpty)
         {
             await lease.CommitAsync(new DropSegments(channel, lease.Term, collection.Id, orphans), ct);
+            _changed.Add(collection.Id);
         }
 
         // Remove the records of dropped indexes. The next pass then finds their files unreferenced and deletes them.
@@ -199,18 +275,15 @@ internal sealed class GarbageCollector(
         foreach (var (segment, file) in dropped)
         {
             await lease.CommitAsync(new DiscardIndex(channel, lease.Term, segment.Id, collection.Id, file.IndexId, file.Path), ct);
+            _changed.Add(collection.Id);
         }
 
         var live = segments.Where(s => s.State == SegmentState.Flushed && !orphans.Contains(s.Id)).ToList();
-        var checkpoint = snapshot.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
-        // A delete affects only earlier rows, and every row below the checkpoint is in a flushed segment. A delete file that ends at or
-        // before the checkpoint can therefore be discarded once it no longer applies to any flushed segment (S7).
-        var applied = snapshot.DeleteFilesOf(channel).Values
-            .Where(f => f.Until <= checkpoint && !live.Exists(s => CompactionPlanner.Concerns(f, s)))
-            .Select(f => f.Id).ToImmutableArray();
+        var applied = GarbageDeadlines.AppliedDeleteFiles(snapshot, channel, live).Select(f => f.Id).ToImmutableArray();
         if (!applied.IsEmpty)
         {
             await lease.CommitAsync(new DiscardDeletes(channel, lease.Term, collection.Id, applied), ct);
+            _changed.Add(collection.Id);
         }
     }
 

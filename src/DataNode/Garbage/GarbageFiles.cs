@@ -17,10 +17,10 @@ namespace MiniMilvus.DataNode.Garbage;
 /// </summary>
 /// <param name="files">All segment and delete files of the collection, listed after the snapshot was taken.</param>
 /// <param name="isFinished">Whether an attempt number was issued before the snapshot and can no longer be committed (S9).</param>
-/// <param name="dropHorizon">Segments compacted at or before this time have no readers left.</param>
+/// <param name="dropHorizon">Tells which compacted segments have no readers left.</param>
 internal sealed class GarbageFiles(
     CatalogSnapshot snapshot, CollectionRecord collection, PChannel channel, IReadOnlySet<string> files, Func<long, bool> isFinished,
-    Timestamp dropHorizon)
+    DropHorizon dropHorizon)
 {
     public static bool IsPastDropTolerance(SegmentRecord segment, Timestamp dropHorizon) =>
         (segment.State == SegmentState.Compacted || (segment.State == SegmentState.Dropped && segment.End > LogPosition.Beginning))
@@ -66,7 +66,7 @@ internal sealed class GarbageFiles(
         return segment?.Channel.PChannel == channel && HasEnded(file) && segment.State switch
         {
             SegmentState.Dropped => true,
-            SegmentState.Compacted when IsPastDropTolerance(segment, dropHorizon) => true,
+            SegmentState.Compacted when IsPastDropTolerance(segment, dropHorizon.OfFiles(segment)) => true,
             // The manifest is written last. A complete upload is kept until a committed flush replaces it.
             SegmentState.Growing => isPartitionDropped || !files.Contains(ObjectPaths.ManifestOf(file)),
             _ => isComplete && !IsReferenced(segment, file),

@@ -35,6 +35,9 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
 
     private sealed record Running(DueJob Work, CancellationTokenSource Stop, Task Completion);
 
+    /// <summary>Whether the scheduler is planning, or runs any job other than an index build.</summary>
+    public bool IsReclaiming { get; private set; } = true;
+
     public async Task RunAsync(CancellationToken ct)
     {
         await context.Retry.RunAsync("reading the catalog", context.Catalog.RefreshAsync, ct);
@@ -54,7 +57,9 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
                     _running.Add(new Running(work, stop, runner.RunAsync(work, stop.Token)));
                 }
 
+                IsReclaiming = _running.Exists(r => r.Work.Build is null);
                 await WaitAsync(snapshot, added, ct);
+                IsReclaiming = true;
             }
         }
         finally

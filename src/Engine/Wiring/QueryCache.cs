@@ -1,8 +1,10 @@
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
+using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
@@ -28,6 +30,16 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         owned.Add(CacheMetrics.Observe(cache, options.Tariff));
         memory.Include(cache.Memory);
         return cache;
+    }
+
+    /// <summary>The keys that no collection or snapshot uses, and that were not replaced after the given time.</summary>
+    public static IEnumerable<string> FindObsolete(IReadOnlyList<string> keys, CatalogSnapshot catalog, DateTimeOffset replacedAfter)
+    {
+        var used = catalog.AllSegments
+            .Where(s => s.State == SegmentState.Flushed || s.CompactedAt.UnixMilliseconds > replacedAfter.ToUnixTimeMilliseconds())
+            .SelectMany(s => s.Indexes.Select(i => i.Path).Append(s.ManifestPath))
+            .Concat(catalog.AllDeleteFiles.Select(f => f.Path)).ToHashSet();
+        return keys.Where(key => !used.Contains(ObjectPaths.ManifestOf(ObjectPaths.IndexFileOf(key))));
     }
 
     /// <summary>Returns null if the cache is diskless. The data folder is never created just for the cache.</summary>

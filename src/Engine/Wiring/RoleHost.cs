@@ -266,6 +266,8 @@ internal sealed partial class RoleHost(
             var cache = await new QueryCache(options, _owned, _logs.CreateLogger("MiniMilvus.Cache"))
                 .OpenAsync(files, _meta, memory, _time, ct);
             Cluster.Cache = cache;
+            cache?.FindObsolete =
+                keys => QueryCache.FindObsolete(keys, _catalog.Current, _time.GetUtcNow() - options.DataCoord.DropTolerance);
             _queryNode = new QueryNodeRole(
                 Hooks.QueryLog(queryReads), _catalog, cache ?? (IObjectStore)files, _coordinator, searching, building, memory, _time,
                 Stations, _logs,
@@ -286,7 +288,7 @@ internal sealed partial class RoleHost(
         {
             var flushing = _owned.Add(new ThreadComputePool("flush", 1));
             var compute = _owned.Add(new ThreadComputePool("data", Environment.ProcessorCount, BackgroundThread.Files, searching));
-            var dataNode = _owned.Add(new DataNodeRole(
+            var dataNode = _dataNode = _owned.Add(new DataNodeRole(
                 dataReads, _coordinator, _catalog, _objects, flushing, compute, new LogSealRequester(streaming),
                 isAlone ? _queryNode! : new ReplicaGraphs(
                     _catalog, a => a == address && _queryNode is { } own ? own : new RemoteQueryNode(ConnectToNode(a)), _time),
@@ -344,6 +346,7 @@ internal sealed partial class RoleHost(
             Log.SlowRecovery(_logs.CreateLogger("MiniMilvus.Host"), HostLimits.LoadTime);
         }
 
+        StartCleanup(runner, isAlone);
         IsReady = true;
     }
 

@@ -212,7 +212,7 @@ internal sealed class Stores(
         IMetaStore meta, IObjectStore objects, ILogStores stores, MemoryBudget memory, ILogger logger, CancellationToken ct)
     {
         IWoodpecker log;
-        var settings = options.Woodpecker.CountedIn(memory);
+        var settings = options.Woodpecker.CountedIn(memory) with { IsSingleProcess = (options.Roles & Roles.All) == Roles.All };
         var isLocal = options.StorageType == StorageType.Local;
         var fence = isLocal
             ? null

@@ -171,6 +171,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         _findings.AddRange(ChannelFindings.Of(catalog, _isUp, logs.ToDictionary(l => l.Name, l => l.Epoch)));
         Add(ReplicaFindings.Of(catalog, _isUp));
         _findings.AddRange(SubscriberFindings.Of(catalog, logs, time.GetUtcNow()));
+        _findings.AddRange(ErasureFindings.Of(catalog, time.GetUtcNow()));
         foreach (var log in logs)
         {
             _findings.AddRange(

@@ -53,6 +53,9 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
 
     public bool MapsViews => false;
 
+    /// <summary>Selects the cached files to delete at each trim. Otherwise, deleted rows would stay until the cache is full.</summary>
+    internal Func<IReadOnlyList<string>, IEnumerable<string>> FindObsolete { get; set; } = _ => [];
+
     public CacheStatistics Statistics
     {
         get
@@ -222,6 +225,7 @@ public sealed partial class CachingObjectStore : IObjectStore, IDisposable
             _memory.Trim();
         }
 
+        _disk?.Discard(FindObsolete);
         return _disk?.TrimAsync(ct) ?? default;
     }
 }

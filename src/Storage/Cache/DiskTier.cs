@@ -100,6 +100,23 @@ internal sealed partial class DiskTier(IDisk disk, long bytesMax, uint source, L
         _index.Values.Where(f => f.Key.StartsWith(prefix, StringComparison.Ordinal)).ToList().ForEach(f => Drop(f));
     }
 
+    public void Discard(Func<IReadOnlyList<string>, IEnumerable<string>> findObsolete)
+    {
+        List<string> keys;
+        lock (sync)
+        {
+            keys = [.. _index.Keys];
+        }
+
+        foreach (var key in findObsolete(keys))
+        {
+            lock (sync)
+            {
+                _ = _index.TryGetValue(key, out var file) && Drop(file);
+            }
+        }
+    }
+
     /// <summary>Deletes garbage, and shrinks the cache if other files have filled the disk.</summary>
     public async ValueTask TrimAsync(CancellationToken ct) => await TryReserveAsync(0, ct);
 

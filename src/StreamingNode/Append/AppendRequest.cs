@@ -23,8 +23,9 @@ internal sealed record AppendRequest(
 /// <param name="WaitsForLog">If false and writes are pending, the answer is the last published tick instead of a new one.</param>
 internal sealed record SignalRequest(Timestamp AtLeast, bool WaitsForLog, TaskCompletionSource<Timestamp> Done) : SequencerRequest;
 
-/// <summary>A request to write a tick to the log. Used only if <c>StreamingNode:TimeTickPersist</c> is All.</summary>
-internal sealed record StoredTickRequest : SequencerRequest;
+/// <summary>A request to write a tick to the log.</summary>
+/// <param name="IsRefusable">False if the tick frees log space, and so must bypass backpressure.</param>
+internal sealed record StoredTickRequest(bool IsRefusable = true) : SequencerRequest;
 
 /// <summary>An item that awaits durability, in log order: a request's messages, a tick or a recovery checkpoint.</summary>
 internal abstract record UnackedItem;

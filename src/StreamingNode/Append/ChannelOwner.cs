@@ -43,6 +43,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     {
         (_assignment, _options, _writer, Tail) = (assignment, options, writer, tail);
         (Backlog, _recent, _receipts) = (state.Backlog, state.Recent, state.Receipts);
+        ReplayedFrom = state.FirstTick;
         _archive = objects is null ? null : new ReceiptArchive(assignment.Channel, _receipts, objects, time);
         _throttle = new BacklogThrottle(assignment.Channel, Backlog, memory, options, time);
         _requests = Channel.CreateBounded<SequencerRequest>(new BoundedChannelOptions(options.QueueRequestsMax) { SingleReader = true });
@@ -64,6 +65,9 @@ internal sealed class ChannelOwner : IAsyncDisposable
     public Task Running => _running;
 
     public LogPosition Confirmed => _writer.Confirmed;
+
+    /// <inheritdoc cref="ChannelRecovery.FirstTick"/>
+    public Timestamp? ReplayedFrom { get; }
 
     /// <param name="prepared">Recovery state from reading the log before the takeover, if any.</param>
     /// <param name="checkpoints">Null if recovery checkpoints are not used.</param>
@@ -173,6 +177,17 @@ internal sealed class ChannelOwner : IAsyncDisposable
             await _archive.SaveAsync(await SignalAsync(Timestamp.Zero, ct), ct);
         }
     }
+
+    /// <summary>
+    /// Writes a tick if the log has rolled over and then stayed idle. Readers hold the log from their last message or transaction, so
+    /// without a newer message its log segment could never be deleted.
+    /// </summary>
+    /// <param name="next">The position of the log's next entry.</param>
+    public ValueTask AdvanceIdleReadersAsync(LogPosition next, CancellationToken ct) =>
+        (next.Entry == 0 && next > Confirmed)
+        || (next.Entry == 1 && next == Confirmed && Tail.Last(1) is [{ Message.Body: not TimeTickBody }])
+            ? SubmitAsync(new StoredTickRequest(IsRefusable: false), ct)
+            : default;
 
     public async ValueTask DisposeAsync()
     {

@@ -118,8 +118,8 @@ internal sealed class Sequencer(
                     case SignalRequest signal:
                         await SignalAsync(signal, grant, ct);
                         break;
-                    case StoredTickRequest:
-                        await StoreTickAsync(grant.Next(), ct);
+                    case StoredTickRequest stored:
+                        await StoreTickAsync(grant.Next(), stored.IsRefusable, ct);
                         break;
                 }
             }
@@ -132,12 +132,12 @@ internal sealed class Sequencer(
         }
     }
 
-    private async ValueTask StoreTickAsync(Timestamp tick, CancellationToken ct)
+    private async ValueTask StoreTickAsync(Timestamp tick, bool isRefusable, CancellationToken ct)
     {
         try
         {
             var message = new LogMessage { Term = term, TimeTick = tick, Body = new TimeTickBody() };
-            await unacked.WriteAsync(await WriteAsync([message], isRefusable: true, sealedIds: [], done: null, ct), ct);
+            await unacked.WriteAsync(await WriteAsync([message], isRefusable, sealedIds: [], done: null, ct), ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
         {

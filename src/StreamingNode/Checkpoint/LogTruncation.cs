@@ -1,5 +1,6 @@
 using System.Text;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
@@ -21,9 +22,12 @@ namespace MiniMilvus.StreamingNode.Checkpoint;
 internal sealed class LogTruncation(
     IWoodpecker woodpecker, CatalogView catalog, IMetaStore meta, SubscriptionHolds holds, IStationSink stations)
 {
+    private readonly AsyncGate _gate = new();
+
     /// <summary>Truncates one channel as far as all consumers allow, and returns that position.</summary>
     public async ValueTask<LogPosition> TruncateAsync(ChannelOwner owner, CancellationToken ct)
     {
+        using var turn = await _gate.EnterAsync(ct);
         var channel = owner.Assignment.Channel;
         // Read the position before refreshing the catalog. A collection enters the catalog before its first message enters the log, so the
         // refreshed view includes every shard that may need entries below this position.
@@ -58,6 +62,7 @@ internal sealed class LogTruncation(
             }
         }
 
+        await owner.AdvanceIdleReadersAsync(marks.Tail, ct);
         return until > marks.TruncatedUntil ? until : marks.TruncatedUntil;
     }
 }

@@ -43,6 +43,9 @@ internal sealed class ChannelRecovery(
 
     public Core.Time.Timestamp LastTick => _assembler.LastTick;
 
+    /// <summary>The tick at which the replay started, or null if the log was empty.</summary>
+    public Core.Time.Timestamp? FirstTick { get; private set; }
+
     public bool IsFromCheckpoint { get; private set; }
 
     /// <summary>How much of the log has been replayed, excluding the part restored from a checkpoint.</summary>
@@ -130,6 +133,7 @@ internal sealed class ChannelRecovery(
         _next = last.Position.Next;
         _tail = new TailBuffer(_next, options.TailBufferBytes);
         IsFromCheckpoint = true;
+        FirstTick = last.TimeTick;
         return true;
     }
 
@@ -156,6 +160,7 @@ internal sealed class ChannelRecovery(
 
         _deliverable.Clear();
         _next = entry.Position.Next;
+        FirstTick ??= message.TimeTick;
         Replayed = (Replayed.Entries + 1, Replayed.Bytes + entry.Bytes.Length);
     }
 

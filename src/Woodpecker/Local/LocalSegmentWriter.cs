@@ -16,7 +16,7 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     /// Preallocation is skipped while flushes are at least this large. Updating the file metadata then costs relatively little, and writing
     /// zeros first would double the I/O.
     /// </summary>
-    private const long LargeFlushBytes = 256 * 1024;
+    private const long LargeFlushBytes = 128 * 1024;
 
     private readonly IDiskFile _file;
     private readonly string _log;
@@ -170,13 +170,13 @@ internal sealed class LocalSegmentWriter : ISegmentWriter
     }
 
     /// <summary>
-    /// Extends the file when about half of the preallocated space is used. The increment is the size of the data so far, within the
-    /// configured limits, so a small log stays small. The zeros are appended after the zero-filled region, so writes within that region can
+    /// Extends the file when about half of the preallocated space is used. The increment is a quarter of the data so far, within the
+    /// configured limits, so a rollover wastes few zeros. They are appended after the zero-filled region, so writes within that region can
     /// continue meanwhile.
     /// </summary>
     private void PreallocateIfNeeded(long end, CancellationToken ct)
     {
-        var extraBytes = Math.Max(_options.PreallocateBytesFirst, Math.Min(end, _options.PreallocateBytesMax));
+        var extraBytes = Math.Max(_options.PreallocateBytesFirst, Math.Min(end / 4, _options.PreallocateBytesMax));
         if (_preallocation is null && _zeroedUntil - end < extraBytes / 2 && _zeroedUntil < _options.SegmentBytesMax)
         {
             _preallocation = PreallocateAsync(_zeroedUntil + extraBytes, ct);

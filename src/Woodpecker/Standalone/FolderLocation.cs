@@ -46,7 +46,7 @@ internal sealed class FolderLocation(string path, IDisk disk, TimeProvider time)
         _owner = await FolderOwner.AcquireAsync(
             Path.Combine(path, MetaFolder), disk.IsRemote, isTrusted: false, time, lockError => engine?.AbandonWriter(log, lockError), ct);
         _meta = await EmbeddedMetaStore.OpenAsync(disk, MetaFolder, time, s_metaStoreOptions, ct);
-        options = options with { SpareSegments = Math.Max(options.SpareSegments, SpareSegmentsMin) };
+        options = options with { SpareSegments = Math.Max(options.SpareSegments, SpareSegmentsMin), IsSingleProcess = true };
         return engine = new LocalWoodpecker(disk, _meta, options, time, NoStations.Instance, WriterId);
     }
 

@@ -13,6 +13,9 @@ namespace MiniMilvus.Woodpecker.Writing;
 /// </summary>
 internal sealed class EntryQueue : IDisposable
 {
+    /// <summary>A partly truncated segment of this size rolls over regardless of its age.</summary>
+    private const long TruncatedBytesMax = 16L << 20;
+
     private readonly Lock _lock = new();
     private readonly Queue<EntryGroup> _groups = new();
     private readonly LinkedList<Waiter> _waiting = new();
@@ -30,6 +33,7 @@ internal sealed class EntryQueue : IDisposable
     private int _segmentBlocks;
     private long _segmentStarted;
     private long _segmentToEnd = -1;
+    private ITimer? _ageTimer;
     private long _unackedBytes;
     private int _unackedEntries;
     private Exception? _rejection;
@@ -110,7 +114,37 @@ internal sealed class EntryQueue : IDisposable
     {
         lock (_lock)
         {
-            _segmentToEnd = number;
+            _segmentToEnd = Math.Max(_segmentToEnd, number);
+        }
+    }
+
+    public bool IsRolloverRequested(long number) => Volatile.Read(ref _segmentToEnd) == number;
+
+    /// <summary>
+    /// Schedules a rollover that needs no further append, because the active segment cannot be deleted. A segment with a single small
+    /// entry stays open: an owner may start each segment with a marker, and an idle log must not keep sending requests.
+    /// </summary>
+    public void OnTruncated(LogPosition until)
+    {
+        lock (_lock)
+        {
+            var (number, isLarge) = (_nextPosition.Segment, _segmentBytes >= TruncatedBytesMax);
+            if (_rejection is not null || (_nextPosition.Entry <= 1 && !isLarge))
+            {
+                return;
+            }
+
+            var wait = isLarge && until > new LogPosition(number, 1)
+                ? TimeSpan.Zero
+                : _options.SegmentAgeMax - _time.GetElapsedTime(_segmentStarted);
+            _ageTimer?.Dispose();
+            _ageTimer = _time.CreateTimer(
+                _ =>
+                {
+                    RequestRollover(number);
+                    _changed.Pulse();
+                },
+                null, new TimeSpan(Math.Clamp(wait.Ticks, 0, 49 * TimeSpan.TicksPerDay)), Timeout.InfiniteTimeSpan); // A timer's range.
         }
     }
 
@@ -268,6 +302,7 @@ internal sealed class EntryQueue : IDisposable
     {
         lock (_lock)
         {
+            _ageTimer?.Dispose();
             _flushRate.Dispose();
             _memory.Dispose();
         }

@@ -26,7 +26,7 @@ namespace MiniMilvus.Woodpecker.Writing;
 //   4. Ack: advance the confirmed position, hand the blocks to readers at the tail, complete the callers' tasks.
 //   5. Repeat. Entries that arrived in the meantime form the next group, so groups grow with the load.
 //   If a group belongs to the next log segment, the loop rolls over before step 2: it ends the current segment and creates the next.
-//   An idle loop also rolls over when the segment loses a replica. Otherwise an idle log could lose all of its replicas over time.
+//   An idle loop also rolls over when the segment loses a replica, and after a truncation, so that the segment can be deleted.
 //
 // Invariants:
 //   - An entry is acked only after its flush and the term check that follows it (W1).
@@ -48,6 +48,9 @@ internal sealed class GroupCommit(
     private EntryGroup? _startingGroup;
     private ISegmentWriter _segment = firstSegment;
     private long _number = firstNumber;
+
+    /// <summary>Called after a requested rollover. The previous segment may already be below the truncation point.</summary>
+    public required Action RolledOver { get; init; }
 
     /// <summary>
     /// Runs until the queue is closed and drained, then ends the segment. On failure, waits for the groups in flight and throws the first
@@ -87,7 +90,7 @@ internal sealed class GroupCommit(
                         break;
                     }
 
-                    if (needsRollover && queue.TryBeginSegment(_number + 1))
+                    if (queue.IsRolloverRequested(_number) && queue.TryBeginSegment(_number + 1))
                     {
                         await EndSegmentAsync(ct);
                         await BeginSegmentAsync(_number + 1, ct);
@@ -221,6 +224,10 @@ internal sealed class GroupCommit(
         await watchdog.CloseAsync(_segment, tail.Confirmed);
         await watchdog.WatchAsync(CreateStorageAsync, "a segment to begin at", start);
         _number = number;
+        if (queue.IsRolloverRequested(number - 1))
+        {
+            RolledOver();
+        }
 
         async Task CreateMetadataAsync()
         {

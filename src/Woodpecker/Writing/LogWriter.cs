@@ -134,6 +134,9 @@ internal sealed class LogWriter : ILogWriter
         return delay > TimeSpan.Zero ? new(_admission.DelayAsync(delay, ct)) : default;
     }
 
+    /// <inheritdoc cref="EntryQueue.OnTruncated"/>
+    public void OnTruncated(LogPosition until) => _queue.OnTruncated(until);
+
     /// <summary>Stops accepting entries, makes the queued ones durable, and ends the segment.</summary>
     public async ValueTask DisposeAsync()
     {
