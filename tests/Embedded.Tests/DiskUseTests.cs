@@ -36,6 +36,7 @@ public sealed class DiskUseTests : IDisposable
         Assert.InRange(Files("logs").Sum(f => f.Length), 0, 30_000_000);
     }
 
+    /// <summary>D4.</summary>
     [Fact]
     public async Task No_file_keeps_a_deleted_or_dropped_row_after_a_compaction()
     {
