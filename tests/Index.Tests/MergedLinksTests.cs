@@ -69,6 +69,18 @@ public sealed class MergedLinksTests
         Assert.InRange(Recall(merged), Recall(anew) - 0.01, 1);
     }
 
+    [Fact]
+    public async Task Links_to_deleted_rows_are_replaced()
+    {
+        float[] values = Data.Uniform(1, 4000, Dimension);
+        using QuantizedGraph before = await BuildAsync(Rows(values, Enumerable.Range(0, 4000)), s_options);
+        ContiguousVectors source = Rows(values, Enumerable.Range(0, 2000).Select(row => 2 * row));
+        using QuantizedGraph repaired = QuantizedGraph.Open(await MergeAsync(Links(source, s_options, before)), source);
+        using QuantizedGraph rebuilt = await BuildAsync(source, s_options);
+        Assert.InRange(Recall(repaired), Recall(rebuilt) - 0.015, 1);
+        Assert.InRange(Enumerable.Range(0, 2000).Average(row => Neighbors(repaired, row).Length), 31, 32);
+    }
+
     /// <summary>Half of the rows are never replaced, so their lists are repaired in every generation.</summary>
     [Fact]
     [Trait("Speed", "Slow")]

@@ -130,6 +130,8 @@ public sealed class QuantizedBuildTests
         Assert.InRange(Data.Recall(graph, Data.Uniform(2, 50, dimension), search, ref stats), 0.95, 1);
         Assert.Equal(0, stats.ExactScans);
         Assert.InRange(new Formats.OpenedIndex(graph).DerivedBytes, rows * dimension / 8, rows * dimension);
+        byte[] current = await BytesAsync(source, new HnswOptions { Seed = 0x0102030405060708 }, null, new Threads(), 1);
+        Assert.Equal(current.AsSpan((int)QuantizedLayout.Parse(current).SignsOffset, 8), graph.Snapshot.Memory!.GetSpan()[..8]);
         Assert.Equal(rows, new MergedLinks(source, new HnswOptions()).Add(graph));
     }
 
