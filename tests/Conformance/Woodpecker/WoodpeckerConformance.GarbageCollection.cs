@@ -17,7 +17,8 @@ public abstract partial class WoodpeckerConformance
 
     private static WoodpeckerOptions Retaining => Options with
     {
-        SegmentBytesMax = 1000, RetentionTime = Retention, CollectionPause = TimeSpan.Zero, TailBytesMax = 0, CompactsSegments = false
+        SegmentBytesMax = 1000, RetentionTime = Retention, CollectionPause = TimeSpan.Zero, TailBytesMax = 0, CompactsSegments = false,
+        SegmentAgeMax = TimeSpan.FromDays(365), // Otherwise, advancing the clock would roll a truncated log over.
     };
 
     [Fact]

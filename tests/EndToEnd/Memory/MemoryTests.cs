@@ -108,8 +108,10 @@ public sealed class MemoryTests
             using var reader = server.Connect();
             await WriteAsync(async () =>
             {
-                var found = await reader.GetCollection("rows")
-                    .QueryAsync("id >= 0", new QueryParameters { OutputFields = { "id", "vector" }, Limit = LimitMax });
+                var found = await reader.GetCollection("rows").QueryAsync("id >= 0", new QueryParameters
+                {
+                    OutputFields = { "id", "vector" }, Limit = LimitMax, ConsistencyLevel = ConsistencyLevel.Strong,
+                });
                 Assert.Equal(LimitMax, found.Single(f => f.FieldName == "id").RowCount);
             });
         }));
