@@ -288,6 +288,7 @@ public sealed class GarbageTests
         var (_, segment) = await FlushedAsync(world);
         var record = world.View.Current.FindSegment(new CollectionId(10), segment)!;
         using var lease = await LeaseAsync(world);
+        world.Options = world.Options with { GarbageInterval = TimeSpan.FromHours(1) };
         var collector = Collector(world, lease, new LiveAttempts());
 
         Assert.InRange(await CollectAsync(minutesAgo: 4), TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(6.1));

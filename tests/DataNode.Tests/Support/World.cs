@@ -52,6 +52,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
     {
         PChannels = [PChannel],
         Compaction = new() { IsAutomatic = false }, // The log's ticks are decades old, so every job would be overdue.
+        GarbageInterval = TimeSpan.Zero, // Likewise, a test that runs for over a second would lose its obsolete records.
         CheckpointInterval = TimeSpan.FromMilliseconds(1),
         IdleCheckpointInterval = TimeSpan.FromMilliseconds(2),
         RetryDelayMin = TimeSpan.FromMilliseconds(1),
