@@ -20,9 +20,9 @@ internal sealed class ProcessTree(int root)
 
     public double AnonymousBytes => !OperatingSystem.IsLinux() ? double.NaN : Bytes(root, "status", "RssAnon:");
 
-    /// <summary>The bytes sent to storage, which not every kernel counts.</summary>
+    /// <summary>The bytes passed to write calls. The counter write_bytes would charge a whole folio for each small append.</summary>
     public double WrittenBytes => !File.Exists($"/proc/{root}/io") ? double.NaN : Members(root).SelectMany(id => Read(id, "io").Split('\n'))
-        .Sum(line => line.Split(' ') is ["write_bytes:", var bytes] ? Number(bytes) : 0);
+        .Sum(line => line.Split(' ') is ["wchar:", var bytes] ? Number(bytes) : 0);
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
