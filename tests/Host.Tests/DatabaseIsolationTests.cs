@@ -159,8 +159,11 @@ public sealed partial class DatabaseIsolationTests : IAsyncLifetime, IDisposable
     private async Task<ProbedObjects> FillHiddenAsync()
     {
         const string collectionName = "hidden_rows", partitionName = "hidden_part";
-        // On a slow machine, an automatic compaction would change the segments while the probes run.
-        var properties = new Dictionary<string, string> { ["collection.autocompaction.enabled"] = "false" };
+        // On a slow machine, an automatic compaction or the purge that follows a manual one would change the segments during the probes.
+        var properties = new Dictionary<string, string>
+        {
+            ["collection.autocompaction.enabled"] = "false", ["minimilvus.retention.seconds"] = "3600",
+        };
         await _server.RootAsync("collections/alter_properties", new { collectionName, properties }, Hidden);
         await _server.RootAsync("partitions/create", new { collectionName, partitionName }, Hidden);
         await _server.StageAsync($"{Hidden}/rows.json", """[{"id": 1, "vector": [1, 0], "note": "hidden_value"}]""");
