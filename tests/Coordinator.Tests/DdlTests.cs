@@ -262,7 +262,7 @@ public sealed class DdlTests
         await UntilAsync(running, async () =>
         {
             var snapshot = CatalogSnapshot.Of(await world.Meta.RangeAsync("", default));
-            return role.PChannels.All(c => snapshot.AssignmentOf(c)!.NodeId == next);
+            return role.PChannels.All(c => snapshot.AssignmentOf(c)!.NodeId == next) && snapshot.Sessions.Count == 1;
         });
         Assert.Equal([next], CatalogSnapshot.Of(await world.Meta.RangeAsync("", default)).Sessions.Keys);
     }
