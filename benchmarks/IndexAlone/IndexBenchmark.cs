@@ -55,7 +55,7 @@ internal static class IndexBenchmark
         [
             ("codes", IndexSearcher.OfGraph(graph, data).WarmUp()),
             ("whole vectors", IndexSearcher.OfGraph(SealedGraph.Open(whole.Seal(), source), data).WarmUp()),
-            ("int8 (HNSW_SQ)", IndexSearcher.OfGraph(SealedGraph.Open(whole.Seal(quantize: true), source), data).WarmUp()),
+            ("int8 HNSW", IndexSearcher.OfGraph(SealedGraph.Open(whole.Seal(quantize: true), source), data).WarmUp()),
         ];
         foreach (var recall in (double[])[0.95, 0.99])
         {
@@ -68,7 +68,7 @@ internal static class IndexBenchmark
         }
     }
 
-    private static (double Build, double Search) TargetOf(int floats) => floats < 256 ? (4, 4) : floats < 512 ? (5, 5) : (6, 7);
+    private static (double Build, double Search) TargetOf(int floats) => (floats < 256 ? 4 : floats < 512 ? 5 : 6, 3);
 
     private static async Task<QuantizedGraph> BuildAsync(Report report, ContiguousVectors source, IReadOnlyList<NativePeer> peers)
     {

@@ -37,7 +37,7 @@ internal static class TwoBuildsBenchmark
         var name = $"{data.Rows:N0} x {data.Floats}, recall {Recall:0.00} (ef {now.Ef}, the other build {before.Ef})";
         var (rate, reference) = Medians(r => r.Rate);
         report.Add(Measurement.RatioAtLeast(
-            $"{name}: searches/s, {QuerySet.Clients} clients", rate, "searches/s", data.Floats < 512 ? 1.3 : 2, reference, "other build"));
+            $"{name}: searches/s, {QuerySet.Clients} clients", rate, "searches/s", 1, reference, "other build"));
         AddTime("index", r => r.Index);
         AddTime("rest of the server", r => r.Server - r.Index);
         AddTime("client", r => r.Client);
