@@ -76,7 +76,7 @@ public sealed class CompactionPlannerTests
                 },
             ],
         };
-        var segments = Enumerable.Range(1, 6).Select(id => Segment(id, 1 << 20, 150_000, "p_1v0", 0));
+        var segments = Enumerable.Range(1, 6).Select(id => Segment(id, 1 << 20, 180_000, "p_1v0", 0));
         Assert.Equal(plans, CompactionPlanner.Plan(segments, new CompactionOptions().For(collection), _ => false, isForced: true).Count());
     }
 
