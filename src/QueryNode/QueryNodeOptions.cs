@@ -92,7 +92,7 @@ public sealed record QueryNodeOptions
     internal int BacklogScanThreads => Math.Max(1, SearchThreads / 2);
 
     /// <summary>The cost of the backlog scans that may wait for each of these threads: about half a second of work.</summary>
-    internal long BacklogQueueFloats { get; init; } = 4L << 30;
+    internal long BacklogQueueFloats { get; init; } = 2L << 30;
 
     /// <summary>Bytes of growing rows at which this node stops reading the log until a handoff frees some (Q8).</summary>
     public long GrowingBytesMax { get; init; } = 2L << 30;

@@ -20,7 +20,7 @@ internal sealed record BacklogScan(IEnumerable<SearchTask> Steps, Action<SearchT
 internal sealed class BacklogScans(IComputePool pool, QueryNodeOptions options, Action<long> onScanned)
 {
     /// <summary>All scans of a pass finish together, so a pass takes only a part of a full queue.</summary>
-    private const int PassesPerQueue = 8;
+    private const int PassesPerQueue = 4;
 
     private readonly Lock _gate = new();
     private readonly Queue<Entry> _queue = [];
