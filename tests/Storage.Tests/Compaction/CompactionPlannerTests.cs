@@ -55,8 +55,9 @@ public sealed class CompactionPlannerTests
         Assert.Equal([2, 2, 2, 1], plans.Select(p => p.Inputs.Length));
     }
 
-    [Theory, InlineData("16", 1), InlineData("32", 2)]
-    public void No_more_rows_are_merged_than_fit_an_index_file(string m, int plans)
+    // At 384 dimensions, an index file holds 1.18 million rows with M = 16 and 1.03 million with M = 32.
+    [Theory, InlineData("16", 6), InlineData("32", 5)]
+    public void No_more_rows_are_merged_than_fit_an_index_file(string m, int merged)
     {
         var vector = new FieldId(101);
         var collection = new CollectionRecord
@@ -77,7 +78,8 @@ public sealed class CompactionPlannerTests
             ],
         };
         var segments = Enumerable.Range(1, 6).Select(id => Segment(id, 1 << 20, 180_000, "p_1v0", 0));
-        Assert.Equal(plans, CompactionPlanner.Plan(segments, new CompactionOptions().For(collection), _ => false, isForced: true).Count());
+        var plans = CompactionPlanner.Plan(segments, new CompactionOptions().For(collection), _ => false, isForced: true);
+        Assert.Equal(merged, Assert.Single(plans).Inputs.Length);
     }
 
     [Fact]
