@@ -16,7 +16,6 @@ public sealed class DiskTests
     [
         "--woodpecker.diskFreeBytesMin", $"{FreeBytesMin}", "--woodpecker.diskUsedFractionMax", "1", "--woodpecker.diskSlowBytes", "0",
         "--woodpecker.diskSpaceLookInterval", "00:00:00.050",
-        "--proxy.appendTimeout", "00:00:02",
     ];
 
     [Fact]
