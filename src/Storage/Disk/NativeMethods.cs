@@ -171,6 +171,9 @@ internal static partial class NativeMethods
     {
         const int process = 0, thisThread = 0;
         const ulong shortestSliceNanoseconds = 100_000;
+
+        // The value is absolute. If root started the process with a higher one, this thread would outrank those that serve requests.
+        nice = OperatingSystem.IsLinux() ? Math.Max(nice, GetPriority(process, thisThread)) : nice;
         if (!OperatingSystem.IsLinux() || SetPriority(process, thisThread, nice) != 0)
         {
             Thread.CurrentThread.Priority = ThreadPriority.BelowNormal;
@@ -311,6 +314,9 @@ internal static partial class NativeMethods
 
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static unsafe partial nint SystemCall(nint number, nint thread, SchedulingAttributes* attributes, nint flags);
+
+    [LibraryImport("libc", EntryPoint = "getpriority")]
+    private static partial int GetPriority(int which, uint who);
 
     [LibraryImport("libc", EntryPoint = "setpriority", SetLastError = true)]
     private static partial int SetPriority(int which, uint who, int priority);
