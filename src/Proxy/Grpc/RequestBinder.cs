@@ -2,13 +2,14 @@ using System.Buffers;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Proxy.Insert;
 
 namespace MiniMilvus.Proxy.Grpc;
 
 /// <summary>
-/// Binds the Milvus service so that an insert or upsert with invalid UTF-8 is rejected with its field and row, and so that
+/// Binds a service so that an insert or upsert with invalid UTF-8 is rejected with its field and row, and so that
 /// <see cref="DestructiveRequests"/> are parsed strictly. Only the deserializer of a method sees the bytes of a request.
 /// </summary>
 internal sealed class RequestBinder(ServiceBinderBase inner) : ServiceBinderBase
@@ -16,6 +17,10 @@ internal sealed class RequestBinder(ServiceBinderBase inner) : ServiceBinderBase
     /// <summary>Called by the gRPC server through <see cref="BindServiceMethodAttribute"/>.</summary>
     public static void BindService(ServiceBinderBase binder, MilvusService.MilvusServiceBase service) =>
         MilvusService.BindService(new RequestBinder(binder), service);
+
+    /// <inheritdoc cref="BindService"/>
+    public static void BindSubscriptions(ServiceBinderBase binder, SubscriptionService.SubscriptionServiceBase service) =>
+        SubscriptionService.BindService(new RequestBinder(binder), service);
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
     {

@@ -15,6 +15,7 @@ using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 namespace MiniMilvus.Proxy.Subscriptions;
 
 /// <summary>The subscription API. Its semantics are stated in <c>subscription.proto</c>.</summary>
+[BindServiceMethod(typeof(RequestBinder), nameof(RequestBinder.BindSubscriptions))]
 public sealed class SubscriptionGrpcService : SubscriptionService.SubscriptionServiceBase, IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();

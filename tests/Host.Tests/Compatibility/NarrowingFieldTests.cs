@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Host.Tests.Compatibility;
@@ -22,6 +23,15 @@ public sealed class NarrowingFieldTests(RestServer server) : IClassFixture<RestS
         Assert.True(BoolResponse.Parser.ParseFrom(await CallAsync("HasCollection", [.. named, .. s_unknownField])).Value);
         await CallAsync("DropCollection", [.. s_emptyDatabase, .. named]);
         Assert.False(BoolResponse.Parser.ParseFrom(await CallAsync("HasCollection", named)).Value);
+    }
+
+    [Fact]
+    public async Task Unknown_protobuf_field_fails_the_drop_of_a_subscription()
+    {
+        var client = new SubscriptionService.SubscriptionServiceClient(server.Invoker);
+        var request = DropSubscriptionRequest.Parser.ParseFrom(s_unknownField);
+        var error = await Assert.ThrowsAsync<RpcException>(() => client.DropSubscriptionAsync(request).ResponseAsync);
+        Assert.Contains("a field that this server does not know", error.Status.Detail, StringComparison.Ordinal);
     }
 
     [Theory]
