@@ -5,8 +5,8 @@ using MiniMilvus.Core.Catalog;
 namespace MiniMilvus.LiveView.Cluster;
 
 /// <summary>
-/// The state of a cluster at one moment. The page, <c>inspect cluster</c> and the metrics all show this model. Its JSON form is documented
-/// in docs/operating/monitoring.md.
+/// The state of a cluster at one moment. The page, <c>inspect cluster</c> and the metrics all show this model. Its JSON form is a public
+/// interface (docs/operating/monitoring.md).
 /// </summary>
 /// <param name="Events">Oldest first.</param>
 internal sealed record ClusterSnapshot(
