@@ -36,7 +36,7 @@ public sealed class DiskUseTests : IDisposable
         Assert.InRange(Files("logs").Sum(f => f.Length), 0, 30_000_000);
     }
 
-    /// <summary>D4.</summary>
+    /// <summary>D4. Expired rows count as deleted.</summary>
     [Fact]
     public async Task No_file_keeps_a_deleted_or_dropped_row_after_a_compaction()
     {
@@ -52,6 +52,7 @@ public sealed class DiskUseTests : IDisposable
         }, default);
         using var client = new MilvusClient(new Uri($"http://{server.GrpcAddress}"));
         var (rows, dropped) = (await CreateAsync(client, "rows"), await CreateAsync(client, "dropped"));
+        var expiring = await CreateAsync(client, "expiring");
         await rows.CreatePartitionAsync("old");
         await rows.CreatePartitionAsync("untouched");
         await UpsertAsync(rows, "other-row", partition: "untouched");
@@ -59,7 +60,11 @@ public sealed class DiskUseTests : IDisposable
         await UpsertAsync(rows, "secret-flushed");
         await UpsertAsync(rows, "secret-partition", partition: "old");
         await UpsertAsync(dropped, "secret-collection");
-        await Task.WhenAll(rows.FlushAsync(soon), dropped.FlushAsync(soon));
+        await UpsertAsync(expiring, "secret-expired-flushed");
+        await Task.WhenAll(rows.FlushAsync(soon), dropped.FlushAsync(soon), expiring.FlushAsync(soon));
+        await UpsertAsync(expiring, "secret-expired-growing");
+        await expiring.LoadAsync();
+        await expiring.WaitForCollectionLoadAsync(waitingInterval: soon);
         await UpsertAsync(rows, "secret-growing");
         await rows.DropPartitionAsync("old");
         await rows.LoadAsync();
@@ -68,12 +73,22 @@ public sealed class DiskUseTests : IDisposable
 
         await dropped.DropAsync();
         await rows.DeleteAsync("id in ['secret-flushed0', 'secret-growing0']");
-        using var http = new HttpClient();
-        using var reply = await http.PostAsJsonAsync(
-            $"http://{server.GrpcAddress}/v2/vectordb/collections/compact", new { collectionName = "rows" });
-        Assert.Equal(0, (await reply.Content.ReadFromJsonAsync<JsonElement>()).GetProperty("code").GetInt32());
+        await expiring.AlterAsync(new Dictionary<string, string> { ["collection.ttl.seconds"] = "1" });
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(90));
+        while ((await expiring.QueryAsync("id != ''", new() { ConsistencyLevel = ConsistencyLevel.Strong })).Any(f => f.RowCount > 0))
+        {
+            await Task.Delay(soon, limit.Token);
+        }
 
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        Assert.NotEmpty(FilesWith("secret-expired"));
+        using var http = new HttpClient();
+        foreach (var collectionName in new[] { "rows", "expiring" })
+        {
+            using var reply = await http.PostAsJsonAsync(
+                $"http://{server.GrpcAddress}/v2/vectordb/collections/compact", new { collectionName });
+            Assert.Equal(0, (await reply.Content.ReadFromJsonAsync<JsonElement>()).GetProperty("code").GetInt32());
+        }
+
         while (FilesWith("secret").Count > 0 && !limit.IsCancellationRequested)
         {
             await Task.Delay(soon);
