@@ -69,7 +69,5 @@ public abstract class GrowingIndex : VectorIndex
     /// Frees the native memory once the running searches end; later ones scan the source. Must not run during an insert or a save.
     /// Without this call, the memory is freed when the index is garbage-collected.
     /// </summary>
-    internal virtual void Free()
-    {
-    }
+    internal abstract void Free();
 }

@@ -26,7 +26,7 @@ public static class GrowingGraphFile
         BinaryPrimitives.WriteInt32LittleEndian(note[8..], (int)kind.Metric);
         BinaryPrimitives.WriteInt32LittleEndian(note[12..], kind.M);
         BinaryPrimitives.WriteInt32LittleEndian(note[16..], kind.EfConstruction);
-        return SealedFile.Around(graph.Links, Magic, FormatVersion, segment.Value, note);
+        return SealedFile.Around([graph.Links], Magic, FormatVersion, segment.Value, note);
     }
 
     /// <summary>Throws Corrupted with the name where the file is damaged or of another segment.</summary>

@@ -18,7 +18,10 @@ public static class IndexFile
     private static ReadOnlySpan<byte> Magic => "MMINDEX1"u8;
 
     /// <summary>The file around the content, which is not copied.</summary>
-    public static ReadOnlySequence<byte> Encode(long indexId, IndexedColumn of, ReadOnlyMemory<byte> content)
+    public static ReadOnlySequence<byte> Encode(long indexId, IndexedColumn of, ReadOnlyMemory<byte> content) =>
+        EncodePieces(indexId, of, [content]);
+
+    internal static ReadOnlySequence<byte> EncodePieces(long indexId, IndexedColumn of, ReadOnlyMemory<byte>[] content)
     {
         Span<byte> note = stackalloc byte[12];
         BinaryPrimitives.WriteInt64LittleEndian(note, of.Segment.Value);

@@ -43,11 +43,12 @@ internal static class SealedFile
 
     /// <summary>The file around a content that stays where it lies.</summary>
     public static ReadOnlySequence<byte> Around(
-        ReadOnlyMemory<byte> content, ReadOnlySpan<byte> magic, int version, long subject, ReadOnlySpan<byte> note)
+        ReadOnlyMemory<byte>[] content, ReadOnlySpan<byte> magic, int version, long subject, ReadOnlySpan<byte> note)
     {
-        _ = TotalBytes(content.Length);
+        var contentBytes = content.Sum(piece => (long)piece.Length);
+        _ = TotalBytes(contentBytes);
         var header = new ArrayBufferWriter<byte>(HeaderBytes);
-        Begin(header, magic, version, subject, content.Length, note: note);
+        Begin(header, magic, version, subject, contentBytes, note: note);
         return End(header.WrittenMemory, content);
     }
 

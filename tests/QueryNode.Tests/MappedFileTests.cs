@@ -127,10 +127,12 @@ public sealed class MappedFileTests
         var segment = await parts.LoadAsync(record);
         var vectors = segment.VectorsOf(World.Vector, MetricType.L2)!;
 
-        Assert.Equal(vectors.Signs.BlockOf(0)!.Bytes, parts.Sealed.Codes.Used);
+        var block = vectors.Signs.BlockOf(0)!;
+        Assert.Equal(block.Bytes, parts.Sealed.Codes.Used);
         Action free = isIndexed ? () => vectors.Signs.FreeBelow(1024) : segment.Release;
         free();
         Assert.Equal(0, parts.Sealed.Codes.Used);
+        Assert.Null(block.Groups.TryPin());
     }
 
     [Fact]

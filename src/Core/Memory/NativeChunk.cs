@@ -7,10 +7,13 @@ namespace MiniMilvus.Core.Memory;
 /// <see cref="Pin"/> is left. Spans and pointers do not keep it alive: a reader needs a pin, or a reference count on the chunk's owner.
 /// A chunk that is never disposed is freed once it is unreachable.
 /// </summary>
-internal sealed unsafe class NativeChunk<T>(int length) : MemoryManager<T>
+/// <param name="reserveOnly">
+/// Allocates only addresses, which are inaccessible until <see cref="Commit"/>. The content can then grow without moving.
+/// </param>
+internal sealed unsafe class NativeChunk<T>(int length, bool reserveOnly = false) : MemoryManager<T>
     where T : unmanaged
 {
-    private readonly NativePages _pages = new((long)length * sizeof(T));
+    private readonly NativePages _pages = new((long)length * sizeof(T), reserveOnly);
 
     public int Length => length;
 
@@ -20,6 +23,9 @@ internal sealed unsafe class NativeChunk<T>(int length) : MemoryManager<T>
     public T* Pointer => (T*)_pages.Start;
 
     public override Span<T> GetSpan() => new(Pointer, length);
+
+    /// <summary>Makes a range of a reserved chunk usable. Neither the calls nor their ranges may overlap.</summary>
+    public void Commit(long start, long count) => _pages.Commit(start * sizeof(T), count * sizeof(T));
 
     public override MemoryHandle Pin(int elementIndex = 0)
     {

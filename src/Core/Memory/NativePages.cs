@@ -13,28 +13,30 @@ internal sealed unsafe partial class NativePages : SafeHandle
 
     private const int CacheLineBytes = 64;
     private const int ProtNone = 0, ProtReadWrite = 3, MapPrivate = 2, MapFixed = 0x10;
-    private const int MemCommitAndReserve = 0x3000, MemDecommit = 0x4000, MemRelease = 0x8000, PageReadWrite = 4;
+    private const int MemCommit = 0x1000, MemReserve = 0x2000, MemDecommit = 0x4000, MemRelease = 0x8000, PageReadWrite = 4;
 
     /// <summary>Set by tests. Freed addresses become inaccessible and are never reused, so every use after free crashes.</summary>
     private static readonly bool s_poisons = Environment.GetEnvironmentVariable("MINIMILVUS_POISON") == "1";
 
     private static long s_totalBytes;
     private readonly nuint _bytes;
+    private long _committedBytes;
 
-    public NativePages(long bytes)
+    public NativePages(long bytes, bool reserveOnly)
         : base(invalidHandleValue: 0, ownsHandle: true)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
         _bytes = (nuint)Math.Max(1, bytes);
+        IsMapped = _bytes >= MappedBytesMin || reserveOnly || s_poisons;
         handle = !IsMapped ? (nint)NativeMemory.AlignedAlloc(_bytes, CacheLineBytes)
-            : OperatingSystem.IsWindows() ? VirtualAlloc(0, _bytes, MemCommitAndReserve, PageReadWrite)
-            : Map(0, _bytes, ProtReadWrite, MapPrivate | MapAnonymous, file: -1, offset: 0);
+            : OperatingSystem.IsWindows() ? VirtualAlloc(0, _bytes, reserveOnly ? MemReserve : MemReserve | MemCommit, PageReadWrite)
+            : Map(0, _bytes, reserveOnly ? ProtNone : ProtReadWrite, MapPrivate | MapAnonymous, file: -1, offset: 0);
         if (IsInvalid) throw new InsufficientMemoryException($"Cannot allocate {bytes} bytes of native memory.");
         if (!IsMapped) NativeMemory.Clear(Start, _bytes);
-        Interlocked.Add(ref s_totalBytes, (long)_bytes);
+        if (!reserveOnly) AddCommitted((long)_bytes);
     }
 
-    /// <summary>The size of all allocations in this process that have not been freed, including their unwritten pages.</summary>
+    /// <summary>The committed size of all live allocations in this process, including their unwritten pages.</summary>
     public static long TotalBytes => Interlocked.Read(ref s_totalBytes);
 
     public override bool IsInvalid => handle is 0 or -1;
@@ -50,11 +52,25 @@ internal sealed unsafe partial class NativePages : SafeHandle
 
     private static int MapAnonymous => OperatingSystem.IsLinux() || OperatingSystem.IsAndroid() ? 0x20 : 0x1000;
 
-    private bool IsMapped => _bytes >= MappedBytesMin || s_poisons;
+    private bool IsMapped { get; }
+
+    public void Commit(long offset, long bytes)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(bytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(bytes, (long)_bytes - offset);
+        var inPage = offset % Environment.SystemPageSize;
+        var (address, length) = ((nint)(Start + offset - inPage), (nuint)(inPage + bytes));
+        var isCommitted = OperatingSystem.IsWindows()
+            ? VirtualAlloc(address, length, MemCommit, PageReadWrite) != 0
+            : Protect(address, length, ProtReadWrite) == 0;
+        if (!isCommitted) throw new InsufficientMemoryException($"Cannot allocate {bytes} bytes of native memory.");
+        AddCommitted(bytes);
+    }
 
     protected override bool ReleaseHandle()
     {
-        Interlocked.Add(ref s_totalBytes, -(long)_bytes);
+        AddCommitted(-_committedBytes);
         if (!IsMapped)
         {
             NativeMemory.AlignedFree((void*)handle);
@@ -65,6 +81,15 @@ internal sealed unsafe partial class NativePages : SafeHandle
             : s_poisons ? Map(handle, _bytes, ProtNone, MapPrivate | MapAnonymous | MapFixed, file: -1, offset: 0) == handle
             : Unmap(handle, _bytes) == 0;
     }
+
+    private void AddCommitted(long bytes)
+    {
+        _committedBytes += bytes;
+        Interlocked.Add(ref s_totalBytes, bytes);
+    }
+
+    [LibraryImport("libc", EntryPoint = "mprotect")]
+    private static partial int Protect(nint address, nuint bytes, int protection);
 
     [LibraryImport("libc", EntryPoint = "mmap")]
     private static partial nint Map(nint address, nuint bytes, int protection, int flags, int file, nint offset);

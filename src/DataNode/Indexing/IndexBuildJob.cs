@@ -43,16 +43,24 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            var (built, cold) = await BuildFilesAsync(reader, missing, ct);
+            (Column column, IDisposable? view) = missing.Field.IsVector
+                ? await reader.ViewColumnAsync(index.Field, ct)
+                : (await reader.ReadColumnAsync(index.Field, ct), default(IDisposable));
+            // Disposing is safe even after cancellation: a compute job or a put returns only once it has stopped using the view.
+            using var columnOwner = view;
+            var (built, cold) = await BuildFilesAsync(reader, column, missing, ct);
             using var owner = built.Owner;
+            var file = await compute.RunAsync(
+                () => IndexFile.EncodePieces(index.Id, reader.Indexed(index.Field), built.Pieces ?? [built.Content]), ct);
             var rows = (int)segment.Rows;
 
             using var upload = live.Begin();
             var attempt = upload.SetNumber(await lease.AllocateIdAsync(ct));
             var path = ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, attempt);
-            var bytes = await IndexFile.WriteAsync(objects, path, index.Id, reader.Indexed(index.Field), built.Content, ct);
+            await objects.PutAsync(path, file, PutCondition.Always, ct);
             owner?.Dispose(); // Before a query node maps the file.
-            var record = new SegmentIndexRecord(index.Id, index.Field, path, bytes);
+            view?.Dispose();
+            var record = new SegmentIndexRecord(index.Id, index.Field, path, file.Length);
             if (!cold.File.IsEmpty)
             {
                 await objects.PutAsync(ObjectPaths.ColdIndexOf(path), new ReadOnlySequence<byte>(cold.File), PutCondition.Always, ct);
@@ -60,7 +68,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             }
 
             await lease.CommitAsync(new CommitIndex(segment.Channel, lease.Term, segment.Id, record), ct);
-            Log.IndexBuilt(log, segment.Id, index.Id, rows, built.ReusedRows, bytes);
+            Log.IndexBuilt(log, segment.Id, index.Id, rows, built.ReusedRows, file.Length);
             metrics.IndexBuilt(time.GetElapsedTime(startedAt));
             metrics.InsertedIntoGraph(missing.Format.Options.HasFlag(TuningOptions.Ef) ? rows - built.ReusedRows : 0);
             if (stations.IsEnabled)
@@ -87,38 +95,31 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
     }
 
     private async Task<(BuiltIndex Index, (ReadOnlyMemory<byte> File, int HeadBytes) Cold)> BuildFilesAsync(
-        SegmentReader reader, MissingIndex missing, CancellationToken ct)
+        SegmentReader reader, Column column, MissingIndex missing, CancellationToken ct)
     {
         var (field, index) = (missing.Field, missing.Index);
         var kind = IndexKind.Of(field, index);
         var analyzer = field.IsMatched ? AnalyzerOf(field) : null; // Only a text field with enable_match needs one.
-        (Column column, IDisposable? view) = field.IsVector
-            ? await reader.ViewColumnAsync(field.Id, ct)
-            : (await reader.ReadColumnAsync(field.Id, ct), default(IDisposable));
-        // Disposing is safe even after cancellation: awaiting a compute job returns only once the job has stopped using the view.
-        using (view)
+        var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer, DisposesResult = true };
+        if (field.Type != DataType.FloatVector)
         {
-            var build = new IndexBuild(column, kind, compute, options.IndexThreads) { Analyzer = analyzer, DisposesResult = true };
-            if (field.Type != DataType.FloatVector)
-            {
-                return (await missing.Format.BuildAsync(build, ct), default);
-            }
-
-            var source = ContiguousVectors.Of(index.Metric, column);
-            // A cold index can be searched directly in object storage. It is built first, so that its training sample is not in memory
-            // together with the graph.
-            var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
-                ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
-                : default;
-            var finder = new ReusableGraphFinder(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
-            build = build with
-            {
-                Vectors = source,
-                FindLinksAsync = canMerge => finder.FindAsync(missing.Segment, source, canMerge, ct),
-                HasOlderReaders = await retry.RunAsync("reading the version", catalog.ReadClusterVersionAsync, ct) < ProtocolVersion.Fourth,
-            };
-            return (await missing.Format.BuildAsync(build, ct), cold);
+            return (await missing.Format.BuildAsync(build, ct), default);
         }
+
+        var source = ContiguousVectors.Of(index.Metric, column);
+        // A cold index can be searched directly in object storage. It is built first, so that its training sample is not in memory
+        // together with the graph.
+        var cold = options.WritesColdIndexes && (options.WritesSmallColdIndexes || ColdIndexBuilder.Serves(source))
+            ? await ColdIndexBuilder.BuildAsync(source, reader.Indexed(index.Field).Checksum, compute, options.IndexThreads, ct)
+            : default;
+        var finder = new ReusableGraphFinder(catalog, objects, growing, compute, log, index, HnswOptions.Of(kind));
+        build = build with
+        {
+            Vectors = source,
+            FindLinksAsync = canMerge => finder.FindAsync(missing.Segment, source, canMerge, ct),
+            HasOlderReaders = await retry.RunAsync("reading the version", catalog.ReadClusterVersionAsync, ct) < ProtocolVersion.Fourth,
+        };
+        return (await missing.Format.BuildAsync(build, ct), cold);
     }
 
     private static TextAnalyzer AnalyzerOf(FieldSchema field)

@@ -84,7 +84,9 @@ internal sealed class ReusableGraphFinder(
             var source = await compute.RunAsync(() => ContiguousVectors.Of(output.Space.Metric, vectors), ct);
             if (file is null)
             {
-                if ((await FromGrowingGraphAsync(input, source, ct)).Quantized is { } growingLinks)
+                var links = await FromGrowingGraphAsync(input, source, ct);
+                links.FullPrecision?.Free(); // Only quantized graphs can be merged.
+                if (links.Quantized is { } growingLinks)
                 {
                     await compute.RunAsync(() => merged.Add(growingLinks, source), ct);
                 }
@@ -125,7 +127,7 @@ internal sealed class ReusableGraphFinder(
         }
 
         return LinkedRows.IsLinkedRows(exported.Links.Span)
-            ? new(Quantized: LinkedRows.Read(exported.Links.Span, source, buildOptions))
+            ? new(Quantized: LinkedRows.View(exported.Links, source, buildOptions))
             : new(FullPrecision: HnswGraph.ReadBegun(exported.Links.Span, source));
     }
 }

@@ -17,6 +17,9 @@ public readonly record struct BuiltIndex(ReadOnlyMemory<byte> Content, int Reuse
 {
     /// <summary>Frees the content. Null if it is on the managed heap.</summary>
     internal IDisposable? Owner { get; init; }
+
+    /// <summary>If set, it replaces <see cref="Content"/>. The build's vectors must stay readable while the pieces are.</summary>
+    internal ReadOnlyMemory<byte>[]? Pieces { get; init; }
 }
 
 /// <summary>Existing graph links that a build can reuse. At most one member is set.</summary>
@@ -39,7 +42,10 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     /// <summary>Whether processes of an earlier release must read the file. A graph is then built at full precision.</summary>
     internal bool HasOlderReaders { get; init; }
 
-    /// <summary>Whether the caller disposes <see cref="BuiltIndex.Owner"/>. Otherwise, a graph is copied to the managed heap.</summary>
+    /// <summary>
+    /// Whether the caller accepts <see cref="BuiltIndex.Pieces"/> and disposes <see cref="BuiltIndex.Owner"/>, which also frees a reused
+    /// graph. Otherwise, a graph is copied to the managed heap.
+    /// </summary>
     internal bool DisposesResult { get; init; }
 
     internal static async Task<BuiltIndex> GraphAsync(IndexBuild build, CancellationToken ct)
@@ -67,11 +73,22 @@ public sealed record IndexBuild(Column Column, IndexKind Kind, IComputePool Pool
     internal static async Task<BuiltIndex> TextAsync(IndexBuild build, CancellationToken ct) =>
         new(await TextPostingsWriter.BuildAsync((StringColumn)build.Column, build.Analyzer!, build.Pool, ct));
 
-    private async Task<BuiltIndex> BuildHnswAsync(HnswGraph? graph, CancellationToken ct)
+    private async Task<BuiltIndex> BuildHnswAsync(HnswGraph? reused, CancellationToken ct)
     {
-        graph ??= new HnswGraph(Vectors!, HnswOptions.Of(Kind));
+        HnswGraph graph = reused ?? new HnswGraph(Vectors!, HnswOptions.Of(Kind));
         int reusedRows = graph.Count;
-        await graph.AddUpToAsync(graph.Source.Count, Pool, Workers, ct);
-        return new(await Pool.RunAsync(() => graph.Seal(), ct), reusedRows);
+        BuiltIndex built = default;
+        try
+        {
+            await graph.AddUpToAsync(graph.Source.Count, Pool, Workers, ct);
+            built = DisposesResult
+                ? new(default, reusedRows) { Pieces = await Pool.RunAsync(graph.SealLazily, ct), Owner = graph.Links.Memory }
+                : new(await Pool.RunAsync(() => graph.Seal(), ct), reusedRows);
+            return built;
+        }
+        finally
+        {
+            if (DisposesResult ? built.Owner is null : reused is null) graph.Free();
+        }
     }
 }

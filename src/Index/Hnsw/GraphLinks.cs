@@ -1,22 +1,21 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
+using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Index.Hnsw;
 
 /// <summary>
-/// The neighbor lists of an HNSW graph, in two flat arrays: one for level 0 and one for all upper levels. Each list has a fixed number of
+/// The neighbor lists of an HNSW graph, in one native chunk: first level 0, then all upper levels. Each list has a fixed number of
 /// slots, and unused slots hold <see cref="End"/>. Readers need no lock, because the writer updates each slot atomically. A reader may see
 /// a mix of the old and new neighbors, but each is a valid row. To grow, the graph copies its lists to a larger instance.
 /// </summary>
-internal sealed class GraphLinks
+internal sealed unsafe class GraphLinks
 {
     public const int End = -1;
 
-    private readonly int[] _baseLayer;
-    private readonly int[] _upperLayers;
+    private readonly int* _baseLayer, _upperLayers, _nextDuplicate;
+    private readonly int _upperSlots;
     private readonly int[] _upperStart;
-    private readonly int[] _nextDuplicate;
     private int _duplicateCount;
 
     /// <param name="levels">The top level of each row; its length sets the capacity.</param>
@@ -32,15 +31,25 @@ internal sealed class GraphLinks
         {
             _upperStart[row] = (int)upperSlots;
             upperSlots += (long)levels[row] * m;
-            if (upperSlots > Array.MaxLength || (row + 1L) * 2 * m > Array.MaxLength)
+            if (upperSlots + (row + 1L) * (2 * m + 1) > Array.MaxLength)
                 throw new ArgumentOutOfRangeException(nameof(m), m, $"the neighbor lists of {levels.Length} rows do not fit in one array");
         }
 
-        _baseLayer = CopyAndExtend(levels.Length * 2 * m, previous?._baseLayer);
-        _upperLayers = CopyAndExtend((int)upperSlots, previous?._upperLayers);
-        _nextDuplicate = CopyAndExtend(levels.Length, previous?._nextDuplicate);
-        _duplicateCount = previous?._duplicateCount ?? 0;
+        _upperSlots = (int)upperSlots;
+        Memory = new NativeChunk<int>(Capacity * (2 * m + 1) + _upperSlots);
+        Memory.GetSpan().Fill(End);
+        _baseLayer = Memory.Pointer;
+        _upperLayers = _baseLayer + Capacity * 2 * m;
+        _nextDuplicate = _upperLayers + _upperSlots;
+        if (previous is null) return;
+        previous.BaseLayer.CopyTo(BaseLayer);
+        previous.UpperLayers.CopyTo(UpperLayers);
+        previous.NextDuplicates.CopyTo(NextDuplicates);
+        _duplicateCount = previous._duplicateCount;
     }
+
+    /// <summary>The graph's writer owns it. Any other user of the lists must pin it.</summary>
+    public NativeChunk<int> Memory { get; }
 
     public byte[] Levels { get; }
 
@@ -48,24 +57,29 @@ internal sealed class GraphLinks
 
     public int Capacity => Levels.Length;
 
-    public long MemoryBytes =>
-        (long)(_baseLayer.Length + _upperLayers.Length + _upperStart.Length + _nextDuplicate.Length) * sizeof(int) + Levels.Length;
+    public long MemoryBytes => Memory.Bytes + (long)_upperStart.Length * sizeof(int) + Levels.Length;
+
+    private Span<int> BaseLayer => new(_baseLayer, Capacity * 2 * M);
+
+    private Span<int> UpperLayers => new(_upperLayers, _upperSlots);
+
+    private Span<int> NextDuplicates => new(_nextDuplicate, Capacity);
 
     public int Slots(int level) => level == 0 ? 2 * M : M;
 
     /// <summary>A row's neighbor slots. The row must exist on that level.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<int> List(int row, int level) => level == 0
-        ? MemoryMarshal.CreateSpan(ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_baseLayer), (nint)row * 2 * M), 2 * M)
-        : _upperLayers.AsSpan(_upperStart[row] + (level - 1) * M, M);
+        ? new Span<int>(_baseLayer + (nint)row * 2 * M, 2 * M)
+        : UpperLayers.Slice(_upperStart[row] + (level - 1) * M, M);
 
     /// <summary>Prefetches the level-0 list: a row that enters the beam is likely to be expanded soon.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public unsafe void Prefetch(int row)
+    public void Prefetch(int row)
     {
         if (!Sse.IsSupported) return;
-        ref int first = ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(_baseLayer), (nint)row * 2 * M);
-        for (int offset = 0; offset < 2 * M; offset += 16) Sse.Prefetch0(Unsafe.AsPointer(ref Unsafe.Add(ref first, offset)));
+        int* first = _baseLayer + (nint)row * 2 * M;
+        for (int offset = 0; offset < 2 * M; offset += 16) Sse.Prefetch0(first + offset);
     }
 
     /// <summary>The number of rows chained as duplicates.</summary>
@@ -77,20 +91,12 @@ internal sealed class GraphLinks
     /// the rest of the graph.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int NextDuplicate(int row) => Volatile.Read(ref _nextDuplicate[row]);
+    public int NextDuplicate(int row) => Volatile.Read(ref NextDuplicates[row]);
 
     public void AddDuplicate(int row, int next)
     {
-        Volatile.Write(ref _nextDuplicate[row], next);
+        Volatile.Write(ref NextDuplicates[row], next);
         Volatile.Write(ref _duplicateCount, _duplicateCount + 1);
-    }
-
-    private static int[] CopyAndExtend(int length, int[]? previous)
-    {
-        int[] slots = GC.AllocateUninitializedArray<int>(length);
-        previous?.CopyTo(slots, 0);
-        slots.AsSpan(previous?.Length ?? 0).Fill(End);
-        return slots;
     }
 
     /// <summary>Counts the neighbors in a list, which must not be modified concurrently.</summary>

@@ -22,7 +22,7 @@ public sealed partial class HnswGraph
     /// <summary>Serializes the graph. Must not run during an insert.</summary>
     public override void WriteTo(IBufferWriter<byte> writer)
     {
-        if (Volatile.Read(ref _writing) != 0) throw new InvalidOperationException("cannot save the graph: an insert is unfinished");
+        using MemoryHandle pin = PinIdleLinks("save");
         int rows = _count;
         Span<byte> header = writer.GetSpan(HeaderBytes);
         header[0] = FormatVersion;
@@ -86,19 +86,33 @@ public sealed partial class HnswGraph
             throw new InvalidDataException($"HNSW graph: too large to load: {e.Message}", e);
         }
 
-        BitSet duplicates = graph.ReadDuplicates(ref rest);
+        try
+        {
+            graph.ReadLinks(rest, entry);
+            return graph;
+        }
+        catch
+        {
+            graph.Free();
+            throw;
+        }
+    }
+
+    private void ReadLinks(ReadOnlySpan<byte> rest, int entry)
+    {
+        (byte[] levels, int rows) = (_links.Levels, _links.Capacity);
+        BitSet duplicates = ReadDuplicates(ref rest);
         if (rows > 0 && duplicates[entry]) throw Malformed("entry row", "a graph node", $"duplicate row {entry}");
-        for (int row = 0; row < rows; row++) ReadList(ref rest, duplicates, levels, row, 0, graph._links.List(row, 0));
+        for (int row = 0; row < rows; row++) ReadList(ref rest, duplicates, levels, row, 0, _links.List(row, 0));
         for (int row = 0; row < rows; row++)
         {
             for (int level = 1; level <= levels[row]; level++)
-                ReadList(ref rest, duplicates, levels, row, level, graph._links.List(row, level));
+                ReadList(ref rest, duplicates, levels, row, level, _links.List(row, level));
         }
 
         Expect("bytes after the lists", 0, rest.Length);
-        graph._entry = entry;
-        Volatile.Write(ref graph._count, rows);
-        return graph;
+        _entry = entry;
+        Volatile.Write(ref _count, rows);
     }
 
     private static void WriteList(IBufferWriter<byte> writer, ReadOnlySpan<int> list)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Distances;
@@ -27,12 +28,14 @@ public sealed partial class HnswGraph
         // reachable. Read the links last, so that they cover every counted row.
         int entry = Math.Max(0, Volatile.Read(ref _entry)), count = Count;
         GraphLinks links = Volatile.Read(ref _links);
+        using MemoryHandle? pin = links.Memory.TryPin();
+        if (pin is null && links != Volatile.Read(ref _links)) return Search(query, search, pool, results, ref stats);
         if (CheckSearch(query, search, count, results, out int limit, out int allowed) is not (> 0 and var k)) return 0;
         // Without a filter, treat the graph as ending at the caller's row limit. Otherwise, newer rows would count as filtered out and
         // force the slower filtered search.
         if (search.Allowed is null && entry < limit) count = limit;
         int ef = Math.Min(Math.Max(search.Ef, k), count);
-        if (!ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * Options.M))
+        if (pin is not null && !ChoosesScan(search.Path, allowed, count, WalkCostPerScanCost * ef * Options.M))
         {
             HnswScratch scratch = pool.Rent();
             try
@@ -60,7 +63,7 @@ public sealed partial class HnswGraph
             }
         }
 
-        // Scan if that was chosen above, or if the graph search exceeded its budget or found fewer than k rows.
+        // Scan if that was chosen above, if the graph was freed, or if its search exceeded its budget or found fewer than k rows.
         return Scan(query, search, k, limit, allowed, results, ref stats);
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Sealed;
@@ -26,7 +27,7 @@ public sealed partial class HnswGraph : GrowingIndex
     private HnswBatch? _batch;
     private int _entry = NoEntry;
     private int _count;
-    private int _writing; // 1 during an insert, and permanently after a batch was only partly applied.
+    private int _writing; // 1 during an insert, and permanently after Free or a partly applied batch.
 
     /// <summary>Creates an empty graph over a source.</summary>
     public HnswGraph(VectorSource source, HnswOptions options)
@@ -94,12 +95,24 @@ public sealed partial class HnswGraph : GrowingIndex
     /// <summary>Serializes a <see cref="SealedGraph"/>, optionally with int8 vectors. Must not run during an insert.</summary>
     public byte[] Seal(bool quantize = false)
     {
-        if (Volatile.Read(ref _writing) != 0)
-            throw new InvalidOperationException("cannot seal the graph: an insert is unfinished");
+        using MemoryHandle pin = PinIdleLinks("seal");
         return new GraphWriter(Source, _links, Options, _count, _entry, quantize ? NodeEncoding.Int8 : NodeEncoding.Float32).Write();
     }
 
-    /// <summary>Exposed for tests and inspection.</summary>
+    /// <inheritdoc cref="GraphWriter.WriteLazily"/>
+    internal ReadOnlyMemory<byte>[] SealLazily()
+    {
+        using MemoryHandle pin = PinIdleLinks("seal");
+        Finish();
+        return new GraphWriter(Source, _links, Options, _count, _entry, NodeEncoding.Float32).WriteLazily();
+    }
+
+    internal override void Free()
+    {
+        Volatile.Write(ref _writing, 1);
+        _links.Memory.Dispose();
+    }
+
     internal GraphLinks Links => _links;
 
     private static byte[] DrawLevels(int capacityRows, HnswOptions options)
@@ -109,6 +122,11 @@ public sealed partial class HnswGraph : GrowingIndex
         return HnswLevels.Draw(capacityRows, options.M, options.Seed);
     }
 
+    // The pin also keeps the links from being finalized if this call is the graph's last use.
+    private MemoryHandle PinIdleLinks(string action) => Volatile.Read(ref _writing) == 0
+        ? _links.Memory.Pin()
+        : throw new InvalidOperationException($"cannot {action} the graph: an insert is unfinished");
+
     private void BeginWriting(int end)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(end, Source.Count);
@@ -117,8 +135,7 @@ public sealed partial class HnswGraph : GrowingIndex
     }
 
     /// <summary>
-    /// Copies the links to larger arrays if needed. Searches in progress keep using the old arrays, which contain every row visible to
-    /// them.
+    /// Copies the links to a larger chunk if needed. Running searches have pinned the old one, which contains every row visible to them.
     /// </summary>
     private void EnsureCapacity(int end)
     {
@@ -128,7 +145,7 @@ public sealed partial class HnswGraph : GrowingIndex
         var links = new GraphLinks(levels, Options.M, _links);
         _writerState?.Grow(links);
         (_inserter, _batch) = (null, null);
-        Volatile.Write(ref _links, links);
+        Interlocked.Exchange(ref _links, links).Memory.Dispose();
     }
 
     private void Add(int row)

@@ -12,8 +12,8 @@ namespace MiniMilvus.Index.Quantized;
 
 /// <summary>
 /// A quantized graph over a growing source. Each inserted batch publishes a new snapshot; running searches keep the old one. When full, the
-/// graph expands, and requantizes all rows if the data has drifted. Each search pins its memory, so outgrown memory is
-/// freed when its last search ends.
+/// graph expands in place, into reserved address space. If the data has drifted, or the reservation is used up, all rows are requantized
+/// into new memory. Each search pins its memory, so the old memory is freed when its last search ends.
 /// </summary>
 /// <param name="savedLinks">Saved links to resume from. The first insert must cover their rows.</param>
 internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswOptions options, LinkedRows? savedLinks)
@@ -21,6 +21,9 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
     where TKernels : struct, IGraphKernels
 {
     private const int CapacityMin = 1024;
+
+    /// <summary>The address space that a graph reserves. It costs no memory, but some ARM kernels give a process only 512 GiB.</summary>
+    private const int ReservedBytesMin = 512 << 20;
 
     /// <summary>Rows between checks of quantization accuracy.</summary>
     private const int RowsPerCheck = 1024;
@@ -126,8 +129,11 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
 
     private void Publish(int rows) => FreeIfOutgrown(Interlocked.Exchange(ref _published, _assembly!.CreateSnapshot(rows))?.Memory);
 
-    private GraphAssembly<TKernels> MoveTo(GraphAssembly<TKernels> next)
+    private GraphAssembly<TKernels> Requantize(int capacity, RowStatistics statistics, LinkedRows? links)
     {
+        QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, capacity);
+        layout = layout with { Rows = FitSizeLimit(capacity, Math.Max(4 * capacity, ReservedBytesMin / layout.RowBytes)) };
+        var next = new GraphAssembly<TKernels>(Source, layout, statistics, _equal, links, isGrowing: true, capacity: capacity);
         FreeIfOutgrown(Interlocked.Exchange(ref _assembly, next)?.Memory);
         return next;
     }
@@ -137,15 +143,20 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         if (memory != _assembly!.Memory && memory != _published?.Memory) memory?.Dispose();
     }
 
+    /// <summary>Halves the spare rows until the graph is within its size limit.</summary>
+    private int FitSizeLimit(int needed, int wanted)
+    {
+        while (wanted > needed && !QuantizedLayout.Serves(Source.Space, options, wanted)) wanted = needed + ((wanted - needed) / 2);
+        return wanted;
+    }
+
     /// <summary>Ensures capacity. Returns null if there are no new rows or they cannot be quantized.</summary>
     private GraphAssembly<TKernels>? EnsureCapacity(int end, CooperativeYield yielder)
     {
         if (end <= Count || !ServesRows) return null;
         RowStatistics? current = _savedLinks?.Statistics ?? _assembly?.Statistics;
         float squaredNormMax = RowStatistics.SquaredLengthMaxOf(Source, Count, end, current, yielder);
-        int capacity = Math.Max(CapacityMin, end + (end / 2));
-        // Halve the spare capacity until the graph is within its size limit.
-        while (capacity > end && !QuantizedLayout.Serves(Source.Space, options, capacity)) capacity = end + ((capacity - end) / 2);
+        int capacity = FitSizeLimit(end, Math.Max(CapacityMin, end + (end / 2)));
         if (!float.IsFinite(squaredNormMax) || !QuantizedLayout.Serves(Source.Space, options, capacity))
         {
             Volatile.Write(ref _servesRows, false);
@@ -157,18 +168,20 @@ internal sealed class GrowingQuantizedGraph<TKernels>(VectorSource source, HnswO
         bool hasNormBound = Source.Space.Metric == MetricType.IP;
         bool exceedsBound = hasNormBound && old != null && squaredNormMax > old.Statistics.SquaredLengthMax;
         if (old != null && end <= old.Capacity && !exceedsBound) return old;
-        QuantizedLayout layout = QuantizedLayout.Of(Source.Space, options, capacity);
         if (Interlocked.Exchange(ref _savedLinks, null) is { } saved
             && (!hasNormBound || squaredNormMax <= saved.Statistics.SquaredLengthMax))
-            return MoveTo(new GraphAssembly<TKernels>(Source, layout, saved.Statistics, _equal, saved, isGrowing: true));
+            return Requantize(capacity, saved.Statistics, saved);
         RowStatistics statistics = RowStatistics.Of(Source, end, yielder);
-        if (old is { RowsToImport: 0 } && !exceedsBound && old.Statistics.IsValidFor(statistics))
-            return MoveTo(new GraphAssembly<TKernels>(Source, layout, old.Statistics, _equal, null, isGrowing: true, previous: old));
+        if (old is { RowsToImport: 0 } && end <= old.CapacityMax && !exceedsBound && old.Statistics.IsValidFor(statistics))
+        {
+            old.Grow(Math.Min(capacity, old.CapacityMax));
+            return old;
+        }
 
         // There are no quantized vectors to reuse. Quantize all rows with the new statistics, but keep the old graph's links, if any.
         float headroom = hasNormBound ? NormHeadroom : 1;
         statistics = statistics with { SquaredLengthMax = statistics.SquaredLengthMax * headroom };
-        return MoveTo(new GraphAssembly<TKernels>(Source, layout, statistics, _equal, old?.ExportLinks(), isGrowing: true));
+        return Requantize(capacity, statistics, old?.ExportLinks());
     }
 
     /// <summary>

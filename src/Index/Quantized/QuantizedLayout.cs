@@ -53,6 +53,9 @@ internal sealed record QuantizedLayout
     public int SignBytes => (Padded / 8) + SignFactors.Bytes;
     public int ListBytes => Slots * (sizeof(int) + LinkCodeBytes);
 
+    /// <summary>The size of a row in all sections, including that of duplicates.</summary>
+    public int RowBytes => CodeBytes + SignBytes + ListBytes + sizeof(int);
+
     /// <summary>The number of entry points: half the row count, rounded down to a multiple of 32 and clamped to 32..512.</summary>
     public int Entries => EntriesOf(Rows);
 

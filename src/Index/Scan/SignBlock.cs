@@ -2,6 +2,7 @@ using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Cold;
 using MiniMilvus.Index.Distances;
@@ -30,7 +31,7 @@ internal sealed class SignBlock
     public SignBlock(VectorSource source, int first, RandomRotation rotation, SignBlock? previous)
     {
         (Centroid, GroupBytes) = (new float[rotation.Length], FactorBytes + (GroupRows * rotation.Length / 8));
-        Groups = new byte[Rows / GroupRows * GroupBytes];
+        Groups = new NativeChunk<byte>(Rows / GroupRows * GroupBytes);
         var residual = new float[rotation.Length];
         for (int sample = 0; sample < CentroidSamples; sample++)
         {
@@ -44,7 +45,7 @@ internal sealed class SignBlock
         for (int row = 0; row < Rows; row++)
         {
             Read(source, first + row, rotation, residual);
-            Span<byte> group = Groups.AsSpan(row / GroupRows * GroupBytes, GroupBytes);
+            Span<byte> group = Groups.GetSpan().Slice(row / GroupRows * GroupBytes, GroupBytes);
             int slot = row % GroupRows;
             Vector128<float> magnitudes = default;
             for (int i = 0; i < residual.Length; i += 4)
@@ -69,7 +70,8 @@ internal sealed class SignBlock
 
     public float CentroidNorm { get; }
 
-    public byte[] Groups { get; }
+    /// <summary>A scan must pin it, because <see cref="SignCodes"/> frees it as soon as the rows are indexed.</summary>
+    public NativeChunk<byte> Groups { get; }
 
     public int GroupBytes { get; }
 

@@ -9,6 +9,7 @@ namespace MiniMilvus.Index.Scan;
 internal sealed class SignCodes(VectorSource source)
 {
     private readonly ConcurrentDictionary<int, SignBlock?> _blocks = []; // Null while the block is being encoded.
+    private bool _isFreed;
 
     public RandomRotation Rotation => field ??= new((source.Space.Dimension + 63) / 64 * 64, seed: 1);
 
@@ -17,15 +18,16 @@ internal sealed class SignCodes(VectorSource source)
 
     public long Bytes => _blocks.Sum(block => block.Value?.Bytes ?? 0);
 
-    /// <summary>Returns the block of a row, and encodes it if needed. Null if it is incomplete, or another thread is encoding it.</summary>
+    /// <summary>Returns the block of a row, and encodes it if needed. Null if it is incomplete, being encoded, or freed.</summary>
     public SignBlock? BlockOf(int row)
     {
         int index = row / SignBlock.Rows;
         if (!_blocks.TryGetValue(index, out SignBlock? block) && index < source.Count / SignBlock.Rows && _blocks.TryAdd(index, null))
         {
+            if (Volatile.Read(ref _isFreed)) return null; // Checked after TryAdd, so that a concurrent Free cannot miss the block.
             block = new SignBlock(source, index * SignBlock.Rows, Rotation, _blocks.GetValueOrDefault(index - 1));
             Memory?.Add(block.Bytes);
-            if (!_blocks.TryUpdate(index, block, null)) Memory?.Add(-block.Bytes);
+            if (!_blocks.TryUpdate(index, block, null)) Free(block);
         }
 
         return block;
@@ -48,7 +50,21 @@ internal sealed class SignCodes(VectorSource source)
     {
         foreach ((int index, _) in _blocks)
         {
-            if (index < indexedRows / SignBlock.Rows && _blocks.TryRemove(index, out SignBlock? block)) Memory?.Add(-block?.Bytes ?? 0);
+            if (index < indexedRows / SignBlock.Rows && _blocks.TryRemove(index, out SignBlock? block)) Free(block);
         }
+    }
+
+    /// <summary>Frees all blocks and encodes no more. Running scans continue with exact distances.</summary>
+    public void Free()
+    {
+        Interlocked.Exchange(ref _isFreed, true);
+        FreeBelow(int.MaxValue);
+    }
+
+    private void Free(SignBlock? block)
+    {
+        if (block is null) return;
+        block.Groups.Dispose();
+        Memory?.Add(-block.Bytes);
     }
 }

@@ -58,7 +58,9 @@ internal static unsafe class SignScan
                 for (int at = first, rows; at < end; at += rows)
                 {
                     rows = Math.Min(end - at, SignBlock.Rows - (at % SignBlock.Rows));
-                    if ((allowed?.Count(at, rows) ?? rows) < AllowedRowsMin || source.Signs.BlockOf(at) is not { } block)
+                    SignBlock? block = (allowed?.Count(at, rows) ?? rows) < AllowedRowsMin ? null : source.Signs.BlockOf(at);
+                    using MemoryHandle? pin = block?.Groups.TryPin();
+                    if (block is null || pin is null)
                     {
                         ExactScan.ScanBatch(source, at, rows, queries.Slice(q * dimension, dimension), allowed, heaps.Slice(q, 1), keyBase);
                         continue;
@@ -154,11 +156,9 @@ internal static unsafe class SignScan
         {
             float limit = MathF.BitIncrement((distance + (Rounding * MathF.Abs(distance)) - _constant) / _alpha);
             if (!float.IsFinite(limit)) return ulong.MaxValue;
-            fixed (byte* group = &Block.Groups[firstRow % SignBlock.Rows / SignBlock.GroupRows * Block.GroupBytes])
-            {
-                Prefetch.Bytes(group + (2 * Block.GroupBytes), 2 * Block.GroupBytes); // Harmless past the block's end.
-                return Below(limit, group) | ((ulong)Below(limit, group + Block.GroupBytes) << SignBlock.GroupRows);
-            }
+            byte* group = Block.Groups.Pointer + (firstRow % SignBlock.Rows / SignBlock.GroupRows * Block.GroupBytes);
+            Prefetch.Bytes(group + (2 * Block.GroupBytes), 2 * Block.GroupBytes); // Harmless past the block's end.
+            return Below(limit, group) | ((ulong)Below(limit, group + Block.GroupBytes) << SignBlock.GroupRows);
         }
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]

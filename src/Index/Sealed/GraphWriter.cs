@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using MiniMilvus.Index.Distances;
@@ -9,6 +10,9 @@ namespace MiniMilvus.Index.Sealed;
 /// <summary>Serializes an <see cref="HnswGraph"/> as a sealed graph, reordering the nodes for locality.</summary>
 internal sealed class GraphWriter
 {
+    /// <summary>Keeps the pieces off the large object heap, which is seldom collected.</summary>
+    private const int PieceBytes = 80_000;
+
     private readonly VectorSource _source;
     private readonly GraphLinks _links;
     private readonly GraphLayout _layout;
@@ -50,19 +54,49 @@ internal sealed class GraphWriter
             HasDuplicates = links.DuplicateCount > 0,
             UpperBytes = (4L * topLevel) + _levels.Sum(l => 4L * l.Length * (2 + options.M)),
         };
+        if (_layout.TotalBytes > Array.MaxLength)
+            throw new InvalidOperationException($"expected a graph of at most {Array.MaxLength} bytes, found {_layout.TotalBytes}");
     }
+
+    /// <summary>The offset of the small sections that follow the records.</summary>
+    private int TailOffset => (int)GraphLayout.RecordsOffset + (_rowOf.Length * _layout.RecordBytes);
 
     public byte[] Write()
     {
-        if (_layout.TotalBytes > Array.MaxLength)
-            throw new InvalidOperationException($"expected a graph of at most {Array.MaxLength} bytes, found {_layout.TotalBytes}");
         var bytes = new byte[_layout.TotalBytes];
         _layout.Encode(bytes);
+        WriteRecords(0, bytes.AsSpan((int)GraphLayout.RecordsOffset..TailOffset));
+        WriteTail(bytes.AsSpan(TailOffset));
+        return bytes;
+    }
+
+    /// <summary>The bytes of <see cref="Write"/>. Reading a piece reads the source and the links, which must not change.</summary>
+    public ReadOnlyMemory<byte>[] WriteLazily()
+    {
+        (byte[] header, byte[] tail) = (new byte[GraphLayout.RecordsOffset], new byte[_layout.TotalBytes - TailOffset]);
+        _layout.Encode(header);
+        WriteTail(tail);
+        (var pieces, int step) = (new LazyPieces(), Math.Max(1, PieceBytes / _layout.RecordBytes));
+        return [header, .. Enumerable.Range(0, (_rowOf.Length + step - 1) / step).Select(i => RecordsFrom(i * step)), tail];
+
+        ReadOnlyMemory<byte> RecordsFrom(int node) =>
+            pieces.Create(Math.Min(step, _rowOf.Length - node) * _layout.RecordBytes, bytes => WriteRecords(node, bytes));
+    }
+
+    private void WriteRecords(int firstNode, Span<byte> to)
+    {
+        using MemoryHandle pin = _links.Memory.Pin();
+        for (int node = firstNode; !to.IsEmpty; node++, to = to[_layout.RecordBytes..])
+        {
+            WriteVector(_source.Row(_rowOf[node]), to[.._layout.VectorBytes]);
+            WriteLinks(_links.List(_rowOf[node], 0), 0, to.Slice(_layout.LinksOffset, 2 * _layout.M * sizeof(int)));
+        }
+    }
+
+    private void WriteTail(Span<byte> bytes)
+    {
         for (int node = 0; node < _rowOf.Length; node++)
         {
-            Span<byte> record = bytes.AsSpan((int)(GraphLayout.RecordsOffset + ((long)node * _layout.RecordBytes)), _layout.RecordBytes);
-            WriteVector(_source.Row(_rowOf[node]), record[.._layout.VectorBytes]);
-            WriteLinks(_links.List(_rowOf[node], 0), 0, record.Slice(_layout.LinksOffset, 2 * _layout.M * sizeof(int)));
             WriteInt32(bytes, _layout.RowsOffset, node, _rowOf[node]);
             if (_layout.HasNorms)
                 WriteInt32(bytes, _layout.NormsOffset, node, BitConverter.SingleToInt32Bits(_source.InverseNorms[_rowOf[node]]));
@@ -74,7 +108,6 @@ internal sealed class GraphWriter
         for (int i = 0; _quantizer is not null && i < _quantizer.Midpoints.Length; i++)
             WriteInt32(bytes, _layout.MidpointsOffset, i, BitConverter.SingleToInt32Bits(_quantizer.Midpoints[i]));
         WriteUpperLevels(bytes);
-        return bytes;
     }
 
     // Whether the row belongs in an upper level. A row that duplicates another's vector may be assigned the level, but has no links there.
@@ -91,7 +124,7 @@ internal sealed class GraphWriter
         _quantizer.Encode(vector, MemoryMarshal.Cast<byte, sbyte>(to));
     }
 
-    private void WriteUpperLevels(byte[] bytes)
+    private void WriteUpperLevels(Span<byte> bytes)
     {
         int at = 0;
         foreach (int[] nodes in _levels) WriteInt32(bytes, _layout.UpperOffset, at++, nodes.Length);
@@ -101,7 +134,7 @@ internal sealed class GraphWriter
             {
                 WriteInt32(bytes, _layout.UpperOffset, at, node);
                 WriteInt32(bytes, _layout.UpperOffset, at + 1, level == 1 ? node : IndexInLevel(level - 1, node));
-                WriteLinks(_links.List(_rowOf[node], level), level, bytes.AsSpan((int)_layout.UpperOffset + ((at + 2) * 4), _layout.M * 4));
+                WriteLinks(_links.List(_rowOf[node], level), level, Int32At(bytes, _layout.UpperOffset, at + 2));
                 at += _layout.UpperInts;
             }
         }
@@ -119,6 +152,8 @@ internal sealed class GraphWriter
 
     private int IndexInLevel(int level, int node) => Array.BinarySearch(_levels[level - 1], node);
 
-    private static void WriteInt32(byte[] bytes, long section, int index, int value) =>
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan((int)(section + (4L * index))), value);
+    private Span<byte> Int32At(Span<byte> tail, long section, int index) => tail[(int)(section - TailOffset + (4L * index))..];
+
+    private void WriteInt32(Span<byte> tail, long section, int index, int value) =>
+        BinaryPrimitives.WriteInt32LittleEndian(Int32At(tail, section, index), value);
 }

@@ -287,7 +287,9 @@ internal sealed class GrowingSegment : Segment
         {
             if (run.Columns.FirstOrDefault(c => c.Field == field) is (FloatVectorColumn or NarrowVectorColumn) and var column)
             {
-                to.Add(new VectorPart(ContiguousVectors.Of(metric, column), null, run.FirstRow, run.Rows));
+                var source = ContiguousVectors.Of(metric, column);
+                source.Signs.Free(); // The source lives for one search, so it must not allocate sign blocks.
+                to.Add(new VectorPart(source, null, run.FirstRow, run.Rows));
             }
         }
     }
@@ -314,7 +316,7 @@ internal sealed class GrowingSegment : Segment
     {
         foreach (var vectors in _vectors)
         {
-            vectors.FreeGraph();
+            vectors.Free();
         }
 
         _releaseFlushedRows?.Invoke();

@@ -225,7 +225,11 @@ internal sealed class GrowingVectors(FieldId vectorField, VectorSpace space, Gro
     }
 
     /// <summary>Called when the segment's last reference is released.</summary>
-    public void FreeGraph() => Graph?.Free();
+    public void Free()
+    {
+        Graph?.Free();
+        _rows.Signs.Free();
+    }
 
     /// <summary>Whether an index with these parameters can be built from the graph.</summary>
     public bool Meets(HnswOptions wanted) => search.Graph?.M == wanted.M && search.Graph.EfConstruction >= wanted.EfConstruction;

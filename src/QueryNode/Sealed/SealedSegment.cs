@@ -301,6 +301,11 @@ internal sealed class SealedSegment : Segment
             index.Dispose();
         }
 
+        foreach (var vectors in _lender is null ? _vectors.Values : [])
+        {
+            vectors.Signs.Free();
+        }
+
         _viewReferences.Release();
         ReleaseInterim();
         Postings.Release();

@@ -17,6 +17,10 @@ public sealed class LocalObjectStore : IObjectStore
     private const string DamagedETag = "damaged"; // No footer has it.
     private const int ViewChunkBytes = 1024 * 1024;
     private const int StagingAttemptsMax = 3;
+
+    /// <summary>A write pins all its parts, so without a limit, lazily generated content would be in memory all at once.</summary>
+    private const int WriteBatchBytes = 1 << 20;
+
     private readonly IDisk _disk;
     private readonly string _root;
     private readonly KeyedGate _gates = new();
@@ -277,8 +281,16 @@ public sealed class LocalObjectStore : IObjectStore
     {
         await using var file = await _disk.OpenAsync(path, DiskOpenMode.CreateNew, ct);
         var parts = new List<ReadOnlyMemory<byte>>();
+        var (written, end) = (0L, 0L);
         foreach (var part in content)
         {
+            if (end - written >= WriteBatchBytes)
+            {
+                await file.WriteAtAsync(written, parts, ct);
+                (written, parts) = (end, []);
+            }
+
+            end += part.Length;
             if (part.Length > 0)
             {
                 parts.Add(part);
@@ -286,7 +298,7 @@ public sealed class LocalObjectStore : IObjectStore
         }
 
         parts.Add(footer.ToBytes());
-        await file.WriteAtAsync(0, parts, ct);
+        await file.WriteAtAsync(written, parts, ct);
         await file.FlushAsync(ct);
     }
 

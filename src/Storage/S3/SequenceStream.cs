@@ -13,7 +13,7 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
 
     private SequencePosition _at = content.Start;
     private long _position;
-    private volatile bool _ended;
+    private bool _ended;
 
     public override bool CanRead => true;
 
@@ -53,18 +53,6 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override async Task CopyToAsync(Stream destination, int bufferSize, CancellationToken cancellationToken)
-    {
-        foreach (var part in content.Slice(_at))
-        {
-            ObjectDisposedException.ThrowIf(_ended, this);
-            using var pin = part.Pin();
-            await destination.WriteAsync(part, cancellationToken);
-        }
-
-        Position = content.Length;
-    }
 
     public override long Seek(long offset, SeekOrigin origin) => Position = origin switch
     {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Segments;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 
@@ -11,6 +12,25 @@ public sealed class LocalObjectStoreTests
     private static CancellationToken None => CancellationToken.None;
 
     private static ReadOnlySequence<byte> Content(byte value) => new(Enumerable.Repeat(value, 3000).ToArray());
+
+    [Fact]
+    public void Large_content_is_written_in_batches() => Pump.Run(async () =>
+    {
+        var (disk, writes) = (new SimulatedDisk(TimeProvider.System, 1), 0);
+        var store = await LocalObjectStore.OpenAsync(disk.Mount(), "o", None);
+        var bytes = new byte[2_500_000];
+        new Random(1).NextBytes(bytes);
+        disk.OnStep = step =>
+        {
+            writes += step.Kind == DiskStepKind.Write ? 1 : 0;
+            return null;
+        };
+
+        await store.PutAsync("k", JoinedMemory.Of([.. bytes.Chunk(80_000)]), PutCondition.Always, None);
+
+        Assert.Equal(3, writes);
+        Assert.True((await store.GetAsync("k", None)).Span.SequenceEqual(bytes));
+    });
 
     [Theory]
     [InlineData("cut")]

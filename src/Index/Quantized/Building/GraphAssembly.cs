@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Memory;
@@ -8,7 +9,7 @@ using MiniMilvus.Index.Vectors;
 namespace MiniMilvus.Index.Quantized.Building;
 
 /// <summary>
-/// Builds a graph of fixed capacity directly in its file layout. <see cref="LinkingSteps"/> inserts rows in batches:
+/// Builds a graph directly in its file layout. <see cref="LinkingSteps"/> inserts rows in batches:
 /// <code>
 /// FindNeighbors      parallel  link each new row to neighbors in the graph and among the batch's earlier rows
 /// GroupReverseLinks  serial    group the reverse links (neighbor to new row) by neighbor
@@ -28,22 +29,22 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private readonly VectorSource _source;
     private readonly QuantizedLayout _layout;
     private readonly byte* _start;
-    private readonly QuantizedRecords _records;
     private readonly int* _nextDuplicate; // Each row's next duplicate, or −1. Null if the layout has no duplicate section.
     private readonly EqualRows _equal;
     private readonly RowStatistics _statistics;
     private readonly Int8Encoder _encoder;
-    private readonly ulong[] _selected; // Per row, a mask of the slots whose neighbors were selected for diversity.
-    private readonly ulong[] _permanent; // Per row, a mask of the slots that are never pruned.
     private readonly int[][] _chosenNeighbors = new int[BatchRowsMax][];
     private readonly bool[] _hasParent = new bool[BatchRowsMax];
     private readonly List<ulong> _reverseLinks = []; // The neighbor in the high 32 bits, the new row's position in the low 32.
     private readonly List<int> _groupStarts = [];
-    private readonly NeighborSearch<TKernels> _search;
     private readonly bool _isGrowing;
     private readonly MergedLinks? _merged;
     private readonly LinkOrder _order;
-    private readonly CoveringRows<TKernels> _covering;
+    private readonly CoveringRows<TKernels> _covering = new();
+    private QuantizedRecords _records;
+    private ulong[] _selected = []; // Per row, a mask of the slots whose neighbors were selected for diversity.
+    private ulong[] _permanent = []; // Per row, a mask of the slots that are never pruned.
+    private NeighborSearch<TKernels> _search;
     private NodeLinker<TKernels>[] _linkers = [];
     private LinkedRows? _savedLinks;
     private EntryPoints _entries;
@@ -52,37 +53,34 @@ internal sealed unsafe class GraphAssembly<TKernels>
     private float _growthExponent;
     private int _nextWorkItem;
 
-    /// <param name="layout">Its row count sets the capacity.</param>
+    /// <param name="layout">Its row count sets <see cref="CapacityMax"/>.</param>
     /// <param name="equal">The duplicate detector. Each row must be added to it before the row is inserted.</param>
     /// <param name="savedLinks">Saved links to resume from.</param>
     /// <param name="isGrowing">Whether searches run concurrently.</param>
     /// <param name="merged">Links to reuse from the graphs being merged. Only for a non-growing graph without saved links.</param>
-    /// <param name="previous">A smaller growing graph with the same statistics, whose records are reused.</param>
+    /// <param name="capacity">The initial capacity of a growing graph; by default the maximum.</param>
     public GraphAssembly(
         VectorSource source, QuantizedLayout layout, RowStatistics statistics, EqualRows equal, LinkedRows? savedLinks, bool isGrowing,
-        MergedLinks? merged = null, GraphAssembly<TKernels>? previous = null)
+        MergedLinks? merged = null, int? capacity = null)
     {
         if (equal.HasAny && savedLinks?.LinksToDuplicates(equal) == true) savedLinks = null;
         (_source, _statistics, _equal, _savedLinks, _isGrowing, _merged) = (source, statistics, equal, savedLinks, isGrowing, merged);
         _order = merged is null ? default : new LinkOrder(merged.ChooseReusedLists());
         RowsToImport = savedLinks?.Rows ?? _order.FirstRows;
-        Capacity = layout.Rows;
         _layout = layout with { HasDuplicates = isGrowing || equal.HasAny, QueryLength = statistics.Length, Shift = statistics.Shift };
-        Memory = new NativeChunk<byte>(checked((int)_layout.TotalBytes));
+        Memory = new NativeChunk<byte>(checked((int)_layout.TotalBytes), reserveOnly: isGrowing);
         _start = Memory.Pointer;
-        _records = new QuantizedRecords(_layout, _start, Capacity);
         _nextDuplicate = _layout.HasDuplicates ? (int*)(_start + _layout.DuplicatesOffset) : null;
         _encoder = new Int8Encoder(_layout, statistics.Centroid);
-        (_selected, _permanent) = (new ulong[Capacity], new ulong[Capacity]);
-        _search = new NeighborSearch<TKernels>(_records, _order, equal, merged, _layout.EfConstruction);
-        (_covering, _coveredRows) = (previous?._covering ?? new(), previous?._coveredRows ?? 0);
-        if (previous is not null) CopyFrom(previous);
+        Grow(capacity ?? CapacityMax);
     }
 
     /// <summary>The codes and links. The caller disposes it after the last insert.</summary>
     public NativeChunk<byte> Memory { get; }
 
-    public int Capacity { get; }
+    public int Capacity => _records.Rows;
+
+    public int CapacityMax => _layout.Rows;
 
     public RowStatistics Statistics => _statistics;
 
@@ -105,6 +103,28 @@ internal sealed unsafe class GraphAssembly<TKernels>
 
     /// <summary>False while a batch is partly applied.</summary>
     public bool IsConsistent { get; private set; } = true;
+
+    /// <summary>Raises the capacity between inserts. Each section extends into its reserved addresses, so snapshots stay valid.</summary>
+    [MemberNotNull(nameof(_search))]
+    public void Grow(int capacity)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(capacity, CapacityMax);
+        if (_isGrowing)
+        {
+            Commit(QuantizedLayout.CodesOffset, _layout.CodeBytes);
+            Commit(_layout.ListsOffset, _layout.ListBytes);
+            Commit(_layout.SignsOffset, _layout.SignBytes);
+            Commit(_layout.DuplicatesOffset, sizeof(int));
+        }
+
+        (_linkers, _entryRows) = ([], 0);
+        Array.Resize(ref _selected, capacity);
+        Array.Resize(ref _permanent, capacity);
+        var records = new QuantizedRecords(_layout, _start, capacity);
+        (_records, _search) = (records, new NeighborSearch<TKernels>(records, _order, _equal, _merged, _layout.EfConstruction));
+
+        void Commit(long section, long rowBytes) => Memory.Commit(section + (Capacity * rowBytes), (capacity - Capacity) * rowBytes);
+    }
 
     /// <summary>Allocates a linker per worker.</summary>
     public void EnsureWorkers(int workers)
@@ -136,20 +156,6 @@ internal sealed unsafe class GraphAssembly<TKernels>
             for (int row = first; row < Math.Min(first + RowsPerClaim, end); row++) Encode(row, scratch);
             if (YieldsWhileEncoding) Thread.Yield();
         }
-    }
-
-    private void CopyFrom(GraphAssembly<TKernels> other)
-    {
-        LinkedCount = other.LinkedCount;
-        other._selected.AsSpan(0, LinkedCount).CopyTo(_selected);
-        other._permanent.AsSpan(0, LinkedCount).CopyTo(_permanent);
-        Copy(other._records.Code(0), _records.Code(0), _layout.CodeBytes);
-        Copy(other._records.Signs(0), _records.Signs(0), _layout.SignBytes);
-        Copy(other._records.Links(0), _records.Links(0), _layout.ListBytes);
-        Copy(other._nextDuplicate, _nextDuplicate, sizeof(int));
-
-        void Copy(void* from, void* to, int rowBytes) =>
-            LongCopy.Copy(new ReadOnlySpan<byte>(from, LinkedCount * rowBytes), new Span<byte>(to, LinkedCount * rowBytes));
     }
 
     public void BeginImport() => _nextWorkItem = 0;
@@ -272,7 +278,7 @@ internal sealed unsafe class GraphAssembly<TKernels>
     {
         if (_entryRows == 0) ChooseEntries(rows);
         var records = new QuantizedRecords(_layout, _start, rows);
-        long perRow = (long)_layout.CodeBytes + _layout.SignBytes + _layout.ListBytes + sizeof(int) + EqualRows.BytesPerRow;
+        long perRow = _layout.RowBytes + EqualRows.BytesPerRow;
         long bytes = (rows * perRow) + ((long)Capacity * 2 * sizeof(ulong));
         return new QuantizedSnapshot(_source, records, _entries, _encoder, _nextDuplicate, rows, Memory)
         {

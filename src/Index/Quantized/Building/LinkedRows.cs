@@ -21,12 +21,12 @@ namespace MiniMilvus.Index.Quantized.Building;
 public sealed class LinkedRows
 {
     private const int HeaderBytes = 36;
-    private readonly int[] _links;
+    private readonly Memory<byte> _links;
 
-    internal LinkedRows(int rows, int slots, int entryRows, RowStatistics statistics)
+    internal LinkedRows(int rows, int slots, int entryRows, RowStatistics statistics, Memory<byte>? links = null)
     {
         (Rows, Slots, EntryRows, Statistics) = (rows, slots, entryRows, statistics);
-        _links = new int[(long)rows * slots];
+        _links = links ?? new byte[(long)rows * slots * sizeof(int)];
         (Selected, Permanent) = (new ulong[rows], new ulong[rows]);
     }
 
@@ -45,6 +45,8 @@ public sealed class LinkedRows
 
     internal ulong[] Permanent { get; }
 
+    private Span<int> Links => MemoryMarshal.Cast<byte, int>(_links.Span);
+
     private static ReadOnlySpan<byte> Magic => "MMLINKS3"u8;
 
     private static ReadOnlySpan<byte> ShiftedMagic => "MMLINKS4"u8;
@@ -53,8 +55,13 @@ public sealed class LinkedRows
     public static bool IsLinkedRows(ReadOnlySpan<byte> bytes) => bytes.StartsWith(Magic) || bytes.StartsWith(ShiftedMagic);
 
     /// <summary>Reads links and validates them against the source and M, or throws <see cref="InvalidDataException"/>.</summary>
-    public static LinkedRows Read(ReadOnlySpan<byte> bytes, VectorSource source, HnswOptions options)
+    public static LinkedRows Read(ReadOnlySpan<byte> bytes, VectorSource source, HnswOptions options) =>
+        View(bytes.ToArray(), source, options);
+
+    /// <summary>Like <see cref="Read"/>, but without copying the neighbor lists. The memory must not change afterward.</summary>
+    internal static LinkedRows View(ReadOnlyMemory<byte> memory, VectorSource source, HnswOptions options)
     {
+        ReadOnlySpan<byte> bytes = memory.Span;
         if (bytes.Length < HeaderBytes || !IsLinkedRows(bytes))
             throw Layouts.Malformed("links", "a header", $"{bytes.Length} bytes without it");
         int expectedSlots = QuantizedLayout.Of(source.Space, options, rows: 1).Slots;
@@ -71,11 +78,13 @@ public sealed class LinkedRows
         if (centroid.Concat(numbers).Any(value => !float.IsFinite(value)))
             throw Layouts.Malformed("statistics", "finite numbers", "NaN or infinity");
         (float spread, float shift) = isShifted ? (0f, numbers[0]) : (numbers[0], 0f);
-        var result = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, spread, numbers[1], numbers[2], shift));
-        ReadInto(ReadInto(ReadInto(bytes, result.Selected), result.Permanent), result._links);
-        for (int i = 0; i < result._links.Length; i++)
+        Memory<byte> lists = MemoryMarshal.AsMemory(memory[^(rows * slots * sizeof(int))..]);
+        var result = new LinkedRows(rows, slots, entryRows, new RowStatistics(centroid, spread, numbers[1], numbers[2], shift), lists);
+        ReadInto(ReadInto(bytes, result.Selected), result.Permanent);
+        ReadOnlySpan<int> links = result.Links;
+        for (int i = 0; i < links.Length; i++)
         {
-            int neighbor = result._links[i], row = i / slots;
+            int neighbor = links[i], row = i / slots;
             if (neighbor < -1 || neighbor >= rows || neighbor == row)
                 throw Layouts.Malformed($"link of row {row}", $"another row below {rows}, or -1", neighbor);
         }
@@ -87,7 +96,7 @@ public sealed class LinkedRows
     public void WriteTo(IBufferWriter<byte> writer)
     {
         WritePreamble(writer, Slots, EntryRows, Statistics, Selected, Permanent);
-        writer.Write(MemoryMarshal.AsBytes(_links.AsSpan()));
+        writer.Write(_links.Span);
     }
 
     /// <summary>Writes everything before the neighbor lists, which the caller appends.</summary>
@@ -105,9 +114,17 @@ public sealed class LinkedRows
     }
 
     /// <summary>Earlier releases missed some duplicates. Without the links through those, other rows would be unreachable.</summary>
-    internal bool LinksToDuplicates(EqualRows equal) => Array.Exists(_links, row => row >= 0 && equal.First[row] != row);
+    internal bool LinksToDuplicates(EqualRows equal)
+    {
+        foreach (int row in Links)
+        {
+            if (row >= 0 && equal.First[row] != row) return true;
+        }
 
-    internal Span<int> Of(int row) => _links.AsSpan(row * Slots, Slots);
+        return false;
+    }
+
+    internal Span<int> Of(int row) => Links.Slice(row * Slots, Slots);
 
     /// <summary>Fills the array from the start of the bytes and returns the remaining bytes.</summary>
     private static ReadOnlySpan<byte> ReadInto<T>(ReadOnlySpan<byte> from, T[] to)
