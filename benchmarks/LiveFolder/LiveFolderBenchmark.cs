@@ -108,8 +108,7 @@ internal sealed class LiveFolderBenchmark(McpClient sample, string watched, List
     private async Task<double> EmbedAsync(PassageEmbedder embedder, int batch)
     {
         var passages = Enumerable.Range(batch * BatchFiles, BatchFiles).Select(PathOf).SelectMany(path =>
-            Chunker.Cut(Path.GetRelativePath(watched, path), DocumentReader.Read(path, File.ReadAllBytes(path)), embedder.UnitsMax))
-            .ToList();
+            Chunker.Cut(Path.GetRelativePath(watched, path), DocumentReader.Read(path, File.ReadAllBytes(path)))).ToList();
         var clock = Stopwatch.StartNew();
         await embedder.EmbedAsync(passages, default);
         return clock.Elapsed.TotalSeconds;

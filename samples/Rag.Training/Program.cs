@@ -13,7 +13,7 @@ if (args.Length is not (>= 2 and <= 4) || !Path.Exists(args[0]) || (args.Length 
 }
 var limit = double.IsFinite(minutes) ? TimeSpan.FromMinutes(minutes) : TimeSpan.MaxValue;
 torch.random.manual_seed(1);
-var weights = new ModelWeights(SentenceModel.Read());
+var weights = new ModelWeights(SentenceModel.Onnx);
 var earlier = args.Length > 2 ? Read(args[2]) : [];
 var changes = earlier.Where(c => c.Name is not (CrossEncoder.Head or CrossEncoder.Kinds)).ToList();
 changes.ForEach(c => c.AddTo(weights.Of(c.Name)));

@@ -124,7 +124,7 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
             return await EvaluateAsync(server.Client, outside, embedder, answerer, ct);
         }
         // Not sooner: until here both cores are busy, and from here on one mostly waits for the server.
-        var warming = Task.Run(answerer.WarmUp, ct);
+        var warming = options.Ask is null ? Task.CompletedTask : Task.Run(answerer.WarmUp, ct);
         try
         {
             await OwnAsync(store, server, outside, embedder, answerer, ct);

@@ -189,7 +189,7 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     {
         ReplyWithChat("Five [2].");
         var notes = new[] { "The key of the boat house hangs behind the barometer.", "Ring five times." }.Select((text, i) =>
-            new Candidate(new StoredPassage($"{i}", "", "", CarryOver.Note(text), [[1]], 1), 0)).ToList();
+            new Candidate(new StoredPassage($"{i}", "", "", CarryOver.Note(text), 1), 0)).ToList();
         var quotes = notes.Select((note, i) => QuoteRange.Around(note).ToQuote(i + 1));
         using var writer = AnswerWriter.Connect(_endpoints, _mock.Address, "tiny");
         await writer.WriteAsync("How often?", new Answer(true, 1, [.. quotes], null, null, default), notes, default);
@@ -233,7 +233,7 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
     private static Task<(Answer Answer, string? Notice)> WriteAsync(AnswerWriter writer)
     {
         var passage = new Passage(0, "Heater", 0, Sentence, [new Unit(0, Sentence.Length, TextBlockKind.Paragraph, null, 1)], []);
-        var stored = new StoredPassage("1", "s", "heater.md", passage, [[1]], 1);
+        var stored = new StoredPassage("1", "s", "heater.md", passage, 1);
         var candidate = new Candidate(stored, 0);
         var quote = QuoteRange.Around(candidate).ToQuote(1);
         return writer.WriteAsync("How long?", new Answer(true, 1, [quote], null, null, default), [candidate], default);

@@ -60,6 +60,20 @@ public sealed class JobTests
         Assert.Empty(jobs.Jobs);
     }
 
+    [Fact]
+    public async Task Next_job_does_not_wait_for_vectors()
+    {
+        await using var jobs = new IndexingJobs();
+        var next = new TaskCompletionSource();
+        jobs.Start("large", (progress, ct) =>
+        {
+            jobs.Start("next", (_, _) => Task.FromResult(next.TrySetResult()));
+            progress.Report(new IndexingProgress("", 0, 9, null, IndexingFront.Vectors));
+            return Task.Delay(Timeout.Infinite, ct);
+        });
+        await next.Task.WaitAsync(Patience);
+    }
+
     private sealed class Listener(List<IndexingProgress> heard) : IProgress<IndexingProgress>
     {
         public void Report(IndexingProgress value) => heard.Add(value);

@@ -17,11 +17,13 @@ public sealed class UpdateTests(Browser browser)
             }
             await Expect(page.Locator("#update")).ToBeHiddenAsync();
 
+            world.Library.Status = new(false, 0, PendingVectors: 2, "a.md: busy");
             world.Library.Save("m", "manual.md", "Descale yearly\nRinse the filter daily\nUse soft water");
 
             await Expect(page.Locator("#update p")).ToHaveTextAsync("manual.md saved · 1 of 3 passages embedded · 48 ms");
-            await Expect(page.Locator("#update dt")).ToHaveTextAsync(["read", "embed", "durable", "searchable"]);
-            await Expect(page.Locator("#update dd")).ToHaveTextAsync(["2.0 ms", "40 ms", "5.0 ms", "1.0 ms"]);
+            await Expect(page.Locator("#update dt")).ToHaveTextAsync(["read", "durable", "searchable", "embed"]);
+            await Expect(page.Locator("#update dd")).ToHaveTextAsync(["2.0 ms", "5.0 ms", "1.0 ms", "40 ms"]);
+            await Expect(page.Locator("#jobs small")).ToHaveTextAsync(["1 of 3 passages", "Retrying a.md: busy"]);
             await Expect(page.Locator(".quote p"))
                 .ToHaveTextAsync(["Rinse the filter daily", "Use soft water", "Descale yearly", "Use soft water"]);
             await Expect(page.Locator("#document")).ToContainTextAsync("filter daily");

@@ -22,6 +22,8 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     /// <summary>Sentences whose score is within this distance of the best are quoted too.</summary>
     private const double LeadMax = 2.5;
 
+    private readonly Ranker _ranker = new(embedder, crossEncoder);
+
     /// <returns>The answer, and all sentences that were considered, best first.</returns>
     public async Task<(Answer Answer, IReadOnlyList<Candidate> Ranking)> AnswerAsync(
         string text, PassageStore store, IEnumerable<string> sources, CancellationToken ct)
@@ -34,7 +36,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         var found = await store.FindAsync(vector, words, sources, passages, ct);
         var searched = Stopwatch.GetTimestamp();
         var question = Question.Of(text, found, embedder.IsBuiltIn);
-        var ranking = Ranker.Rank(question, vector, found, crossEncoder);
+        var ranking = await _ranker.RankAsync(question, vector, found, ct);
         var answer = Compose(question, ranking);
         if (answer.IsKnown && writer is not null)
         {
@@ -59,13 +61,8 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
         return await store.FuseAsync(vector, Question.SearchTextOf(query), sources, (SearchLimitMax, SearchLimitMax), limit, ct);
     }
 
-    /// <summary>Answers a dummy question, so that the first real one finds the models loaded and the code compiled.</summary>
-    public void WarmUp()
-    {
-        StoredPassage[] found = [new("", "", "", CarryOver.Note("It opens at noon."), [], 0)];
-        var question = Question.Of("When does it open?", found, embedder.IsBuiltIn);
-        Compose(question, Ranker.Rank(question, default, found, crossEncoder));
-    }
+    /// <summary>Loads the cross-encoder ahead of a question that is certain to come.</summary>
+    public void WarmUp() => crossEncoder?.Score("When does it open?", [(CarryOver.Note("It opens at noon."), 0)]);
 
     /// <summary>The answer that a ranking gives, without a language model.</summary>
     public Answer Compose(Question question, IReadOnlyList<Candidate> ranking)

@@ -1,38 +1,48 @@
 using System.Numerics.Tensors;
 using MiniMilvus.Rag.Embedding;
+using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Answering;
 
-/// <summary>Ranks the sentences of the retrieved passages by words and embeddings, then reranks the best with the cross-encoder.</summary>
-internal static class Ranker
+/// <summary>
+/// Ranks the sentences of the retrieved passages in stages of rising cost: all by words and their passage's vector, the best of those by
+/// their own vectors, and the best of those with the cross-encoder.
+/// </summary>
+internal sealed class Ranker(Embedder embedder, CrossEncoder? crossEncoder)
 {
     public const int RerankedMax = 20;
+    public const int EmbeddedMax = 3 * RerankedMax;
+
+    private readonly SentenceEmbedder _sentences = new(embedder);
 
     /// <param name="vector">The question's embedding.</param>
-    public static IReadOnlyList<Candidate> Rank(
-        Question question, ReadOnlyMemory<float> vector, IReadOnlyList<StoredPassage> passages, CrossEncoder? crossEncoder)
+    public async Task<IReadOnlyList<Candidate>> RankAsync(
+        Question question, ReadOnlyMemory<float> vector, IReadOnlyList<StoredPassage> passages, CancellationToken ct)
     {
-        var ranking = WordMatch.Measure(question, passages).Select(c => Scored(c, WithSimilarity(c)))
-            .OrderByDescending(c => c.Score).ToList();
-        if (crossEncoder is null || question.Scoring != Scoring.Models)
+        var ranking = WordMatch.Measure(question, passages).ToList();
+        if (question.Scoring == Scoring.Words)
+        {
+            // To the built-in model, any two texts in a language that it does not know look similar.
+            return Sorted(ranking);
+        }
+        var pending = await _sentences.EmbedAsync(passages.Where(p => !p.HasVector).Select(p => PassageEmbedder.TextOf(p.Passage)), ct);
+        ranking = Sorted(ranking.Select(c => c with { Signals = c.Signals with { PassageSimilarity = SimilarityOf(c.Passage) } }));
+        var similarities = await _sentences.SimilaritiesAsync(vector, [.. ranking.Take(EmbeddedMax)], ct);
+        var embedded = ranking.Zip(similarities, (c, similarity) => c with { Signals = c.Signals with { Similarity = similarity } });
+        ranking = [.. Sorted(embedded), .. ranking.Skip(EmbeddedMax)];
+        if (crossEncoder is null || question.Scoring != Scoring.Models || ranking.Count == 0)
         {
             return ranking;
         }
-        var best = ranking.Take(RerankedMax).ToList();
-        var odds = crossEncoder.Score(question.Text, [.. best.Select(c => (c.Passage.Passage, c.Unit))]);
-        var reranked = best.Zip(odds, (c, score) => Scored(c, c.Signals with { CrossEncoder = score }) with { IsReranked = true });
-        return [.. reranked.OrderByDescending(c => c.Score), .. ranking.Skip(RerankedMax)];
+        var odds = crossEncoder.Score(question.Text, [.. ranking.Take(RerankedMax).Select(c => (c.Passage.Passage, c.Unit))]);
+        var reranked = ranking.Zip(odds, (c, score) => c with { Signals = c.Signals with { CrossEncoder = score }, IsReranked = true });
+        return [.. Sorted(reranked), .. ranking.Skip(RerankedMax)];
 
-        Candidate Scored(Candidate candidate, Signals signals) =>
-            candidate with { Signals = signals, Score = signals.Dot(question.Scoring.Ranking) };
+        List<Candidate> Sorted(IEnumerable<Candidate> candidates) =>
+            [.. candidates.Select(c => c with { Score = c.Signals.Dot(question.Scoring.Ranking) }).OrderByDescending(c => c.Score)];
 
-        // To the built-in model, any two texts in a language that it does not know look similar.
-        Signals WithSimilarity(Candidate c) => question.Scoring == Scoring.Words || c.Unit >= c.Passage.UnitVectors.Length
-            ? c.Signals
-            : c.Signals with
-            {
-                Similarity = TensorPrimitives.Dot(vector.Span, c.Passage.UnitVectors[c.Unit]), PassageSimilarity = c.Passage.Score,
-            };
+        float SimilarityOf(StoredPassage p) =>
+            p.HasVector ? p.Score : TensorPrimitives.Dot(vector.Span, pending[PassageEmbedder.TextOf(p.Passage)].Span);
     }
 }

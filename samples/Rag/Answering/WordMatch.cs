@@ -18,7 +18,7 @@ internal static class WordMatch
         var asked = question.Terms.ToHashSet(StringComparer.Ordinal);
         var analyzed = passages.Select(p => (
             Stored: p,
-            Heading: question.Language.Terms(p.Passage.Heading),
+            Heading: question.Language.Terms($"{PassageTerms.FolderOf(p.Path).Replace('_', ' ')} {p.Passage.Heading}"),
             Units: p.Passage.Units.Select(u => question.Language.Terms(p.Passage.TextOf(u))).ToArray())).ToList();
         var count = Math.Max(SentencesMin, analyzed.Sum(p => p.Units.Length));
         var idf = asked.ToDictionary(

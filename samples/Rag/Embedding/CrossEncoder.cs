@@ -15,7 +15,7 @@ internal sealed class CrossEncoder : IDisposable
 
     private readonly Lazy<(ModelSession Session, float[] Head)> _model;
 
-    private CrossEncoder(int cores) => _model = new(() => Open(cores));
+    private CrossEncoder(int cores) => _model = new(() => ModelSession.Load(() => Open(cores)));
 
     /// <summary>Returns immediately; the model is loaded on first use.</summary>
     public static CrossEncoder Load(int cores) => new(cores);
@@ -42,7 +42,7 @@ internal sealed class CrossEncoder : IDisposable
     private static (ModelSession Session, float[] Head) Open(int cores)
     {
         using var file = typeof(CrossEncoder).Assembly.GetManifestResourceStream("cross-encoder.bin")!;
-        var weights = new ModelWeights(SentenceModel.Read());
+        var weights = new ModelWeights(SentenceModel.Onnx);
         var all = ModelChange.Read(file);
         foreach (var change in all.Where(c => c.Name is not (Head or Kinds)))
         {

@@ -37,7 +37,7 @@ internal sealed record Embedder(
         (await Generator.GenerateAsync([text], cancellationToken: ct))[0].Vector;
 
     public async Task<IReadOnlyList<ReadOnlyMemory<float>>> EmbedAsync(IEnumerable<string> texts, CancellationToken ct) =>
-        [.. (await Generator.GenerateAsync(texts, cancellationToken: ct)).Select(e => e.Vector)];
+        texts.ToList() is [_, ..] all ? [.. (await Generator.GenerateAsync(all, cancellationToken: ct)).Select(e => e.Vector)] : [];
 
     public void Dispose() => Generator.Dispose();
 

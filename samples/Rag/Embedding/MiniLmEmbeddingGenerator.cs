@@ -29,7 +29,7 @@ internal sealed class MiniLmEmbeddingGenerator : IEmbeddingGenerator<string, Emb
     {
         _cores = cores;
         _tokenizer = SentenceModel.Tokenizer();
-        _session = new ModelSession(new ModelWeights(SentenceModel.Read()), isQuantized, cores);
+        _session = ModelSession.Load(() => new ModelSession(new ModelWeights(SentenceModel.Onnx), isQuantized, cores));
     }
 
     public Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(

@@ -17,7 +17,7 @@ internal sealed class ModelSession : IDisposable
     private const int BatchTokensMax = 256;
 
     private readonly InferenceSession _session;
-    private readonly float[] _words;
+    private readonly Action<int, Span<float>> _readWord;
     private readonly float[] _places;
     private readonly float[] _kinds;
     private readonly int _cores;
@@ -27,12 +27,20 @@ internal sealed class ModelSession : IDisposable
     public ModelSession(ModelWeights weights, bool isQuantized, int cores, float[]? kinds = null, bool isFirstAlone = false)
     {
         _cores = cores;
-        _words = weights.Of("embeddings.word_embeddings.weight").ToArray();
+        _readWord = weights.RowsOf("embeddings.word_embeddings.weight"); // Half of the model, and a text needs few of its rows.
         _places = weights.Of("embeddings.position_embeddings.weight").ToArray();
         _kinds = kinds ?? weights.Of("embeddings.token_type_embeddings.weight").ToArray();
         LoadRuntime();
         using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
         _session = new InferenceSession(new BertLayers(weights, isQuantized, isFirstAlone).Write(), options);
+    }
+
+    /// <summary>Loads a model and frees the copies of its weights, which an idle process would otherwise never collect.</summary>
+    public static T Load<T>(Func<T> load)
+    {
+        var model = load();
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        return model;
     }
 
     /// <summary>Loads ONNX Runtime with its telemetry off. Must precede any other use of that library.</summary>
@@ -97,7 +105,8 @@ internal sealed class ModelSession : IDisposable
         for (var i = 0; i < text.Count; i++)
         {
             var state = states.Slice(i * Width, Width);
-            TensorPrimitives.Add(_words.AsSpan(text[i] * Width, Width), _places.AsSpan(i * Width, Width), state);
+            _readWord(text[i], state);
+            TensorPrimitives.Add(state, _places.AsSpan(i * Width, Width), state);
             TensorPrimitives.Add(state, _kinds.AsSpan((kinds?[i] ?? 0) * Width, Width), state);
         }
     }

@@ -1,21 +1,21 @@
-using System.Runtime.InteropServices;
 using System.Text;
 
 namespace MiniMilvus.Rag.Embedding;
 
 /// <summary>
-/// The weights of a BERT model in an ONNX file, by the names that its makers gave them ("encoder.layer.0.output.dense.weight"), to be read
-/// and changed where they lie. Of the format it knows the few fields that lead to them.
+/// The weights of a BERT model in an ONNX file, by their original names ("encoder.layer.0.output.dense.weight"). Only the few fields of the
+/// format that lead to them are parsed.
 /// </summary>
 internal sealed class ModelWeights
 {
     private const string Weight = ".weight";
     private const string Bias = ".bias";
 
-    private readonly byte[] _model;
+    private readonly ResourceFile _model;
+    private readonly Dictionary<string, float[]> _loaded = [];
     private readonly Dictionary<string, (int Start, int Length)> _places = [];
 
-    public ModelWeights(byte[] model)
+    public ModelWeights(ResourceFile model)
     {
         _model = model;
         var (_, start, length) = Fields(0, model.Length).First(f => f.Number == 7);
@@ -33,10 +33,15 @@ internal sealed class ModelWeights
 
     public IEnumerable<string> Names => _places.Keys;
 
-    public Span<float> Of(string name)
+    /// <summary>Loads a tensor. Changes to it are kept.</summary>
+    public Span<float> Of(string name) =>
+        _loaded[name] = _loaded.GetValueOrDefault(name) ?? _model.Read<float>(_places[name].Start, _places[name].Length / sizeof(float));
+
+    /// <summary>Reads single rows of a matrix from the file, without loading it.</summary>
+    public Action<int, Span<float>> RowsOf(string name)
     {
-        var (start, length) = _places[name];
-        return MemoryMarshal.Cast<byte, float>(_model.AsSpan(start, length));
+        var (model, start) = (_model, _places[name].Start);
+        return (row, values) => model.Read(start + (row * values.Length * sizeof(float)), values);
     }
 
     /// <summary>Exporters number the matrices; the bias that is added to a product tells whose it is.</summary>
@@ -60,7 +65,7 @@ internal sealed class ModelWeights
         return (fields[4].First(), [.. fields[1]], fields[2].First());
     }
 
-    private string Text(int start, int length) => Encoding.UTF8.GetString(_model, start, length);
+    private string Text(int start, int length) => Encoding.UTF8.GetString(_model.Read<byte>(start, length));
 
     /// <summary>The fields of a protobuf message that have a length.</summary>
     private IEnumerable<(int Number, int Start, int Length)> Fields(int start, int length)
@@ -95,7 +100,7 @@ internal sealed class ModelWeights
         var value = 0UL;
         for (var shift = 0; ; shift += 7)
         {
-            var part = _model[at++];
+            var part = _model.Read<byte>(at++, 1)[0];
             value |= (ulong)(part & 127) << shift;
             if (part < 128)
             {

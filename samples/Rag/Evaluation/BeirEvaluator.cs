@@ -61,10 +61,11 @@ internal sealed class BeirEvaluator(MilvusClient client, Embedder embedder, Answ
         var (done, total) = (0, documents.Sum(d => d.Passages.Length));
         foreach (var batch in documents.Where(d => d.Passages.Length > 0).Chunk(DocumentsAtOnce))
         {
-            var embedded = await new PassageEmbedder(embedder).EmbedWholeAsync([.. batch.SelectMany(d => d.Passages)], ct);
-            var files = batch.SelectMany(d => d.Passages.Select(_ => d.Id)).Zip(embedded).GroupBy(p => p.First, p => p.Second);
+            var embedded = await new PassageEmbedder(embedder).EmbedAsync([.. batch.SelectMany(d => d.Passages)], ct);
+            var files = batch.SelectMany(d => d.Passages.Select(_ => d.Id)).Zip(embedded)
+                .GroupBy(p => p.First, p => p.Second with { Terms = PassageTerms.Of(path: "", p.Second.Passage) });
             await store.ReplaceAsync(Source, files.Select(file => new FileVersion(file.Key, Source, [.. file])), ct);
-            progress?.Report(new IndexingProgress("corpus", done += embedded.Count, total, null));
+            progress?.Report(new IndexingProgress("corpus", done += embedded.Count, total, null, IndexingFront.Vectors));
         }
         return total;
     }

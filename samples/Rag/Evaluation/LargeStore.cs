@@ -102,8 +102,8 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
             var embedded = new List<EmbeddedPassage>();
             foreach (var part in passages.Chunk(PassagesAtOnce))
             {
-                embedded.AddRange(await _embedder.EmbedWholeAsync(part, ct));
-                progress?.Report(new IndexingProgress(path, done += part.Length, total, null));
+                embedded.AddRange(await _embedder.EmbedAsync(part, ct));
+                progress?.Report(new IndexingProgress(path, done += part.Length, total, null, IndexingFront.Vectors));
             }
             await store.WriteAsync(source, path, "", embedded, ct);
         }

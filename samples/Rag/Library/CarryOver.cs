@@ -1,69 +1,53 @@
 using System.Diagnostics;
 using MiniMilvus.Client;
+using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Library;
 
 /// <summary>
-/// Copies everything into another collection. For another model it is embedded again from the stored texts: the files themselves need not
-/// be there any more. From collections of earlier versions, whose columns were others, typed sentences come along; documents are
-/// read again from their folders.
+/// Migrates a collection to another model or layout. It works from the stored rows, so the files need not exist, and it resumes after a
+/// crash. Of the first layout only the typed sentences are copied; its documents are read again from their folders.
 /// </summary>
-internal sealed class CarryOver(PassageStore from, PassageStore to, PassageEmbedder embedder)
+internal static class CarryOver
 {
-    private const int PassagesAtOnce = 48;
-    private const int RowsAtOnce = 512;
+    private const int RowsAtOnce = 256;
 
-    public async Task CopyNotesAsync(CancellationToken ct)
+    /// <param name="refit">Embeds everything again, even if the model is the same.</param>
+    public static async Task CopyAsync(
+        MilvusCollection old, PassageStore to, Embedder embedder, bool refit, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        foreach (var part in (await from.NotesAsync(ct)).Select(Note).Chunk(PassagesAtOnce))
+        await CollectionVersions.LoadAsync(old, ct);
+        var schema = (await old.DescribeAsync(ct)).Schema;
+        var from = new PassageStore(old) { MissingFields = [.. PassageSchema.StoredFields.Except(schema.Fields.Select(f => f.Name))] };
+        var (model, notes) = (new PassageEmbedder(embedder), await from.NotesAsync(ct));
+        if (!PassageSchema.CanCopy(schema.Description))
         {
-            foreach (var note in await embedder.EmbedAsync(part, ct))
+            foreach (var note in await model.EmbedAsync([.. notes.Select(Note)], ct))
             {
                 await to.WriteNoteAsync(note, ct);
             }
+            return;
         }
-    }
-
-    /// <summary>Copies typed sentences, files and sources with the vectors that they have: the model is the same.</summary>
-    public async Task CopyAsStoredAsync(int dimension, IProgress<IndexingProgress>? progress, CancellationToken ct)
-    {
-        await from.CopyAsync([.. (await from.NotesAsync(ct)).Select(PassageStore.IdOfNote)], to, ct);
-        var (sources, files) = await LeftAsync(ct);
-        var total = files.Sum(f => f.File.Passages);
-        var done = 0;
-        var start = Stopwatch.GetTimestamp();
-        var rows = files.SelectMany(f => PassageStore.IdsOf(f.Source, f.File).Select(id => (Id: id, f.File.Path)));
+        var keepsVectors = !refit && PassageSchema.HasModel(schema.Description, embedder.ModelHash);
+        var (sources, files) = await RemainingAsync(from, to, ct);
+        var rows = files.SelectMany(f => PassageStore.IdsOf(f.Source, f.File).Select(id => (Id: id, f.File.Path)))
+            .Concat(notes.Select(note => (Id: PassageStore.IdOfNote(note), Path: ""))).ToList();
+        var (done, start) = (0, Stopwatch.GetTimestamp());
         foreach (var part in rows.Chunk(RowsAtOnce))
         {
-            await from.CopyAsync([.. part.Select(p => p.Id)], to, ct);
-            done += part.Length;
-            var left = Stopwatch.GetElapsedTime(start) * ((double)(total - done) / done);
-            progress?.Report(new IndexingProgress(part[^1].Path, done, total, left));
+            await from.CopyAsync(part.Select(p => p.Id), to, ct, keepsVectors ? null : EmbedAsync);
+            var front = keepsVectors ? IndexingFront.Keywords : IndexingFront.Vectors;
+            progress?.Report(IndexingProgress.Since(start, front, part[^1].Path, done += part.Length, rows.Count));
         }
-        await WriteSourcesAsync(sources, dimension, ct);
-    }
-
-    public async Task CopySourcesAsync(int dimension, IProgress<IndexingProgress>? progress, CancellationToken ct)
-    {
-        var (sources, files) = await LeftAsync(ct);
-        var total = files.Sum(f => f.File.Passages);
-        var done = 0;
-        var start = Stopwatch.GetTimestamp();
-        foreach (var (source, file) in files)
+        foreach (var source in sources)
         {
-            var embedded = new List<EmbeddedPassage>();
-            foreach (var part in (await from.PassagesAsync(source, file.Path, ct)).Select(p => p.Passage).Chunk(PassagesAtOnce))
-            {
-                embedded.AddRange(await embedder.EmbedAsync(part, ct));
-                done += part.Length;
-                var left = Stopwatch.GetElapsedTime(start) * ((double)(total - done) / done);
-                progress?.Report(new IndexingProgress(file.Path, done, total, left));
-            }
-            await to.WriteAsync(source, file.Path, file.Hash, embedded, ct);
+            await to.WriteSourceAsync(source.Id, source.Encode(), embedder.Dimension, ct);
         }
-        await WriteSourcesAsync(sources, dimension, ct);
+
+        async Task<List<PassageRow>> EmbedAsync(List<PassageRow> part) =>
+            [.. part.Zip(await model.EmbedAsync(part.ConvertAll(r => r.Content.Passage), ct), (row, p) => row with { Content = p })];
     }
 
     /// <summary>A typed sentence as a passage.</summary>
@@ -74,8 +58,9 @@ internal sealed class CarryOver(PassageStore from, PassageStore to, PassageEmbed
         return new Passage(0, "", 0, sentence, [.. units], []);
     }
 
-    /// <summary>All sources, and the files that no earlier try has copied.</summary>
-    private async Task<(List<SourceDescription> Sources, List<(string Source, StoredFile File)> Files)> LeftAsync(CancellationToken ct)
+    /// <summary>All sources, and the files that no earlier attempt has copied.</summary>
+    private static async Task<(List<SourceDescription> Sources, List<(string Source, StoredFile File)> Files)> RemainingAsync(
+        PassageStore from, PassageStore to, CancellationToken ct)
     {
         await from.RecoverAsync(ct);
         var sources = (await from.SourcesAsync(ct)).Select(SourceDescription.Decode).ToList();
@@ -86,13 +71,5 @@ internal sealed class CarryOver(PassageStore from, PassageStore to, PassageEmbed
             files.AddRange((await from.FilesAsync(source.Id, ct)).Where(f => !there.Contains(f)).Select(f => (source.Id, f)));
         }
         return (sources, files);
-    }
-
-    private async Task WriteSourcesAsync(List<SourceDescription> sources, int dimension, CancellationToken ct)
-    {
-        foreach (var source in sources)
-        {
-            await to.WriteSourceAsync(source.Id, source.Encode(), dimension, ct);
-        }
     }
 }

@@ -40,6 +40,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private readonly Answerer _answerer;
     private readonly SourceList _sources;
     private readonly Indexer _indexer;
+    private readonly VectorFront _vectors;
     private readonly DroppedFolder _dropped;
     private readonly bool _hasDocumentation;
     private readonly LibraryOptions _options;
@@ -57,6 +58,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
         _indexer = new Indexer(_store, _embedder, _sources, Scan);
+        _vectors = new VectorFront(_store, _embedder, _sources, _indexer.OnEmbedded);
         _dropped = new DroppedFolder(options.DroppedFolder);
         _hasDocumentation = options.HasDocumentation && Directory.Exists(ProjectDocumentation.Folder);
     }
@@ -66,8 +68,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public Task Changed => _sources.Changed.Next;
 
     public IndexingStatus Status => _watchers.Values.Select(w => w.Status)
-        .Concat(TickedFiles.Select(f => new IndexingStatus(f is { IsRefreshed: true, Pending: 0, Failures: 0 }, f.Pending)))
-        .Aggregate(new IndexingStatus(true, 0), (a, b) => new(a.IsComplete && b.IsComplete, a.PendingFiles + b.PendingFiles));
+        .Concat(TickedFiles.Select(f => f.Status)).Aggregate(new IndexingStatus(true, 0), (a, b) => a.Plus(b));
 
     public ImmutableArray<FileUpdate> Updates => _indexer.Updates;
 
@@ -94,22 +95,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         var target = await versions.OpenAsync(embedder, options.Refit, ct);
         if (current is not null && current != target.Name)
         {
-            var old = client.GetCollection(current);
-            await CollectionVersions.LoadAsync(old, ct);
-            var copy = new CarryOver(new PassageStore(old), target, new PassageEmbedder(embedder));
-            var description = (await versions.SchemaAsync(current, ct)).Description;
-            if (PassageSchema.IsFor(description, embedder.ModelHash) && !options.Refit)
-            {
-                await copy.CopyAsStoredAsync(embedder.Dimension, progress, ct);
-            }
-            else
-            {
-                await copy.CopyNotesAsync(ct);
-                if (PassageSchema.HasLayout(description))
-                {
-                    await copy.CopySourcesAsync(embedder.Dimension, progress, ct);
-                }
-            }
+            await CarryOver.CopyAsync(client.GetCollection(current), target, embedder, options.Refit, progress, ct);
         }
         await versions.SwitchToAsync(target.Name, ct);
         var library = new DocumentLibrary(options, client, outside, embedder, answerer, target.HasWords);
@@ -121,6 +107,12 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     /// Synchronizes the selected sources with the disk. If the user has no files, the project's documentation is selected.
     /// </summary>
     public async Task RefreshAsync(IProgress<IndexingProgress>? progress, CancellationToken ct)
+    {
+        await ReadSelectedAsync(progress, ct);
+        await _vectors.CompleteAsync(null, progress, ct);
+    }
+
+    private async Task ReadSelectedAsync(IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         using var _ = await _changing.EnterAsync(ct);
         if (_hasDocumentation && _sources.Find(ProjectDocumentation.Id) is null)
@@ -150,6 +142,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task WatchAsync(Action<string> warn, CancellationToken ct)
     {
         var following = new Dictionary<string, Task>();
+        var embedding = _vectors.FollowAsync(warn, ct);
         while (!ct.IsCancellationRequested)
         {
             var changed = Changed;
@@ -162,14 +155,13 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
             }
             await changed.WaitAsync(ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        await Task.WhenAll(following.Values);
+        await Task.WhenAll(following.Values.Append(embedding));
     }
 
     public async Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         var full = Existing(path);
-        using var _ = await _changing.EnterAsync(ct);
-        return await AddAsync(Describe(full), progress, ct);
+        return await AddAsync(() => Task.FromResult(Describe(full)), progress, ct);
     }
 
     /// <summary>Adds and selects a file or folder for the next refresh, without waiting for indexing in progress.</summary>
@@ -185,16 +177,18 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         return description.Id;
     }
 
-    public async Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    public Task<Source> AddFilesAsync(IReadOnlyList<DroppedFile> files, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        using var _ = await _changing.EnterAsync(ct);
-        foreach (var file in files)
+        return AddAsync(CopyAsync, progress, ct);
+
+        async Task<SourceDescription> CopyAsync()
         {
-            await _dropped.AddAsync(file, ct);
+            foreach (var file in files)
+            {
+                await _dropped.AddAsync(file, ct);
+            }
+            return _sources.Find(DroppedFolder.Id) ?? new(DroppedFolder.Id, DroppedFolder.Name, null, true, _sources.NextNumber, []);
         }
-        var description = _sources.Find(DroppedFolder.Id)
-            ?? new SourceDescription(DroppedFolder.Id, DroppedFolder.Name, null, true, _sources.NextNumber, []);
-        return await AddAsync(description, progress, ct);
     }
 
     public Task TickAsync(string source, bool isTicked, CancellationToken ct) => _sources.TickAsync(Require(source).Id, isTicked, ct);
@@ -234,12 +228,13 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task<Answer> AskAsync(string question, string[] folders, CancellationToken ct)
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
-        var pending = TickedFiles.Sum(f => f.Pending);
+        var (pending, vectors) = (TickedFiles.Sum(f => f.Pending), TickedFiles.Sum(f => f.Status.PendingVectors));
         var named = folders.SelectMany(folder => Sources.Where(s => s.Folder == folder)).Select(s => s.Id).ToList();
         var sources = named is [] ? _sources.Ticked : named;
         var (answer, _) = await WhenLoadedAsync(() => _answerer.AnswerAsync(question, _store, sources, ct), ct);
         return answer.WithNotice(pending switch
         {
+            0 when vectors > 0 => "Files are still being indexed: some passages are found only by keyword.",
             0 => null,
             1 => "1 file is still being indexed.",
             _ => string.Create(CultureInfo.InvariantCulture, $"{pending:N0} files are still being indexed."),
@@ -326,17 +321,23 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     public void Dispose() => _watchers.Clear();
 
-    private async Task<Source> AddAsync(SourceDescription description, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    private async Task<Source> AddAsync(Func<Task<SourceDescription>> describe, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        var isFirst = !HasOwnFiles;
-        // Listed first, so that an interrupted source is searchable and is resumed at the next start.
-        await ListAsync(description, ct);
-        await ReadAsync(description, progress, ct);
-        if (isFirst)
+        Source source;
+        using (await _changing.EnterAsync(ct))
         {
-            await _sources.TickAsync(ProjectDocumentation.Id, false, ct);
+            var (description, isFirst) = (await describe(), !HasOwnFiles);
+            // Listed first, so that an interrupted source is searchable and is resumed at the next start.
+            await ListAsync(description, ct);
+            await ReadAsync(description, progress, ct);
+            if (isFirst)
+            {
+                await _sources.TickAsync(ProjectDocumentation.Id, false, ct);
+            }
+            source = _sources.All.First(s => s.Id == description.Id);
         }
-        return _sources.All.First(s => s.Id == description.Id);
+        await _vectors.CompleteAsync([source.Id], progress, ct);
+        return source;
     }
 
     private async Task ListAsync(SourceDescription description, CancellationToken ct)

@@ -13,6 +13,9 @@ internal sealed partial record FileContent(byte[] Bytes, FileStamp? Stamp, bool 
 
     public string Hash { get; } = Convert.ToHexStringLower(SHA256.HashData([DocumentReader.Version, .. Bytes]));
 
+    /// <summary>In Unix seconds.</summary>
+    public long Modified { get; private init; }
+
     /// <summary>Why no version of the file belongs in the index, or null.</summary>
     public string? Exclusion { get; } = Bytes.AsSpan().Trim(" \t\r\n"u8).IsEmpty ? "empty"
         : PrivateKey().IsMatch(Encoding.Latin1.GetString(Bytes, 0, Math.Min(Bytes.Length, 1 << 20))) ? "contains a private key"
@@ -30,7 +33,10 @@ internal sealed partial record FileContent(byte[] Bytes, FileStamp? Stamp, bool 
         }
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         file.ReadExactly(bytes);
-        return new(bytes, isRecent ? null : stamp, NativeMethods.HasWriter(file) || FileStamp.Of(new FileInfo(path)) != stamp);
+        return new(bytes, isRecent ? null : stamp, NativeMethods.HasWriter(file) || FileStamp.Of(new FileInfo(path)) != stamp)
+        {
+            Modified = new DateTimeOffset(stamp.Modified).ToUnixTimeSeconds(),
+        };
     }
 
     [GeneratedRegex(@"BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)? ?-{4,5}(\r|\n|\\n)|PuTTY-User-Key-File-\d: |AGE-SECRET-KEY-1\w{50}")]

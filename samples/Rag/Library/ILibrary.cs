@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -32,7 +33,7 @@ internal interface ILibrary
     /// <summary>Whether questions are asked of a source. Its passages stay stored either way.</summary>
     Task TickAsync(string source, bool isTicked, CancellationToken ct);
 
-    /// <summary>Brings a source in step with its files, which may have changed while it was not ticked.</summary>
+    /// <summary>Synchronizes a source with its files. Returns when they are searchable by keyword; their vectors follow.</summary>
     Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct);
 
     /// <summary>Forgets a source and its passages; files of the user stay where they are.</summary>
@@ -56,10 +57,20 @@ internal sealed record Source(string Id, string Name, string? Folder, bool IsTic
 /// <param name="SkippedBecause">Why the file was not read, or null. If it has passages, they are from its previous version.</param>
 internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause);
 
-/// <param name="IsComplete">Every selected source has been scanned, and no change is waiting.</param>
-internal readonly record struct IndexingStatus(bool IsComplete, int PendingFiles);
+/// <param name="IsComplete">Every selected source has been scanned, no change is waiting, and every passage has its vector.</param>
+/// <param name="PendingFiles">Files whose current text is not searchable yet.</param>
+/// <param name="PendingVectors">Passages that are searchable only by keyword so far.</param>
+/// <param name="VectorProblem">Why some of those passages could not be embedded. They are retried.</param>
+internal readonly record struct IndexingStatus(bool IsComplete, int PendingFiles, int PendingVectors = 0, string? VectorProblem = null)
+{
+    public IndexingStatus Plus(IndexingStatus other) => new(
+        IsComplete && other.IsComplete, PendingFiles + other.PendingFiles, PendingVectors + other.PendingVectors,
+        VectorProblem ?? other.VectorProblem);
+}
 
 /// <summary>A change to a watched file, with the duration of each stage. A removed file has no passages.</summary>
+/// <param name="Embedded">The passages that needed a new vector.</param>
+/// <param name="Embed">The last stage: from searchable until the vectors are stored. Zero while they are pending.</param>
 internal sealed record FileUpdate(
     long Number, string Source, string Path, int Passages, int Embedded,
     TimeSpan Read, TimeSpan Embed, TimeSpan Durable, TimeSpan Searchable);
@@ -67,7 +78,19 @@ internal sealed record FileUpdate(
 /// <param name="Open">Opens the content, from its beginning.</param>
 internal sealed record DroppedFile(string Name, Func<Stream> Open);
 
-internal readonly record struct IndexingProgress(string Path, int PassagesDone, int PassagesTotal, TimeSpan? Left);
+internal enum IndexingFront
+{
+    Keywords,
+    Vectors,
+}
+
+internal readonly record struct IndexingProgress(
+    string Path, int PassagesDone, int PassagesTotal, TimeSpan? Left, IndexingFront Front = IndexingFront.Keywords)
+{
+    /// <summary>Extrapolates the remaining time from a <see cref="Stopwatch"/> timestamp.</summary>
+    public static IndexingProgress Since(long start, IndexingFront front, string path, int done, int total) =>
+        new(path, done, total, done == 0 ? null : Stopwatch.GetElapsedTime(start) * ((double)(total - done) / done), front);
+}
 
 /// <param name="IsKnown">False if nothing is related to the question; <see cref="Nearest"/> is then the closest sentence, if any.</param>
 /// <param name="Written">What a language model wrote from the quotes, where one is configured; its [1] is the quote of that number.</param>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
@@ -10,7 +9,7 @@ namespace MiniMilvus.Rag.Library;
 /// <summary>One pass over a source, or over some of its paths.</summary>
 /// <param name="Scopes">Relative paths of files or folders; the empty path is the whole source.</param>
 /// <param name="Retry">For a watched source: receives the files that are locked or still being written.</param>
-/// <param name="IsEdit">Does not queue for the model behind bulk loads.</param>
+/// <param name="IsEdit">A few saved files, which are committed together.</param>
 internal sealed record IndexRun(
     string Source, SourceFiles Files, HashSet<string> Scopes, IProgress<IndexingProgress>? Progress = null,
     Action<string>? Retry = null, Action<string>? Warn = null, bool IsEdit = false)
@@ -21,28 +20,34 @@ internal sealed record IndexRun(
 }
 
 /// <summary>
-/// Synchronizes passages with files. While one batch is embedded, the previous one is written and the next one is read. Runs may overlap.
+/// The keyword front: synchronizes rows with files, and leaves new text to <see cref="VectorFront"/>. While one batch is analyzed, the
+/// previous one is written and the next one is read. Runs may overlap.
 /// </summary>
 internal sealed class Indexer(
     PassageStore store, PassageEmbedder embedder, SourceList sources, Func<IndexRun, IReadOnlyList<FoundFile>> scan)
 {
-    // Large enough to keep all cores busy, and small enough for the progress bar to move.
-    private const int PassagesAtOnce = 48;
+    // Usually one upsert, and small enough for an edit to wait behind.
+    private const int PassagesAtOnce = 192;
     private const int BatchesInFlight = 3;
     private const int UpdatesKept = 20;
     private const int FilesMax = 15_000; // One query lists a source's files.
     private const string Locked = "cannot be opened";
     private static readonly TimeSpan WriterTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly AsyncGate _model = new();
     private ImmutableArray<FileUpdate> _updates = [];
 
-    /// <summary>A file's next state. Without passages, its stored version is removed.</summary>
+    /// <summary>A file's next state. Without passages, its stored version is removed, or only gets a new date.</summary>
     private sealed record Change(IndexedFile File, ImmutableArray<Passage> Passages, IReadOnlyList<StoredPassage> Previous);
 
     private sealed record LockedChange(Change Change, IDisposable Lock, TimeSpan Read);
 
     public ImmutableArray<FileUpdate> Updates => _updates;
+
+    /// <summary>Records the last stage of a file's updates.</summary>
+    public void OnEmbedded(string source, PendingFile file) => ImmutableInterlocked.Update(ref _updates, all => [.. all.Select(u =>
+        (u.Source, u.Path) == (source, file.Path) && u is { Embedded: > 0, Embed.Ticks: 0 }
+            ? u with { Embed = Stopwatch.GetElapsedTime(file.Since) }
+            : u)]);
 
     public async Task UpdateAsync(IndexRun run, CancellationToken ct)
     {
@@ -51,7 +56,7 @@ internal sealed class Indexer(
         var work = Plan(run).OrderBy(w => w.Known.FailedAt).ToList();
         run.ScanTime = Stopwatch.GetElapsedTime(start);
         var (batch, batches) = (new List<LockedChange>(), new List<Task>());
-        var (unread, changed, read, embedded) = (work.Count, 0, 0, 0);
+        var (unread, changed, read, written) = (work.Count, 0, 0, 0);
         run.Files.AddPending(unread);
         try
         {
@@ -78,6 +83,10 @@ internal sealed class Indexer(
         {
             SubmitIf(true);
             run.Files.AddPending(-unread);
+            if (unread > 0)
+            {
+                sources.Changed.Pulse();
+            }
             await Task.WhenAll(batches);
         }
 
@@ -92,10 +101,9 @@ internal sealed class Indexer(
 
         void Report(string path, int passages)
         {
-            embedded += passages;
+            written += passages;
             var total = read + (int)((long)read * unread / Math.Max(changed, work.Count - unread)); // extrapolated to the unread files
-            var left = Stopwatch.GetElapsedTime(start) * ((double)(total - embedded) / embedded);
-            run.Progress?.Report(new IndexingProgress(path, embedded, total, left));
+            run.Progress?.Report(IndexingProgress.Since(start, IndexingFront.Keywords, path, written, total));
         }
     }
 
@@ -107,7 +115,8 @@ internal sealed class Indexer(
         var unreachable = found.Where(f => f.SkippedBecause is FolderScan.Unreachable or FolderScan.TooMany)
             .SelectMany(f => run.Files.Within(f.Path));
         var gone = known.ExceptBy(found.Select(f => f.Path).Concat(unreachable.Select(f => f.Path)), f => f.Path);
-        var changed = found.Where(f => run.Files[f.Path].Stamp != f.Stamp || run.Scopes.Contains(f.Path)).ToList();
+        var changed = found.Where(f => run.Files[f.Path].Stamp != f.Stamp || run.Scopes.Contains(f.Path))
+            .OrderByDescending(f => f.Stamp.Modified).ToList();
         // A file that may have been renamed is removed last, so that its vectors can be reused.
         var lengths = changed.Select(f => f.Stamp.Length).ToHashSet();
         var isLast = gone.ToLookup(f => f.Stamp is not { } stamp || lengths.Contains(stamp.Length), f => (f, (FoundFile?)null));
@@ -125,7 +134,7 @@ internal sealed class Indexer(
             var change = found is null
                 ? new Change(ReferenceEquals(known, planned) ? new(known.Path) : known, [], [])
                 : await ReadAsync(run, known, found, ct);
-            if (change.File.Hash != known.Hash)
+            if (change.File.Hash != known.Hash || change.File.Modified != known.Modified)
             {
                 return new LockedChange(change, fileLock, Stopwatch.GetElapsedTime(start));
             }
@@ -170,6 +179,7 @@ internal sealed class Indexer(
         }
         if (content.Hash == known.Hash)
         {
+            known = known with { Modified = content.Modified };
             return Keep(null, content.Stamp);
         }
         try
@@ -177,8 +187,10 @@ internal sealed class Indexer(
             var document = DocumentReader.Read(known.Path, content.Bytes);
             var origin = run.Files.WithHash(content.Hash) ?? known;
             var previous = origin.Hash is null ? [] : await store.PassagesAsync(run.Source, origin.Path, ct);
-            var passages = Chunker.Cut(known.Path, document, embedder.UnitsMax, previous.Select(p => p.Passage));
-            return new(new(known.Path, content.Hash, passages.Length, null, content.Stamp), passages, previous);
+            var passages = Chunker.Cut(known.Path, document, previous: previous.Select(p => p.Passage));
+            return new(
+                new(known.Path, content.Hash, passages.Length, null, content.Stamp) { Modified = content.Modified },
+                passages, previous);
         }
         catch (UnreadableFileException e)
         {
@@ -201,29 +213,28 @@ internal sealed class Indexer(
         try
         {
             var clock = Stopwatch.StartNew();
-            var versions = await EmbedAsync(run, batch.ConvertAll(b => b.Change), report, ct);
-            var embedded = clock.Elapsed;
-            using (await run.Files.Writing.EnterAsync(ct))
+            // Deriving the terms is most of the work, and the calling thread has the next batch to read.
+            var versions = await Task.Run(() => batch.ConvertAll(b => VersionOf(b.Change)), ct);
+            using var writing = await run.Files.Writing.EnterAsync(ct);
+            if (sources.FilesOf(run.Source) != run.Files)
             {
-                if (sources.FilesOf(run.Source) != run.Files)
-                {
-                    return;
-                }
-                versions.ForEach(v => run.Files.Set(run.Files[v.Path] with { Hash = "", Stamp = null }));
-                await store.ReplaceAsync(run.Source, versions, ct);
-                batch.ForEach(b => Record(run, b.Change.File));
-                run.HasWritten = true;
+                return;
             }
-            if (run.Warn is not null)
+            var edits = batch.Zip(versions).Where(b => b.First.Change.File.Hash != run.Files[b.Second.Path].Hash).ToList();
+            versions.ForEach(v => run.Files.Set(run.Files[v.Path] with { Hash = "", Stamp = null }));
+            await store.ReplaceAsync(run.Source, versions, ct);
+            var durable = clock.Elapsed;
+            // A Strong read returns once the query node has applied the write.
+            var pending = await store.CountPendingAsync(run.Source, versions.Select(v => v.Path), CancellationToken.None);
+            versions.ForEach(v => run.Files.Vectors.Set(v.Path, pending.GetValueOrDefault(v.Path), v.Modified));
+            batch.ForEach(b => Record(run, b.Change.File));
+            run.HasWritten = true;
+            report(versions[^1].Path, versions.Sum(v => v.Passages.Count));
+            foreach (var (file, version) in run.Warn is null ? [] : edits)
             {
-                var durable = clock.Elapsed;
-                await store.SourcesAsync(ct); // A Strong read returns once the query node has applied the write.
-                foreach (var (file, version) in batch.Zip(versions))
-                {
-                    ImmutableInterlocked.Update(ref _updates, all => [.. all.TakeLast(UpdatesKept - 1), new FileUpdate(
-                        all.IsEmpty ? 1 : all[^1].Number + 1, run.Source, version.Path, version.Passages.Count,
-                        version.Passages.Count(p => !p.IsReused), file.Read, embedded, durable - embedded, clock.Elapsed - durable)]);
-                }
+                ImmutableInterlocked.Update(ref _updates, all => [.. all.TakeLast(UpdatesKept - 1), new FileUpdate(
+                    all.IsEmpty ? 1 : all[^1].Number + 1, run.Source, version.Path, version.Passages.Count,
+                    pending.GetValueOrDefault(version.Path), file.Read, TimeSpan.Zero, durable, clock.Elapsed - durable)]);
             }
         }
         catch (Exception) when (!ct.IsCancellationRequested)
@@ -237,20 +248,8 @@ internal sealed class Indexer(
         }
     }
 
-    private async Task<List<FileVersion>> EmbedAsync(IndexRun run, List<Change> changes, Action<string, int> report, CancellationToken ct)
-    {
-        using AsyncGate.Turn? turn = run.IsEdit ? null : await _model.EnterAsync(ct);
-        var previous = PassageEmbedder.ByText(changes.SelectMany(c => c.Previous));
-        var embedded = new List<EmbeddedPassage>();
-        foreach (var part in changes.SelectMany(c => c.Passages).Chunk(2 * PassagesAtOnce))
-        {
-            // The built-in model computes on the calling thread, which has the next batch to read.
-            embedded.AddRange(await Task.Run(() => embedder.EmbedAsync(part, previous, ct), ct));
-            report(changes[^1].File.Path, part.Length);
-        }
-        var end = 0;
-        return changes.ConvertAll(c => new FileVersion(c.File.Path, c.File.Hash ?? "", embedded[end..(end += c.Passages.Length)]));
-    }
+    private FileVersion VersionOf(Change change) => new(
+        change.File.Path, change.File.Hash ?? "", embedder.Reuse(change.File.Path, change.Passages, change.Previous), change.File.Modified);
 
     private static void Record(IndexRun run, IndexedFile file)
     {

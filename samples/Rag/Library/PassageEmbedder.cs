@@ -1,71 +1,36 @@
-using System.Numerics.Tensors;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Library;
 
-/// <summary>
-/// Gives passages and their sentences vectors. By itself a sentence often only says "it", so its vector is turned towards that of its
-/// headings. That ranks as well as embedding it once more below them, which is two fifths of the work.
-/// </summary>
+/// <summary>Gives each passage one vector, from the model or from a previous version of its file.</summary>
 internal sealed class PassageEmbedder(Embedder embedder)
 {
-    private readonly int _unitsMax = UnitVectors.UnitsMax(embedder.Dimension);
+    private readonly float[] _placeholder = new float[embedder.Dimension];
 
-    /// <summary>How many units a passage is best cut into.</summary>
-    public int UnitsMax => Math.Min(Chunker.UnitsMax, _unitsMax);
+    public static string TextOf(Passage passage) => $"{HeadingOf(passage)}.\n{passage.Text}";
 
-    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedAsync(IReadOnlyList<Passage> passages, CancellationToken ct)
-    {
-        // Typed sentences, and passages that were cut for another model, may have more units than fit into a row.
-        passages = [.. passages.Select(p => p.WithUnits(_unitsMax))];
-        var headings = passages.Select(HeadingOf).Where(h => h.Length > 0);
-        var texts = passages.SelectMany(p => p.Units.Select(p.TextOf).Prepend(TextOf(p))).Concat(headings).Distinct().ToList();
-        var vectors = texts.Zip(await embedder.EmbedAsync(texts, ct)).ToDictionary();
-        return [.. passages.Select(p => new EmbeddedPassage(p, vectors[TextOf(p)], [.. p.Units.Select(u => VectorOf(p, u))]))];
+    public static string HeadingOf(Passage passage) => passage.Heading.Replace(Passage.HeadingSeparator, ". ", StringComparison.Ordinal);
 
-        ReadOnlyMemory<float> VectorOf(Passage passage, Unit unit) => passage.Heading.Length == 0
-            ? vectors[passage.TextOf(unit)]
-            : Below(vectors[HeadingOf(passage)].Span, vectors[passage.TextOf(unit)].Span);
-    }
-
-    public static ILookup<string, StoredPassage> ByText(IEnumerable<StoredPassage> stored) =>
-        stored.DistinctBy(p => (p.Passage.Heading, KeyOf(p.Passage))).ToLookup(p => KeyOf(p.Passage));
+    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedAsync(IReadOnlyList<Passage> passages, CancellationToken ct) =>
+        [.. passages.Zip(await embedder.EmbedAsync(passages.Select(TextOf), ct), (p, vector) => new EmbeddedPassage(p, vector))];
 
     /// <summary>
-    /// Embeds only passages whose text is new. The others keep their vectors, even if the file name or a heading above them has changed.
+    /// Prepares a file's rows without calling the model. Unchanged text keeps its vector, even if the file name or a heading above it has
+    /// changed. New text gets a placeholder.
     /// </summary>
-    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedAsync(
-        IReadOnlyList<Passage> passages, ILookup<string, StoredPassage> previous, CancellationToken ct)
+    public List<EmbeddedPassage> Reuse(string path, IEnumerable<Passage> passages, IEnumerable<StoredPassage> previous)
     {
-        var matches = passages.Select(p => (New: p, Old: previous[KeyOf(p)].MaxBy(old => old.Passage.Heading == p.Heading))).ToList();
-        var changed = matches.Where(m => m.Old is null).Select(m => m.New).ToList();
-        var embedded = new Queue<EmbeddedPassage>(changed.Count == 0 ? [] : await EmbedAsync(changed, ct));
-        return [.. matches.Select(m => m.Old is null ? embedded.Dequeue()
-            : new(m.New, m.Old.Vector, [.. m.Old.UnitVectors], true, m.Old.Passage.Heading == m.New.Heading ? m.Old.Terms : null))];
+        var byText = previous.OrderBy(p => !p.HasVector).DistinctBy(p => (p.Passage.Heading, KeyOf(p.Passage)))
+            .ToLookup(p => KeyOf(p.Passage));
+        return [.. passages.Select(p =>
+        {
+            var old = byText[KeyOf(p)].MaxBy(o => o.Passage.Heading == p.Heading);
+            var terms = old?.Path == path && (old.Passage.Heading, old.Passage.Text) == (p.Heading, p.Text) ? old.Terms : null;
+            return new EmbeddedPassage(p, old?.Vector ?? _placeholder, terms ?? PassageTerms.Of(path, p), old is { HasVector: true });
+        })];
     }
 
-    /// <summary>Without sentences: enough to find passages, and not to answer from them.</summary>
-    public async Task<IReadOnlyList<EmbeddedPassage>> EmbedWholeAsync(IReadOnlyList<Passage> passages, CancellationToken ct)
-    {
-        var vectors = await embedder.EmbedAsync(passages.Select(TextOf), ct);
-        return [.. passages.Zip(vectors, (passage, vector) => new EmbeddedPassage(passage with { Units = [] }, vector, []))];
-    }
-
-    private static string KeyOf(Passage passage) => string.Join('\0', passage.Units.Select(passage.TextOf).Append(passage.Text.TrimEnd()));
-
-    private static string TextOf(Passage passage) => $"{HeadingOf(passage)}.\n{passage.Text}";
-
-    private static string HeadingOf(Passage passage) => passage.Heading.Replace(Passage.HeadingSeparator, ". ", StringComparison.Ordinal);
-
-    /// <summary>The mean of the sentence by itself, and of the direction between it and its headings.</summary>
-    private static float[] Below(ReadOnlySpan<float> heading, ReadOnlySpan<float> sentence)
-    {
-        var mean = new float[sentence.Length];
-        TensorPrimitives.Add(heading, sentence, mean);
-        TensorPrimitives.MultiplyAdd(mean, 1 / Math.Max(TensorPrimitives.Norm<float>(mean), 1e-6f), sentence, mean);
-        TensorPrimitives.Multiply(mean, 0.5f, mean);
-        return mean;
-    }
+    private static string KeyOf(Passage passage) => passage.Text.TrimEnd();
 }

@@ -7,7 +7,11 @@ namespace MiniMilvus.Rag.Library;
 /// <param name="Stamp">A scan skips the file as long as it has this stamp.</param>
 internal sealed record IndexedFile(
     string Path, string? Hash = null, int Passages = 0, string? Problem = null, FileStamp? Stamp = null, long? BusySince = null,
-    long? FailedAt = null);
+    long? FailedAt = null)
+{
+    /// <summary>The stored modification time, in Unix seconds.</summary>
+    public long Modified { get; init; }
+}
 
 /// <summary>The indexing state of one source. Looking up or changing a file takes logarithmic time.</summary>
 internal sealed class SourceFiles
@@ -21,8 +25,10 @@ internal sealed class SourceFiles
     /// <summary>Held from reading a file until it is written, so that an older version never overwrites a newer one.</summary>
     public KeyedGate Paths { get; } = new();
 
-    /// <summary>Keeps writes from overlapping with the removal of the source.</summary>
+    /// <summary>Serializes the writes of both fronts and the removal of the source.</summary>
     public AsyncGate Writing { get; } = new();
+
+    public VectorBacklog Vectors { get; } = new();
 
     /// <summary>False before and during a refresh, and after a canceled one, which a rescan must not resume.</summary>
     public bool IsRefreshed { get; set; }
@@ -30,6 +36,9 @@ internal sealed class SourceFiles
     public ref int Failures => ref _failures;
 
     public int Pending => _pending;
+
+    /// <summary>A file enters the vector backlog before it stops being pending, so they are read in this order.</summary>
+    public IndexingStatus Status => new IndexingStatus(IsRefreshed && Pending == 0 && Failures == 0, Pending).Plus(Vectors.Status);
 
     public int Stored => _byHash.Count;
 

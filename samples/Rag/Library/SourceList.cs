@@ -32,7 +32,11 @@ internal sealed class SourceList(PassageStore store, int dimension)
             var files = new SourceFiles();
             foreach (var file in await store.FilesAsync(description.Id, ct))
             {
-                files.Set(new IndexedFile(file.Path, file.Hash, file.Passages));
+                files.Set(new IndexedFile(file.Path, file.Hash, file.Passages) { Modified = file.Modified });
+            }
+            foreach (var (path, passages) in await store.CountPendingAsync(description.Id, paths: null, ct))
+            {
+                files.Vectors.Set(path, passages, files[path].Modified);
             }
             foreach (var file in description.Skipped)
             {

@@ -21,7 +21,16 @@ internal static class PassageSchema
     public const string Units = "units";
     public const string Vector = "vector";
 
-    /// <summary>The stems of the passage and its headings, from the analyzer of the passage's language, separated by spaces.</summary>
+    /// <summary>False while <see cref="Vector"/> is a placeholder. Older servers have no null vectors, and no filter finds them.</summary>
+    public const string HasVector = "has_vector";
+
+    /// <summary>The file's modification time in Unix seconds; 0 for other rows, and for a migrated file until it is read again.</summary>
+    public const string Modified = "modified";
+
+    /// <summary>The file's front matter: a JSON object of string arrays, all in lower case.</summary>
+    public const string Properties = "properties";
+
+    /// <summary>The stems of the passage, its headings and its path, separated by spaces. See <see cref="PassageTerms"/>.</summary>
     public const string Terms = "terms";
 
     /// <summary>The sparse vector that the database's BM25 function derives from <see cref="Terms"/>.</summary>
@@ -41,12 +50,12 @@ internal static class PassageSchema
     public const int TextBytesMax = 65_535;
 
     private const string ModelMark = "model=";
-    private const string LayoutMark = "passages 2; ";
+    private const string LayoutMark = "passages 3; ", PreviousLayoutMark = "passages 2; ";
 
-    public static readonly string[] PassageFields = [Id, Source, Path, Heading, Ordinal, Start, Text, Blocks, Units, Vector];
+    public static readonly string[] PassageFields = [Id, Source, Path, Heading, Ordinal, Start, Text, Blocks, Units, Vector, HasVector];
 
     /// <summary>The fields needed to copy a row; the others are derived from them.</summary>
-    public static readonly string[] StoredFields = [.. PassageFields, FileHash, Kind, FilePassages];
+    public static readonly string[] StoredFields = [.. PassageFields, FileHash, Kind, FilePassages, Modified, Properties];
 
     private static readonly Dictionary<string, object> Analyzer = new(StringComparer.Ordinal) { ["tokenizer"] = "whitespace" };
 
@@ -83,8 +92,13 @@ internal static class PassageSchema
     /// <summary>Whether a collection has these columns, and vectors of that model.</summary>
     public static bool IsFor(string description, string modelHash) => description == DescriptionOf(modelHash);
 
-    /// <summary>Whether a collection has these columns, whatever its vectors are.</summary>
-    public static bool HasLayout(string description) => description.StartsWith(LayoutMark, StringComparison.Ordinal);
+    public static bool HasModel(string description, string modelHash) =>
+        description.EndsWith(ModelMark + modelHash, StringComparison.Ordinal);
+
+    /// <summary>Whether a collection's rows can be copied. The previous layout only lacks columns that have defaults.</summary>
+    public static bool CanCopy(string description) =>
+        description.StartsWith(LayoutMark, StringComparison.Ordinal)
+        || description.StartsWith(PreviousLayoutMark, StringComparison.Ordinal);
 
     private static string DescriptionOf(string modelHash) => $"{LayoutMark}{ModelMark}{modelHash}";
 
@@ -103,5 +117,8 @@ internal static class PassageSchema
         FieldSchema.CreateVarchar(Blocks, TextBytesMax),
         FieldSchema.CreateVarchar(Units, TextBytesMax),
         FieldSchema.CreateFloatVector(Vector, dimension),
+        FieldSchema.Create<bool>(HasVector),
+        FieldSchema.Create<long>(Modified),
+        FieldSchema.CreateJson(Properties),
     ];
 }

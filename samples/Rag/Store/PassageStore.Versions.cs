@@ -23,9 +23,9 @@ internal sealed partial class PassageStore
             await DeleteAsync(heads.Where(h => h.Kind == PassageSchema.MarkerKind).SelectMany(RowsOf)); // left by a failed attempt
             var current = heads.FindAll(h => h.Kind == PassageSchema.DocumentKind);
             var outdated = current.FindAll(h => !group.Any(f => IsHeadOf(h, f)));
-            var rows = group.Where(f => !current.Exists(h => IsHeadOf(h, f))).SelectMany(f => f.Passages.Select(p => new Row(
-                IdOf(source, f.Path, f.Hash, p.Passage.Ordinal), source, f.Path, f.Hash, PassageSchema.DocumentKind, f.Passages.Count, p)))
-                .ToList();
+            var rows = group.Where(f => !current.Exists(h => IsHeadOf(h, f))).SelectMany(f => f.Passages.Select(p => new PassageRow(
+                IdOf(source, f.Path, f.Hash, p.Passage.Ordinal), source, f.Path, f.Hash, PassageSchema.DocumentKind, f.Passages.Count, p,
+                f.Modified, f.Properties))).ToList();
             var newHeads = rows.FindAll(r => r.Content.Passage.Ordinal == 0);
             var batches = rows.Where(r => r.Content.Passage.Ordinal > 0).Chunk(WriteRowsMax).DefaultIfEmpty([]).ToList();
             foreach (var batch in batches[..^1])
@@ -44,16 +44,21 @@ internal sealed partial class PassageStore
                 await UpsertAsync([.. batches[^1], .. newHeads, .. outdated.Select(MarkerFor)], CancellationToken.None); // the commit
             }
             await DeleteAsync(outdated.SelectMany(RowsOf));
+            // A touched file's head gets the new date last, so an interrupted update is repeated.
+            var dates = group.ToDictionary(f => f.Path, f => f.Modified);
+            await CopyAsync(
+                current.Except(outdated).Where(h => h.Modified != dates[h.Path]).SelectMany(RowsOf), this, ct,
+                touched => Task.FromResult(touched.ConvertAll(r => r with { Modified = dates[r.Path] })));
         }
 
-        static bool IsHeadOf(Row head, FileVersion file) => head.Path == file.Path && head.Hash == file.Hash && file.Passages.Count > 0;
+        static bool IsHeadOf(PassageRow head, FileVersion file) => head.Path == file.Path && head.Hash == file.Hash;
 
-        IEnumerable<string> RowsOf(Row head) => IdsOf(source, new StoredFile(head.Path, head.Hash, head.FilePassages));
+        IEnumerable<string> RowsOf(PassageRow head) => IdsOf(source, new StoredFile(head.Path, head.Hash, head.FilePassages));
 
-        Row MarkerFor(Row head) => head with
+        PassageRow MarkerFor(PassageRow head) => head with
         {
             Source = PassageSchema.MarkersSource, Kind = PassageSchema.MarkerKind,
-            Content = new EmbeddedPassage(new Passage(0, "", 0, source, [], []), head.Content.Vector, []),
+            Content = new EmbeddedPassage(new Passage(0, "", 0, source, [], []), head.Content.Vector, Terms: ""),
         };
     }
 
@@ -77,15 +82,13 @@ internal sealed partial class PassageStore
 
     private static string In(string field, IEnumerable<string> values) => $"{field} in [{string.Join(", ", values.Select(Filter.Quote))}]";
 
-    private async Task<List<Row>> HeadsAsync(string source, IEnumerable<string> paths, CancellationToken ct)
+    private async Task<List<PassageRow>> HeadsAsync(string source, IEnumerable<string> paths, CancellationToken ct)
     {
         var rows = await QueryAsync(
             $"{PassageSchema.Ordinal} == 0 and {In(PassageSchema.Path, paths)} "
             + $"and ({In(PassageSchema.Source, [source])} or ({IsMarker} and {In(PassageSchema.Text, [source])}))",
             PassageSchema.StoredFields, ct);
-        return [.. Read(rows).Select((p, i) => new Row(
-            p.Id, p.Source, p.Path, rows.Column<string>(PassageSchema.FileHash).Data[i], rows.Column<string>(PassageSchema.Kind).Data[i],
-            (int)rows.Column<long>(PassageSchema.FilePassages).Data[i], new EmbeddedPassage(p.Passage, p.Vector, [])))];
+        return PassageRow.Read(rows);
     }
 
     /// <param name="ids">A marker must come after the rows that it hides.</param>

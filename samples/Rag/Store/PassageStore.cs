@@ -1,12 +1,8 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Numerics.Tensors;
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.Json;
 using MiniMilvus.Client;
-using MiniMilvus.Rag.Language;
-using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
 
 namespace MiniMilvus.Rag.Store;
@@ -22,7 +18,6 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     private const int PassagesAtOnce = 1_000;
     private const int ReadAttemptsMax = 3;
     private const int WriteRowsMax = 256;
-    private const int TermsCharsMax = PassageSchema.TextBytesMax / 3;
     private const string SearchEffort = "200";
 
     /// <summary>
@@ -36,6 +31,11 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     public string Name => collection.Name;
 
     public bool HasWords => hasWords;
+
+    /// <summary>The fields that a collection of an earlier layout lacks.</summary>
+    public IReadOnlyList<string> MissingFields { get; init; } = [];
+
+    private string[] RowFields => hasWords ? [.. PassageSchema.StoredFields, PassageSchema.Terms] : PassageSchema.StoredFields;
 
     /// <summary>
     /// Hybrid search, best fused rank first. BM25 complements the vector because embeddings capture names, codes and rare words poorly.
@@ -64,7 +64,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             List<AnnSearchRequest> searches = [Nearest(MarkersMax, IsMarker)];
             if (depth.Vector > 0)
             {
-                searches.Add(Nearest(depth.Vector, filter));
+                searches.Add(Nearest(depth.Vector, $"{filter} and {PassageSchema.HasVector} == true"));
                 searches[^1].ExtraParameters["ef"] = SearchEffort;
             }
             if (hasWords && words.Length > 0 && depth.Words > 0)
@@ -74,12 +74,13 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             var results = await collection.HybridSearchAsync(
                 searches, new RrfReranker(), searches.Sum(s => s.Limit),
                 new HybridSearchParameters { ConsistencyLevel = level, OutputFields = [.. PassageSchema.PassageFields] }, ct);
-            var rows = results.Scores.Count == 0 ? [] : Read(results.FieldsData);
+            var rows = results.Scores.Count == 0 ? [] : PassageRow.ReadPassages(results.FieldsData);
             var hidden = rows.Where(r => r.Source == PassageSchema.MarkersSource).Select(r => VersionOf(r.Id)).ToHashSet();
             var hits = rows.Where(r => r.Source != PassageSchema.MarkersSource).ToList();
             hidden.IntersectWith(excluded.Concat(hits.Select(hit => VersionOf(hit.Id))));
             if (hidden.SetEquals(excluded))
             {
+                hits = searches is [_, _, TextAnnSearchRequest] ? await KeepKeywordRanksAsync(hits, words, filter, depth.Words, ct) : hits;
                 return [.. hits.Take(limit).Select(hit => hit with { Score = TensorPrimitives.Dot(hit.Vector.Span, vector.Span) })];
             }
             excluded = hidden;
@@ -87,6 +88,27 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
 
         VectorAnnSearchRequest<float> Nearest(int count, string filter) =>
             new(PassageSchema.Vector, [vector], SimilarityMetricType.Ip, count) { Expression = filter };
+    }
+
+    /// <summary>
+    /// Fusion favors hits that both searches return, but the vector search cannot see a passage that is not embedded yet, or the name of a
+    /// folder. Such hits keep their BM25 rank and are merged with the fused ranking, so that neither kind buries the other.
+    /// </summary>
+    private async Task<List<StoredPassage>> KeepKeywordRanksAsync(
+        List<StoredPassage> fused, string words, string filter, int depth, CancellationToken ct)
+    {
+        var asked = words.Split(' ').ToHashSet();
+        var unseen = fused.GroupBy(hit => PassageTerms.FolderOf(hit.Path))
+            .SelectMany(folder => asked.Overlaps(PassageTerms.OfPath(folder.Key)) ? folder : folder.Where(hit => !hit.HasVector))
+            .ToDictionary(hit => hit.Id);
+        if (unseen.Count == 0)
+        {
+            return fused;
+        }
+        var byWords = await collection.SearchAsync(PassageSchema.Words, [words], depth, new() { Expression = filter }, ct);
+        return [.. (byWords.Ids.StringIds ?? []).Index().Where(id => unseen.ContainsKey(id.Item))
+            .Select(id => (id.Index, Item: unseen[id.Item])).Concat(fused.OrderBy(hit => !hit.HasVector).Index())
+            .OrderBy(hit => hit.Index).Select(hit => hit.Item).DistinctBy(hit => hit.Id)];
     }
 
     /// <summary>The passages nearest to a vector among those of the sources and the typed sentences.</summary>
@@ -99,11 +121,13 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     {
         var rows = await QueryAsync(
             $"{IsDocument} and {PassageSchema.Ordinal} == 0 and {PassageSchema.Source} == {Filter.Quote(source)}",
-            [PassageSchema.Path, PassageSchema.FileHash, PassageSchema.FilePassages], ct);
+            [PassageSchema.Path, PassageSchema.FileHash, PassageSchema.FilePassages, PassageSchema.Modified], ct);
         var (paths, hashes) = (rows.Column<string>(PassageSchema.Path).Data, rows.Column<string>(PassageSchema.FileHash).Data);
-        var counts = rows.Column<long>(PassageSchema.FilePassages).Data;
-        return [.. Enumerable.Range(0, paths.Count).Select(i => new StoredFile(paths[i], hashes[i], (int)counts[i]))];
+        var (counts, dates) = (rows.Column<long>(PassageSchema.FilePassages).Data, PassageRow.Optional<long>(rows, PassageSchema.Modified));
+        return [.. Enumerable.Range(0, paths.Count).Select(i => new StoredFile(paths[i], hashes[i], (int)counts[i], dates?[i] ?? 0))];
     }
+
+    public Task LoadAsync(CancellationToken ct) => CollectionVersions.LoadAsync(collection, ct);
 
     public Task<long> CountAsync(CancellationToken ct) =>
         collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong, cancellationToken: ct);
@@ -116,12 +140,12 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     public async Task<IReadOnlyList<StoredPassage>> PassagesAsync(string source, string path, CancellationToken ct)
     {
         var file = $"{IsDocument} and {PassageSchema.Source} == {Filter.Quote(source)} and {PassageSchema.Path} == {Filter.Quote(path)}";
-        string[] fields = hasWords ? [.. PassageSchema.StoredFields, PassageSchema.Terms] : PassageSchema.StoredFields;
         // Compaction can take an iterator's snapshot away between two pages.
         for (var attempt = 0; attempt < ReadAttemptsMax; attempt++)
         {
-            var rows = await ScanAsync(file, fields, PassagesAtOnce, ct)
-                .SelectMany(page => Read(page).Zip(page.Column<long>(PassageSchema.FilePassages).Data, (p, n) => (Row: p, Total: n)))
+            var rows = await ScanAsync(file, RowFields, PassagesAtOnce, ct)
+                .SelectMany(page => PassageRow.ReadPassages(page)
+                    .Zip(page.Column<long>(PassageSchema.FilePassages).Data, (p, n) => (Row: p, Total: n)))
                 .ToListAsync(ct);
             if (rows.GroupBy(r => VersionOf(r.Row.Id)).FirstOrDefault(v => v.Count() == v.First().Total) is { } complete)
             {
@@ -146,7 +170,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     public async Task<string> WriteNoteAsync(EmbeddedPassage note, CancellationToken ct)
     {
         var id = IdOfNote(note.Passage.Text);
-        await UpsertAsync([new Row(id, "", "", HashOf(note.Passage.Text), PassageSchema.NoteKind, 1, note)], ct);
+        await UpsertAsync([new PassageRow(id, "", "", HashOf(note.Passage.Text), PassageSchema.NoteKind, 1, note)], ct);
         return id;
     }
 
@@ -156,9 +180,9 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         // These rows are never searched, so any valid vector will do.
         var vector = new float[dimension];
         vector[0] = 1;
-        var embedded = new EmbeddedPassage(new Passage(0, "", 0, description, [], []), vector, []);
+        var embedded = new EmbeddedPassage(new Passage(0, "", 0, description, [], []), vector, Terms: "");
         var key = IdOf(PassageSchema.SourceKind, id, "", 0);
-        return UpsertAsync([new Row(key, PassageSchema.SourcesSource, id, "", PassageSchema.SourceKind, 0, embedded)], ct);
+        return UpsertAsync([new PassageRow(key, PassageSchema.SourcesSource, id, "", PassageSchema.SourceKind, 0, embedded)], ct);
     }
 
     /// <summary>
@@ -174,18 +198,14 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
 
     public static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
-    /// <summary>
-    /// Copies rows with their vectors into another collection of this layout. The terms are derived again.
-    /// </summary>
-    public async Task CopyAsync(IReadOnlyCollection<string> ids, PassageStore to, CancellationToken ct)
+    /// <summary>Copies rows into a collection, which may be this one. A write is not canceled in flight.</summary>
+    public async Task CopyAsync(
+        IEnumerable<string> ids, PassageStore to, CancellationToken ct, Func<List<PassageRow>, Task<List<PassageRow>>>? change = null)
     {
         foreach (var part in ids.Chunk(WriteRowsMax))
         {
-            var rows = await QueryAsync(In(PassageSchema.Id, part), PassageSchema.StoredFields, ct);
-            if (rows.Count > 0 && rows[0].RowCount > 0)
-            {
-                await to.UpsertAsync(rows, _ => null, ct);
-            }
+            var rows = PassageRow.Read(await QueryAsync(In(PassageSchema.Id, part), RowFields, ct));
+            await to.UpsertAsync(change is null ? rows : await change(rows), CancellationToken.None);
         }
     }
 
@@ -205,7 +225,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     {
         var parameters = new QueryParameters
         {
-            OutputFields = [.. fields],
+            OutputFields = [.. fields.Except(MissingFields)],
             Limit = QueryRowsMax,
             ConsistencyLevel = ConsistencyLevel.Strong,
         };
@@ -219,72 +239,11 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         collection.QueryWithIteratorAsync(
             filter, pageRows, new() { OutputFields = [.. fields], ConsistencyLevel = ConsistencyLevel.Strong }, ct);
 
-    private Task UpsertAsync(IReadOnlyList<FieldData> columns, Func<int, string?> knownTerms, CancellationToken ct) =>
-        collection.UpsertAsync(hasWords ? [.. columns, TermsOf(columns, knownTerms)] : columns, cancellationToken: ct);
-
-    private static FieldData TermsOf(IReadOnlyList<FieldData> columns, Func<int, string?> known)
+    private async Task UpsertAsync(IReadOnlyList<PassageRow> rows, CancellationToken ct)
     {
-        var texts = columns.Column<string>(PassageSchema.Text).Data;
-        var (kinds, headings) = (columns.Column<string>(PassageSchema.Kind).Data, columns.Column<string>(PassageSchema.Heading).Data);
-        return FieldData.CreateVarChar(
-            PassageSchema.Terms,
-            [.. texts.Select((text, i) => kinds[i] == PassageSchema.SourceKind ? "" : known(i) ?? Terms(headings[i], text))]);
-
-        static string Terms(string heading, string text)
+        if (rows.Count > 0)
         {
-            var terms = string.Join(' ', (LanguageDetector.Detect(text) ?? TextLanguage.English).SearchTerms($"{heading}\n{text}"));
-            return terms.Length <= TermsCharsMax ? terms : terms[..Math.Max(0, terms.LastIndexOf(' ', TermsCharsMax))];
+            await collection.UpsertAsync(PassageRow.ToColumns(rows, hasWords), cancellationToken: ct);
         }
     }
-
-    private Task UpsertAsync(Row[] rows, CancellationToken ct)
-    {
-        return UpsertAsync(
-        [
-            Text(PassageSchema.Id, r => r.Id),
-            Text(PassageSchema.Source, r => r.Source),
-            Text(PassageSchema.Path, r => r.Path),
-            Text(PassageSchema.FileHash, r => r.Hash),
-            Text(PassageSchema.Kind, r => r.Kind),
-            Text(PassageSchema.Heading, r => r.Content.Passage.Heading),
-            Number(PassageSchema.Ordinal, r => r.Content.Passage.Ordinal),
-            Number(PassageSchema.FilePassages, r => r.FilePassages),
-            Number(PassageSchema.Start, r => r.Content.Passage.Start),
-            Text(PassageSchema.Text, r => r.Content.Passage.Text),
-            Text(PassageSchema.Blocks, r => EncodeBlocks(r.Content.Passage.Blocks)),
-            Text(PassageSchema.Units, r => UnitVectors.Encode(r.Content.Passage.Units, r.Content.UnitVectors)),
-            FieldData.CreateFloatVector(PassageSchema.Vector, [.. rows.Select(r => r.Content.Vector)]),
-        ],
-        i => rows[i].Content.Terms, ct);
-
-        FieldData Text(string name, Func<Row, string> value) => FieldData.CreateVarChar(name, [.. rows.Select(value)]);
-
-        FieldData Number(string name, Func<Row, long> value) => FieldData.Create(name, [.. rows.Select(value)]);
-    }
-
-    private static string EncodeBlocks(ImmutableArray<TextBlock> blocks) =>
-        JsonSerializer.Serialize(blocks.Select(b => new[] { (int)b.Kind, b.Start, b.Length, b.Level, b.Page ?? 0, b.Line ?? 0 }));
-
-    private static ImmutableArray<TextBlock> DecodeBlocks(string column) =>
-        [.. JsonSerializer.Deserialize<int[][]>(column)!
-            .Select(b => new TextBlock((TextBlockKind)b[0], b[1], b[2], b[3], b[4] == 0 ? null : b[4], b[5] == 0 ? null : b[5]))];
-
-    private static StoredPassage[] Read(IReadOnlyList<FieldData> rows)
-    {
-        var passageVectors = rows.OfType<FloatVectorFieldData>().Single().Data;
-        var (ids, terms) = (Strings(PassageSchema.Id), rows.FirstOrDefault(c => c.FieldName == PassageSchema.Terms) as FieldData<string>);
-        var (sources, paths, headings) = (Strings(PassageSchema.Source), Strings(PassageSchema.Path), Strings(PassageSchema.Heading));
-        var (texts, blocks, units) = (Strings(PassageSchema.Text), Strings(PassageSchema.Blocks), Strings(PassageSchema.Units));
-        var (ordinals, starts) = (rows.Column<long>(PassageSchema.Ordinal).Data, rows.Column<long>(PassageSchema.Start).Data);
-        return [.. Enumerable.Range(0, ids.Count).Select(i =>
-        {
-            var (places, vectors) = UnitVectors.Decode(units[i]);
-            var passage = new Passage((int)ordinals[i], headings[i], (int)starts[i], texts[i], places, DecodeBlocks(blocks[i]));
-            return new StoredPassage(ids[i], sources[i], paths[i], passage, vectors, Score: 0, passageVectors[i], terms?.Data[i]);
-        })];
-
-        IReadOnlyList<string> Strings(string name) => rows.Column<string>(name).Data;
-    }
-
-    private sealed record Row(string Id, string Source, string Path, string Hash, string Kind, int FilePassages, EmbeddedPassage Content);
 }

@@ -109,7 +109,7 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
                 && (Stopwatch.GetElapsedTime(_last) >= ProgressInterval || value.PassagesDone == value.PassagesTotal))
             {
                 _last = Stopwatch.GetTimestamp();
-                output.WriteLine($"Embedded {Wording.Of(value)}");
+                output.WriteLine(Wording.Of(value));
             }
         }
     }

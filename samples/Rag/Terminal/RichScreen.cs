@@ -138,7 +138,7 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
 
     private sealed class Bar(ProgressContext context) : IProgress<IndexingProgress>
     {
-        private ProgressTask? _task;
+        private readonly Dictionary<IndexingFront, ProgressTask> _bars = [];
 
         public void Report(IndexingProgress value)
         {
@@ -147,12 +147,8 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
                 return;
             }
             var text = Markup.Escape($"{Wording.Of(value)}  {value.Path}");
-            if (_task is null || _task.MaxValue != value.PassagesTotal)
-            {
-                _task?.StopTask();
-                _task = context.AddTask(text, maxValue: value.PassagesTotal);
-            }
-            (_task.Value, _task.Description) = (value.PassagesDone, text);
+            var bar = _bars[value.Front] = _bars.GetValueOrDefault(value.Front) ?? context.AddTask(text);
+            (bar.MaxValue, bar.Value, bar.Description) = (value.PassagesTotal, value.PassagesDone, text);
         }
     }
 }

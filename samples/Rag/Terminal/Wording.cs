@@ -22,7 +22,8 @@ internal static class Wording
 
     public static string Of(IndexingProgress progress) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{progress.PassagesDone} of {progress.PassagesTotal} passages"
+        $"{(progress.Front == IndexingFront.Vectors ? "Embedded" : "Keywords")} "
+        + $"{progress.PassagesDone} of {progress.PassagesTotal} passages"
         + $"{(progress.Left is { } left ? $", {Math.Ceiling(left.TotalSeconds)} s left" : "")}");
 
     public static string Of(Source source)

@@ -9,7 +9,10 @@ namespace MiniMilvus.Rag.Web;
 /// <param name="Name">What was dropped or chosen.</param>
 /// <param name="Progress">Null until its turn has come.</param>
 /// <param name="Error">Why it ended early; such a job stays until it is dismissed.</param>
-internal sealed record IndexingJob(int Id, string Doing, string Name, IndexingProgress? Progress, string? Error);
+internal sealed record IndexingJob(int Id, string Doing, string Name, IndexingProgress? Progress, string? Error)
+{
+    public bool IsEmbedding() => Progress is { Front: IndexingFront.Vectors };
+}
 
 /// <summary>
 /// Reads what the user adds, one job after the other, so that each goes at full speed; and behind it what nobody waits for.
@@ -36,9 +39,21 @@ internal sealed class IndexingJobs : IAsyncDisposable
         {
             lock (_lock)
             {
-                return _behind is not null;
+                return _behind is { } behind && !_jobs[behind.Id].IsEmbedding();
             }
         }
+    }
+
+    /// <summary>The jobs that read files, and the library's vector front as job 0.</summary>
+    public List<IndexingJob> WithVectorFront(ILibrary library)
+    {
+        var jobs = Jobs.Where(job => !job.IsEmbedding()).ToList();
+        if (library.Status is { PendingVectors: > 0 and var pending } status)
+        {
+            var total = Math.Max(pending, library.Sources.Where(s => s.IsTicked).Sum(s => s.Files.Sum(f => f.Passages)));
+            jobs.Add(new(0, "Adding", "vectors", new("", total - pending, total, null, IndexingFront.Vectors), status.VectorProblem));
+        }
+        return jobs;
     }
 
     public int Start(string name, Func<IProgress<IndexingProgress>, CancellationToken, Task> work, string doing = Reading)
@@ -176,7 +191,7 @@ internal sealed class IndexingJobs : IAsyncDisposable
         try
         {
             using var _ = await _turn.EnterAsync(ct);
-            await work(new Reporter(progress => Update(id, job => job with { Progress = progress })), ct);
+            await work(new Reporter(Report), ct);
         }
         catch (Exception) when (ct.IsCancellationRequested)
         {
@@ -197,6 +212,15 @@ internal sealed class IndexingJobs : IAsyncDisposable
             else
             {
                 Update(id, job => job with { Error = error });
+            }
+        }
+
+        void Report(IndexingProgress progress)
+        {
+            Update(id, job => job with { Progress = progress });
+            if (progress.Front == IndexingFront.Vectors)
+            {
+                Stop(id); // The library adds the vectors in the background, so the next job need not wait for them.
             }
         }
     }

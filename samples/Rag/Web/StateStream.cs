@@ -32,8 +32,8 @@ internal sealed class StateStream(PageParts parts, IndexingJobs jobs, Cancellati
             var changed = Task.WhenAny(parts.Library.Changed, parts.Server.Changed, jobs.Changed);
             foreach (var (name, value) in new (string, object)[]
             {
-                ("limits", parts.Limits), ("server", parts.Server.State), ("sources", parts.Library.Sources), ("jobs", jobs.Jobs),
-                ("updates", parts.Library.Updates),
+                ("limits", parts.Limits), ("server", parts.Server.State), ("sources", parts.Library.Sources),
+                ("jobs", jobs.WithVectorFront(parts.Library)), ("updates", parts.Library.Updates),
             })
             {
                 var json = JsonSerializer.Serialize(value, PageJson.Options);

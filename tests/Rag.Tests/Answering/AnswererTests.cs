@@ -65,7 +65,7 @@ public sealed class AnswererTests
     }
 
     private static StoredPassage Stored(string text) =>
-        new("1", "s", "a.txt", Chunker.Cut("a.txt", DocumentReader.Read("a.txt", Encoding.UTF8.GetBytes(text))).Single(), [], 1);
+        new("1", "s", "a.txt", Chunker.Cut("a.txt", DocumentReader.Read("a.txt", Encoding.UTF8.GetBytes(text))).Single(), 1);
 
     private static Answer Compose(string question, double? threshold, params Candidate[] ranking)
     {

@@ -93,6 +93,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
         private readonly Embedder _embedder = Embedder.BuiltIn(cores: 2);
         private readonly CrossEncoder _crossEncoder = CrossEncoder.Load(cores: 2);
         private List<(EmbeddedPassage Passage, StoredPassage Stored)> _passages = [];
+        private Ranker? _ranker;
 
         public async Task InitializeAsync()
         {
@@ -102,8 +103,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
                 .ToList();
             var embedded = await new PassageEmbedder(_embedder).EmbedAsync([.. cut.Select(c => c.Passage)], default);
             _passages = [.. embedded.Zip(cut, (e, c) => (e, new StoredPassage(
-                $"{c.Name}{c.Passage.Ordinal}", "shelf", c.Name, c.Passage,
-                UnitVectors.Decode(UnitVectors.Encode(c.Passage.Units, e.UnitVectors)).Vectors, 0)))];
+                $"{c.Name}{c.Passage.Ordinal}", "shelf", c.Name, c.Passage, 0)))];
         }
 
         internal async Task<Answer> AskAsync(string question)
@@ -111,7 +111,7 @@ public sealed class ModelTests(ModelTests.Shelf shelf) : IClassFixture<ModelTest
             var vector = await _embedder.EmbedAsync(question, default);
             var found = _passages.Select(p => p.Stored with { Score = TensorPrimitives.Dot(vector.Span, p.Passage.Vector.Span) }).ToList();
             var asked = Question.Of(question, found.OrderByDescending(p => p.Score), isBuiltIn: true);
-            var ranking = Ranker.Rank(asked, vector, found, _crossEncoder);
+            var ranking = await (_ranker ??= new(_embedder, _crossEncoder)).RankAsync(asked, vector, found, default);
             return new Answerer(_embedder, _crossEncoder, 50, threshold: null, writer: null).Compose(asked, ranking);
         }
 

@@ -35,7 +35,7 @@ public sealed class QuoteRangeTests
 
     private static string QuoteOf(string question, string name, byte[] text, string best)
     {
-        StoredPassage[] found = [new("1", "s", name, Chunker.Cut(name, DocumentReader.Read(name, text)).Single(), [], 1)];
+        StoredPassage[] found = [new("1", "s", name, Chunker.Cut(name, DocumentReader.Read(name, text)).Single(), 1)];
         return QuoteRange.Around(WordMatch.Measure(Question.Of(question, found, isBuiltIn: true), found).Single(c => c.Text == best)).Text;
     }
 }

@@ -26,7 +26,7 @@ public sealed class ModelChangeTests
     [Fact]
     public void Weights_of_the_sentence_model_have_the_names_of_its_makers()
     {
-        var weights = new ModelWeights(SentenceModel.Read());
+        var weights = new ModelWeights(SentenceModel.Onnx);
         Assert.Equal(SentenceModel.Width * 4 * SentenceModel.Width, weights.Of("encoder.layer.5.intermediate.dense.weight").Length);
         Assert.Equal(SentenceModel.Width * SentenceModel.Width, weights.Of("encoder.layer.0.attention.self.query.weight").Length);
         weights.Of("embeddings.LayerNorm.bias")[0] = 7;

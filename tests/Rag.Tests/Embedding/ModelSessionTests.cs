@@ -21,10 +21,10 @@ public sealed class ModelSessionTests
     [InlineData(true, 0.985)]
     public void Vectors_are_those_of_the_model_as_it_was_published(bool isQuantized, double cosineMin)
     {
-        var (model, texts) = (SentenceModel.Read(), Pieces());
+        var (model, texts) = (SentenceModel.Onnx.Read<byte>(0, SentenceModel.Onnx.Length), Pieces());
         ModelSession.LoadRuntime();
         using var published = new InferenceSession(model);
-        using var session = new ModelSession(new ModelWeights(model), isQuantized, cores: 2);
+        using var session = new ModelSession(new ModelWeights(SentenceModel.Onnx), isQuantized, cores: 2);
         var vectors = session.Run(texts, Sum, t => [.. texts[t].Select((_, i) => i < SecondPart ? 0 : 1)], default);
         var cosines = texts.Zip(vectors, (text, vector) => TensorPrimitives.CosineSimilarity(Run(published, text), vector));
         Assert.All(cosines, cosine => Assert.InRange(cosine, cosineMin, 1.001));
@@ -34,7 +34,7 @@ public sealed class ModelSessionTests
     public void Quantized_vector_is_the_same_in_any_company()
     {
         var texts = Pieces();
-        using var session = new ModelSession(new ModelWeights(SentenceModel.Read()), isQuantized: true, cores: 2);
+        using var session = new ModelSession(new ModelWeights(SentenceModel.Onnx), isQuantized: true, cores: 2);
         Assert.Equal(texts[1].Count, texts[2].Count);
         Assert.Equal(texts.Select(t => session.Run([t], Sum, null, default)[0]), session.Run(texts, Sum, null, default));
     }
@@ -42,7 +42,7 @@ public sealed class ModelSessionTests
     [Fact]
     public void State_of_the_first_piece_is_the_same_when_the_last_layer_leaves_out_the_others()
     {
-        var (weights, texts) = (new ModelWeights(SentenceModel.Read()), Pieces());
+        var (weights, texts) = (new ModelWeights(SentenceModel.Onnx), Pieces());
         using var whole = new ModelSession(weights, isQuantized: false, cores: 2);
         using var first = new ModelSession(weights, isQuantized: false, cores: 2, isFirstAlone: true);
         var expected = whole.Run(texts, states => states[..SentenceModel.Width].ToArray(), null, default);

@@ -45,7 +45,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
             Assert.Equal(before, server.Model.Embedded);
         }
         using var library = await server.OpenAsync(_alias, refit: true);
-        Assert.Equal(before + 3, server.Model.Embedded);
+        Assert.Equal(before + 1, server.Model.Embedded);
         Assert.Equal("One sentence.", (await library.AskAsync("sentence", default)).Quotes[0].Text);
     }
 
@@ -78,15 +78,23 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         Assert.True(again.HasFullText);
     }
 
-    [Fact]
-    public async Task Store_that_analyzed_all_text_as_english_is_migrated_with_its_vectors()
+    [Theory]
+    [InlineData("text")] // Analyzed all text as English.
+    [InlineData("terms")]
+    public async Task Store_of_the_previous_layout_is_migrated_with_its_vectors(string analyzed)
     {
         var embedder = server.Model.As("one");
-        var schema = PassageSchema.For(embedder.Dimension, embedder.ModelHash, hasWords: false);
-        schema.Fields[schema.Fields.IndexOf(schema.Fields.Single(f => f.Name == "text"))] = FieldSchema.CreateVarchar(
-            "text", 65_535, enableAnalyzer: true, analyzerParams: new Dictionary<string, object> { ["type"] = "english" });
-        schema.Fields.Add(FieldSchema.CreateSparseFloatVector("words"));
-        schema.Functions.Add(FunctionSchema.CreateBm25("bm25", "text", "words"));
+        string[] added = [PassageSchema.HasVector, PassageSchema.Modified, PassageSchema.Properties];
+        var schema = new CollectionSchema
+        {
+            Description = $"passages 2; model={embedder.ModelHash}",
+            Fields =
+            [
+                .. PassageSchema.For(embedder.Dimension, "", hasWords: false).Fields.ExceptBy([analyzed, .. added], f => f.Name),
+                FieldSchema.CreateVarchar(analyzed, 65_535, enableAnalyzer: true), FieldSchema.CreateSparseFloatVector("words"),
+            ],
+        };
+        schema.Functions.Add(FunctionSchema.CreateBm25("bm25", analyzed, "words"));
         var name = $"{_alias}_0123456789ab";
         await server.Client.CreateCollectionAsync(name, schema);
         await server.Client.CreateAliasAsync(name, _alias);
@@ -94,10 +102,19 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         await old.CreateIndexAsync("vector", IndexType.Hnsw, SimilarityMetricType.Ip);
         await old.CreateIndexAsync("words", IndexType.SparseInvertedIndex, SimilarityMetricType.Bm25);
         var passages = await new PassageEmbedder(embedder).EmbedAsync([CarryOver.Note("市立图书馆九点开门。")], default);
-        await CollectionVersions.LoadAsync(old, default);
-        await new PassageStore(old).WriteAsync("s", "a.md", "hash", passages, default);
-        await new PassageStore(old).WriteSourceAsync(
-            "s", new SourceDescription("s", "notes", null, true, 1, []).Encode(), embedder.Dimension, default);
+        var source = passages[0] with { Passage = CarryOver.Note(new SourceDescription("s", "notes", null, true, 1, []).Encode()) };
+        PassageRow[] stored =
+        [
+            new(PassageStore.IdsOf("s", new("a.md", "hash", 1)).Single(), "s", "a.md", "hash", "document", 1, passages[0]),
+            new("source", "(sources)", "s", "", "source", 0, source),
+        ];
+        // Two sentences of five characters, each with a two-dimensional vector.
+        var units = Convert.ToBase64String([0, 5, 0, 0, 1, 0, 0, 128, 63, 2, 9, 9, 5, 5, 0, 0, 1, 0, 0, 128, 63, 2, 9, 9]);
+        await old.InsertAsync(
+        [
+            .. PassageRow.ToColumns(stored, analyzed == "terms").ExceptBy(["units", .. added], c => c.FieldName),
+            FieldData.CreateVarChar("units", [units, ""]),
+        ]);
         var embedded = server.Model.Embedded;
 
         using var library = await server.OpenAsync(_alias);
@@ -105,6 +122,9 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         Assert.Equal(embedded, server.Model.Embedded);
         Assert.False(await server.Client.HasCollectionAsync(name));
         Assert.Equal("市立图书馆九点开门。", (await library.OpenAsync("s", "a.md", default))!.Text);
+        var copy = Assert.Single(await new PassageStore(server.Client.GetCollection(_alias)).PassagesAsync("s", "a.md", default));
+        Assert.True(copy.HasVector && copy.Vector.Span.SequenceEqual(passages[0].Vector.Span));
+        Assert.Equal(["市立图书馆", "九点开门。"], copy.Passage.Units.Select(copy.Passage.TextOf));
         var query = new QueryParameters { OutputFields = [PassageSchema.Terms], ConsistencyLevel = ConsistencyLevel.Strong };
         var rows = await server.Client.GetCollection(_alias).QueryAsync("source == \"s\"", query);
         Assert.Contains("图书馆", rows.Column<string>(PassageSchema.Terms).Data.Single().Split(' '));

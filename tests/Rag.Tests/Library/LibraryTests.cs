@@ -1,3 +1,4 @@
+using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Library;
 
@@ -51,7 +52,7 @@ public sealed class LibraryTests(LibraryServer server) : IClassFixture<LibrarySe
         File.Delete(Path.Combine(folder, "gone.txt"));
         var before = server.Model.Embedded;
         await library.RefreshAsync(null, default);
-        Assert.Equal(3, server.Model.Embedded - before); // a passage, and its sentence with and without the headings
+        Assert.Equal(1, server.Model.Embedded - before);
         Assert.Equal(["changed.txt", "same.txt"], library.Sources[0].Files.Select(f => f.Path));
         Assert.Equal("The door code is 2222.", await FirstQuoteAsync(library, "What is the door code?"));
         Assert.Equal(3, await library.CountAsync(default)); // two passages and the source itself
@@ -107,23 +108,18 @@ public sealed class LibraryTests(LibraryServer server) : IClassFixture<LibrarySe
     public async Task Answer_says_how_many_files_are_still_being_indexed()
     {
         var folder = server.Write(_alias, ("f/a.txt", "The zorblatt is green."), ("f/b.txt", "Oars are ash."), ("f/c.jpg", "x"));
-        using var library = await server.OpenAsync(_alias);
+        using var network = new Interceptor();
+        using var client = new MilvusClient(server.Channel(network));
+        using var library = await server.OpenAsync(_alias, client: client);
         Answer? meanwhile = null;
-        server.Model.BeforeEmbedding = async texts =>
+        network.BeforeRequest = async call =>
         {
-            if (texts.Contains("The zorblatt is green."))
+            if (call == "Upsert" && library.Status.PendingFiles > 0)
             {
                 meanwhile = await library.AskAsync("What is green?", default);
             }
         };
-        try
-        {
-            await library.AddFolderAsync(folder, null, default);
-        }
-        finally
-        {
-            server.Model.BeforeEmbedding = _ => Task.CompletedTask;
-        }
+        await library.AddFolderAsync(folder, null, default);
         Assert.Equal("2 files are still being indexed.", meanwhile?.Notice);
         Assert.Null((await library.AskAsync("What is green?", default)).Notice);
     }

@@ -21,7 +21,6 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
         var (reached, goOn) = HoldAt("new second");
         var reading = library.RefreshAsync(null, default);
         await reached;
-        await WatchTests.UntilAsync(() => library.Status.PendingFiles == 1);
         var text = (await library.OpenAsync(source.Id, "a.md", default))!.Text;
         goOn();
         await reading;

@@ -87,7 +87,7 @@ public sealed class ReplaceTests(LibraryServer server) : IClassFixture<LibrarySe
     private static FileVersion Version(string name, int passages) => new("a.md", name, [.. Enumerable.Range(0, passages).Select(i =>
         new EmbeddedPassage(
             CarryOver.Note($"kiwi {name}") with { Ordinal = i, Units = [] },
-            (float[])[MathF.Cos(i), MathF.Sin(i), .. new float[126]], []))]);
+            (float[])[MathF.Cos(i), MathF.Sin(i), .. new float[126]]))]);
 
     private static string Describe(IEnumerable<StoredPassage> passages) =>
         string.Join(", ", passages.CountBy(p => p.Passage.Text["kiwi ".Length..]).Select(c => $"{c.Value} {c.Key}"));
@@ -117,18 +117,9 @@ public sealed class ReplaceTests(LibraryServer server) : IClassFixture<LibrarySe
 
     private async Task InterceptAsync(PassageStore store, Func<string, Task> beforeRequest, Func<PassageStore, Task> work)
     {
-        using var handler = new Interceptor(beforeRequest);
+        using var handler = new Interceptor { BeforeRequest = beforeRequest };
         using var channel = server.Channel(handler);
         using var client = new MilvusClient(channel);
         await work(new PassageStore(client.GetCollection(store.Name), hasWords: true));
-    }
-
-    private sealed class Interceptor(Func<string, Task> before) : DelegatingHandler(new SocketsHttpHandler())
-    {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            await before(request.RequestUri!.Segments[^1]);
-            return await base.SendAsync(request, cancellationToken);
-        }
     }
 }

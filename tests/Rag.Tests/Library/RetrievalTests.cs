@@ -85,7 +85,7 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
         [.. Enumerable.Range(0, 20).Select(i => Embedded(i, "All is well.", near: true)), Embedded(20, text, near)], default);
 
     private static EmbeddedPassage Embedded(int ordinal, string text, bool near) =>
-        new(new Passage(ordinal, "", 0, text, ImmutableArray<Unit>.Empty, ImmutableArray<TextBlock>.Empty), Vector(near), []);
+        new(new Passage(ordinal, "", 0, text, ImmutableArray<Unit>.Empty, ImmutableArray<TextBlock>.Empty), Vector(near));
 
     private static ReadOnlyMemory<float> Vector(bool near)
     {

@@ -62,10 +62,11 @@ public sealed class ReuseTests : IDisposable
         var document = builder.Build();
         var passages = Chunker.Cut(path, document, previous: _stored.Select(p => p.Passage));
         Assert.Equal(document.Text, string.Concat(passages.Select(p => p.Text)));
-        var embedded = await new PassageEmbedder(_model.As("one")).EmbedAsync(passages, PassageEmbedder.ByText(_stored), default);
-        Assert.All(embedded, p => Assert.Equal(p.Passage.Heading, p.Terms ?? p.Passage.Heading)); // The terms include the heading.
-        _stored = [.. embedded.Select(p =>
-            new StoredPassage("", "s", path, p.Passage, [.. p.UnitVectors.Select(v => v.ToArray())], 0, p.Vector, p.Passage.Heading))];
-        return embedded.Count(p => !p.IsReused);
+        var embedder = new PassageEmbedder(_model.As("one"));
+        var rows = embedder.Reuse(path, passages, _stored);
+        var added = new Queue<EmbeddedPassage>(
+            await embedder.EmbedAsync([.. rows.Where(p => !p.HasVector).Select(p => p.Passage)], default));
+        _stored = rows.ConvertAll(p => new StoredPassage("", "s", path, p.Passage, 0, (p.HasVector ? p : added.Dequeue()).Vector, p.Terms));
+        return rows.Count(p => !p.HasVector);
     }
 }

@@ -122,8 +122,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         var count = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 10_000 : 200;
         await StartAsync();
         var (reached, held) = (new TaskCompletionSource(), new TaskCompletionSource());
-        server.Model.BeforeEmbedding = texts =>
-            !texts.Contains(New) && reached.TrySetResult() ? held.Task.WaitAsync(_stop.Token) : Task.CompletedTask;
+        server.Model.BeforeEmbedding = _ => reached.TrySetResult() ? held.Task.WaitAsync(_stop.Token) : Task.CompletedTask;
         for (var i = 0; i < count; i++)
         {
             Write($"../checkout/{i % 50}/{i}.txt", $"Page {i}.");
@@ -147,7 +146,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         await StartAsync();
         server.Model.BeforeEmbedding = async texts =>
         {
-            if (texts.Contains(Old))
+            if (texts.Any(t => t.Contains(Old, StringComparison.Ordinal)))
             {
                 Write("young/b.txt", New);
                 await PassAnotherEditAsync();
@@ -254,11 +253,15 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     public async Task File_that_the_model_rejects_does_not_block_its_batch()
     {
         await StartAsync();
-        server.Model.BeforeEmbedding = texts => texts.Contains("Bad.") ? throw new IOException("rejected") : Task.CompletedTask;
+        server.Model.BeforeEmbedding = texts =>
+            texts.Any(t => t.Contains("Bad.", StringComparison.Ordinal)) ? throw new IOException("rejected") : Task.CompletedTask;
         server.Write(_alias, ("young/a.txt", "Bad."), ("young/b.txt", New));
         Directory.Move(At("../young"), At("young"));
-        await UntilTextAsync("young/b.txt", New);
+        await UntilAsync(() => _library.Status is { PendingVectors: 1, VectorProblem: "young/a.txt: rejected" });
+        Assert.Equal("Bad.", await TextAsync("young/a.txt"));
         Assert.False(_library.Status.IsComplete);
+        server.Model.BeforeEmbedding = _ => Task.CompletedTask;
+        await UntilAsync(() => _library.Status is { IsComplete: true, VectorProblem: null });
         Assert.Single(_warnings);
     }
 

@@ -105,28 +105,6 @@ public sealed class PassageTests
         Assert.Equal(expected.Split('|'), passages.SelectMany(p => p.Units.Select(p.TextOf)));
     }
 
-    [Theory]
-    [InlineData(384, 12)]
-    [InlineData(3072, 12)]
-    [InlineData(4096, 11)]
-    [InlineData(16_384, 2)]
-    public async Task A_list_fits_the_column_of_its_vectors_whatever_their_dimension(int dimension, int unitsMax)
-    {
-        using var model = new WordsEmbedder(dimension);
-        var text = string.Concat(Enumerable.Range(1, 40).Select(i => $"- Item {i}\n"));
-        var document = DocumentReader.Read("list.md", System.Text.Encoding.UTF8.GetBytes(text));
-        var embedder = new PassageEmbedder(model.As("large"));
-        var passages = Chunker.Cut("list.md", document, embedder.UnitsMax);
-        Assert.Equal(unitsMax, passages[0].Units.Length);
-        // Also those that were cut for another model.
-        var embedded = await embedder.EmbedAsync([.. passages, .. Chunker.Cut("list.md", document)], default);
-        Assert.All(embedded, e => Assert.InRange(UnitVectors.Encode(e.Passage.Units, e.UnitVectors).Length, 1, PassageSchema.TextBytesMax));
-        Assert.Equal(Enumerable.Repeat(document.Text, 2), embedded.Chunk(passages.Length).Select(Quotable));
-
-        static string Quotable(EmbeddedPassage[] all) =>
-            string.Join('\n', all.SelectMany(e => e.Passage.Units.Select(u => e.Passage.Text.Substring(u.Start, u.Length))));
-    }
-
     [Fact]
     public void A_sentence_without_end_is_cut_between_words()
     {

@@ -19,9 +19,11 @@ public sealed class RichScreenTests
             progress.Report(new IndexingProgress("a [draft].md", 0, 0, null));
             progress.Report(new IndexingProgress("a [draft].md", 0, 5, null));
             progress.Report(new IndexingProgress("a [draft].md", 5, 5, TimeSpan.Zero));
+            progress.Report(new IndexingProgress("b.md", 1, 5, null, IndexingFront.Vectors));
             return Task.FromResult(7);
         });
         Assert.Equal(7, result);
+        Assert.Matches("(?s)Keywords 5 of 5.*Embedded 1 of 5", written.ToString());
         Assert.Contains("a [draft].md", written.ToString(), StringComparison.Ordinal);
     }
 }

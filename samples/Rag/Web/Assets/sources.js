@@ -131,6 +131,22 @@ export function mountSources({ open, notify }) {
     };
   }
 
+  function vectorFront() {
+    const [now, note] = [el('small', { class: 'now' }), el('small')];
+    const bar = el('progress', { 'aria-label': 'Passages embedded' });
+    const element = el('li', { class: 'vectors' }, el('strong', {}, 'Adding vectors'), now, bar, note);
+    byId('jobs').append(element);
+    return {
+      element,
+      update({ progress, error }) {
+        [bar.max, bar.value] = [progress.passagesTotal, progress.passagesDone];
+        now.textContent = `${count(progress.passagesDone)} of ${plural(progress.passagesTotal, 'passage')}`;
+        note.textContent = error ? `Retrying ${error}` : 'The others are found only by keyword so far.';
+        note.classList.toggle('bad', Boolean(error));
+      },
+    };
+  }
+
   function showJobs(running) {
     for (const [id, { element }] of jobs) {
       if (!running.some(one => one.id === id)) {
@@ -139,7 +155,7 @@ export function mountSources({ open, notify }) {
       }
     }
     for (const one of running) {
-      if (!jobs.has(one.id)) jobs.set(one.id, job(one.id));
+      if (!jobs.has(one.id)) jobs.set(one.id, one.progress?.front === 'vectors' ? vectorFront() : job(one.id));
       jobs.get(one.id).update(one);
     }
   }

@@ -1,7 +1,7 @@
 import { byId, count, duration, el, plural } from './dom.js';
 
 const KEY = 'minimilvus.last-update';
-const STAGES = ['read', 'embed', 'durable', 'searchable'];
+const STAGES = ['read', 'durable', 'searchable', 'embed'];
 
 /** Shows the latest file change with the time of each stage, and refreshes the views. */
 export function showUpdates(updates, views) {
@@ -11,11 +11,12 @@ export function showUpdates(updates, views) {
   sessionStorage.setItem(KEY, JSON.stringify(updates.at(-1)));
   const changes = updates.slice(seen + 1);
   const last = changes.slice(-2).findLast(change => change.passages > 0) ?? updates.at(-1); // A rename shows the new name.
-  const outcome = last.passages > 0 ? `saved · ${count(last.embedded)} of ${plural(last.passages, 'passage')} embedded` : 'removed';
+  const isPending = last.embedded > 0 && last.embed === 0;
+  const outcome = last.passages > 0 ? `saved · ${count(last.embedded)} of ${plural(last.passages, 'passage')} ${isPending ? 'to embed' : 'embedded'}` : 'removed';
   byId('update').replaceChildren(
     el('p', {}, el('strong', {}, last.path), ` ${outcome} · ${duration(STAGES.reduce((sum, stage) => sum + last[stage], 0))}`),
     el('dl', {}, STAGES.map(stage => {
-      const bar = el('div', { class: stage }, el('dt', {}, stage), el('dd', {}, duration(last[stage])));
+      const bar = el('div', { class: stage }, el('dt', {}, stage), el('dd', {}, stage === 'embed' && isPending ? '…' : duration(last[stage])));
       bar.style.flexGrow = last[stage];
       return bar;
     })));

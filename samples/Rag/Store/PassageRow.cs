@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using MiniMilvus.Client;
+using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Passages;
+
+namespace MiniMilvus.Rag.Store;
+
+/// <summary>A whole row, and its conversion to and from the columns of <see cref="PassageSchema"/>.</summary>
+internal sealed record PassageRow(
+    string Id, string Source, string Path, string Hash, string Kind, int FilePassages, EmbeddedPassage Content, long Modified = 0,
+    string Properties = PassageRow.NoProperties)
+{
+    public const string NoProperties = "{}";
+
+    /// <summary>A JSON value has a size limit, so the largest properties may be omitted. They remain searchable as text.</summary>
+    public static string EncodeProperties(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> properties)
+    {
+        var members = properties.GroupBy(p => p.Key.ToLowerInvariant(), p => p.Value.Select(value => value.ToLowerInvariant()))
+            .Select(p => $"{JsonSerializer.Serialize(p.Key)}:{JsonSerializer.Serialize(p.SelectMany(values => values))}");
+        var bytes = NoProperties.Length;
+        var fitting = members.OrderBy(m => m.Length).TakeWhile(m => (bytes += m.Length + 1) <= PassageSchema.TextBytesMax);
+        return $"{{{string.Join(',', fitting)}}}";
+    }
+
+    public static List<FieldData> ToColumns(IReadOnlyList<PassageRow> rows, bool hasWords)
+    {
+        List<FieldData> columns =
+        [
+            Text(PassageSchema.Id, r => r.Id),
+            Text(PassageSchema.Source, r => r.Source),
+            Text(PassageSchema.Path, r => r.Path),
+            Text(PassageSchema.FileHash, r => r.Hash),
+            Text(PassageSchema.Kind, r => r.Kind),
+            Text(PassageSchema.Heading, r => r.Content.Passage.Heading),
+            Number(PassageSchema.Ordinal, r => r.Content.Passage.Ordinal),
+            Number(PassageSchema.FilePassages, r => r.FilePassages),
+            Number(PassageSchema.Start, r => r.Content.Passage.Start),
+            Text(PassageSchema.Text, r => r.Content.Passage.Text),
+            Text(PassageSchema.Blocks, r => EncodeBlocks(r.Content.Passage.Blocks)),
+            Text(PassageSchema.Units, r => UnitColumn.Encode(r.Content.Passage.Units)),
+            FieldData.CreateFloatVector(PassageSchema.Vector, [.. rows.Select(r => r.Content.Vector)]),
+            FieldData.Create(PassageSchema.HasVector, [.. rows.Select(r => r.Content.HasVector)]),
+            Number(PassageSchema.Modified, r => r.Modified),
+            FieldData.CreateJson(PassageSchema.Properties, [.. rows.Select(r => r.Properties)]),
+        ];
+        if (hasWords)
+        {
+            columns.Add(Text(PassageSchema.Terms, r => r.Content.Terms ?? PassageTerms.Of(r.Path, r.Content.Passage)));
+        }
+        return columns;
+
+        FieldData Text(string name, Func<PassageRow, string> value) => FieldData.CreateVarChar(name, [.. rows.Select(value)]);
+
+        FieldData Number(string name, Func<PassageRow, long> value) => FieldData.Create(name, [.. rows.Select(value)]);
+    }
+
+    /// <summary>Reads <see cref="PassageSchema.StoredFields"/>. Columns that the previous layout lacks get their defaults.</summary>
+    public static List<PassageRow> Read(IReadOnlyList<FieldData> rows) => [.. ReadPassages(rows).Select((p, i) => new PassageRow(
+        p.Id, p.Source, p.Path, rows.Column<string>(PassageSchema.FileHash).Data[i], rows.Column<string>(PassageSchema.Kind).Data[i],
+        (int)rows.Column<long>(PassageSchema.FilePassages).Data[i], new EmbeddedPassage(p.Passage, p.Vector, p.Terms, p.HasVector),
+        Optional<long>(rows, PassageSchema.Modified)?[i] ?? 0, Optional<string>(rows, PassageSchema.Properties)?[i] ?? NoProperties))];
+
+    /// <summary>Reads <see cref="PassageSchema.PassageFields"/>.</summary>
+    public static StoredPassage[] ReadPassages(IReadOnlyList<FieldData> rows)
+    {
+        var (vectors, hasVector) = (rows.OfType<FloatVectorFieldData>().Single().Data, Optional<bool>(rows, PassageSchema.HasVector));
+        var (ids, terms) = (Strings(PassageSchema.Id), Optional<string>(rows, PassageSchema.Terms));
+        var (sources, paths, headings) = (Strings(PassageSchema.Source), Strings(PassageSchema.Path), Strings(PassageSchema.Heading));
+        var (texts, blocks, units) = (Strings(PassageSchema.Text), Strings(PassageSchema.Blocks), Strings(PassageSchema.Units));
+        var (ordinals, starts) = (rows.Column<long>(PassageSchema.Ordinal).Data, rows.Column<long>(PassageSchema.Start).Data);
+        return [.. Enumerable.Range(0, ids.Count).Select(i =>
+        {
+            var passage = new Passage(
+                (int)ordinals[i], headings[i], (int)starts[i], texts[i], UnitColumn.Decode(units[i]), DecodeBlocks(blocks[i]));
+            return new StoredPassage(ids[i], sources[i], paths[i], passage, Score: 0, vectors[i], terms?[i], hasVector?[i] ?? true);
+        })];
+
+        IReadOnlyList<string> Strings(string name) => rows.Column<string>(name).Data;
+    }
+
+    public static IReadOnlyList<T>? Optional<T>(IReadOnlyList<FieldData> rows, string name) =>
+        (rows.FirstOrDefault(c => c.FieldName == name) as FieldData<T>)?.Data;
+
+    private static string EncodeBlocks(ImmutableArray<TextBlock> blocks) =>
+        JsonSerializer.Serialize(blocks.Select(b => new[] { (int)b.Kind, b.Start, b.Length, b.Level, b.Page ?? 0, b.Line ?? 0 }));
+
+    private static ImmutableArray<TextBlock> DecodeBlocks(string column) =>
+        [.. JsonSerializer.Deserialize<int[][]>(column)!
+            .Select(b => new TextBlock((TextBlockKind)b[0], b[1], b[2], b[3], b[4] == 0 ? null : b[4], b[5] == 0 ? null : b[5]))];
+}
