@@ -7,6 +7,7 @@ using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Endpoints;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Tests;

@@ -1,3 +1,4 @@
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Library;
@@ -21,6 +22,15 @@ public sealed class EvaluationTests
     }
 
     [Fact]
+    public void Outside_a_checkout_the_error_says_how_to_evaluate()
+    {
+        var outside = Path.GetPathRoot(AppContext.BaseDirectory)!;
+        var error = Assert.Throws<MiniMilvusException>(() => EvaluationCollection.FindRoot(outside));
+        Assert.Contains("--eval-folder", error.Message, StringComparison.Ordinal);
+        Assert.Equal(EvaluationCollection.DefaultRoot, EvaluationCollection.FindRoot(outside, AppContext.BaseDirectory));
+    }
+
+    [Fact]
     public void Each_expected_answer_is_in_a_sentence_or_row_that_can_be_quoted()
     {
         foreach (var collection in Collections)
@@ -41,7 +51,7 @@ public sealed class EvaluationTests
         var papers = new GeneratedDocuments(seed: 1);
         var passages = papers.Files
             .SelectMany(f => Chunker.Cut(f.Name, DocumentReader.Read(f.Name, System.Text.Encoding.UTF8.GetBytes(f.Text)))
-                .Select(p => (f.Name, p.Text))).ToList();
+                .Select(p => (f.Name, Text: p.CleanText))).ToList();
         Assert.True(passages.Count > 2_000);
         Assert.True(papers.Questions.Count >= 50);
         // Some of each kind: to compare all of them takes long.

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.RagPage.Tests;
 

@@ -60,6 +60,9 @@ public sealed class ReferenceTests
     }
 
     [Fact]
+    public void Document_readers_depend_on_no_other_project() => Assert.Empty(References("samples/Rag.Documents/Rag.Documents.csproj"));
+
+    [Fact]
     public void Server_does_not_use_the_simulated_disk() => Repository.None(
         Repository.Sources("src").Where(path => Repository.Read(path).Contains("SimulatedDisk", StringComparison.Ordinal))
             .Where(path => !path.StartsWith("src/Testing/", StringComparison.Ordinal) && path != "src/Storage/MovedTypes.cs"),

@@ -38,7 +38,7 @@ internal sealed class AnswerWriter(IChatClient client, string name) : IDisposabl
                 .Where(p => p.Source == quote.Source && p.Path == quote.Path).Select(p => p.Passage)
                 .First(p => IsFrom(p, quote));
             prompt.Append('[').Append(quote.Number).Append("] ").Append(quote.Path).Append(" (").Append(quote.Heading).AppendLine(")");
-            prompt.AppendLine(passage.Text).AppendLine();
+            prompt.AppendLine(passage.CleanText).AppendLine();
         }
         prompt.Append("Question: ").Append(question);
         string written;
@@ -83,8 +83,8 @@ internal sealed class AnswerWriter(IChatClient client, string name) : IDisposabl
     // Compares the text too, because all typed sentences have the same source, path and offset.
     private static bool IsFrom(Passage passage, Quote quote)
     {
-        var start = quote.Start - passage.Start;
-        return start >= 0 && start + quote.Length <= passage.Text.Length
-            && passage.Text.Substring(start, quote.Length).Replace('\n', ' ') == quote.Text;
+        var start = quote.Start - passage.CleanStart;
+        return start >= 0 && start + quote.Length <= passage.CleanText.Length
+            && passage.CleanText.Substring(start, quote.Length).Replace('\n', ' ') == quote.Text;
     }
 }

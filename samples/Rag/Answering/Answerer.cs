@@ -76,7 +76,7 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
             .Where(c => scoring.IsRelated(c.Signals) || scoring.ConfidenceOf(c.Signals) >= confidenceMin).ToList();
         var best = related.FirstOrDefault(ranking[0]);
         // The weights are fitted within one language. Across languages, a shared name is enough to score well.
-        var isForeign = LanguageDetector.Differ(question.Text, best.Passage.Passage.Text);
+        var isForeign = LanguageDetector.Differ(question.Text, best.Passage.Passage.CleanText);
         var confidence = isForeign ? 0 : scoring.ConfidenceOf(best.Signals);
         var answer = related.Count == 0
             ? new Answer(false, confidence, [], null, QuoteRange.Around(best).ToQuote(0), default)

@@ -14,7 +14,7 @@ internal sealed record Question(string Text, TextLanguage Language, Scoring Scor
     /// <param name="isBuiltIn">Whether the built-in model embeds the texts.</param>
     public static Question Of(string text, IEnumerable<StoredPassage> found, bool isBuiltIn)
     {
-        var documents = LanguageDetector.Detect(string.Join('\n', found.Take(DetectedPassagesMax).Select(p => p.Passage.Text)));
+        var documents = LanguageDetector.Detect(string.Join('\n', found.Take(DetectedPassagesMax).Select(p => p.Passage.CleanText)));
         var language = LanguageDetector.Detect(text, documents) ?? documents ?? TextLanguage.English;
         // German reaches the English models through a glossary.
         var isKnown = language == TextLanguage.English || language == TextLanguage.German;

@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Language;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Answering;
@@ -26,7 +27,7 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
 
     private int Length => Units[Last].Start + Units[Last].Length - Start;
 
-    public string Text => Passage.Passage.Text.Substring(Start, Length).Replace('\n', ' ');
+    public string Text => Passage.Passage.CleanText.Substring(Start, Length).Replace('\n', ' ');
 
     public static QuoteRange Around(Candidate candidate)
     {
@@ -65,7 +66,7 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
 
         bool IsOtherItem(int above, int below) =>
             below < passage.Units.Length && passage.Units[above].Kind == TextBlockKind.ListItem
-            && passage.Blocks.Any(b => b.Kind == TextBlockKind.ListItem && b.Start == passage.Start + passage.Units[below].Start);
+            && passage.Blocks.Any(b => b.Kind == TextBlockKind.ListItem && b.Start == passage.CleanStart + passage.Units[below].Start);
     }
 
     public bool Contains(Candidate candidate) =>
@@ -77,7 +78,8 @@ internal sealed partial record QuoteRange(StoredPassage Passage, int First, int 
     public QuoteRange With(QuoteRange other) => this with { First = Math.Min(First, other.First), Last = Math.Max(Last, other.Last) };
 
     public Quote ToQuote(int number) => new(
-        number, Passage.Source, Passage.Path, Passage.Passage.Heading, PlaceOf(Units[Best]), Passage.Passage.Start + Start, Length, Text);
+        number, Passage.Source, Passage.Path, Passage.Passage.Heading, PlaceOf(Units[Best]),
+        Passage.Passage.CleanStart + Start, Length, Text);
 
     private static string PlaceOf(Unit unit) => unit switch
     {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 
 namespace MiniMilvus.Rag.Evaluation;
@@ -50,23 +51,30 @@ internal sealed record EvaluationCollection(string Name, string Folder, string U
 {
     public const string Calibration = "calibration";
     public const string Result = "result";
-    private const string QuestionsFile = "questions.json";
 
     private static readonly JsonSerializerOptions Options = new() { PropertyNameCaseInsensitive = true };
 
-    public static string DefaultRoot => Path.Combine(AppContext.BaseDirectory, "Evaluation", "collections");
+    /// <summary>The collections of the checkout that contains the program or the working directory.</summary>
+    public static string DefaultRoot => FindRoot(AppContext.BaseDirectory, Environment.CurrentDirectory);
 
+    public static string FindRoot(params string[] starts) =>
+        starts.SelectMany(Ancestors).Select(f => Path.Combine(f, "samples", "Rag", "Evaluation", "collections"))
+            .FirstOrDefault(Directory.Exists)
+        ?? throw MiniMilvusException.Invalid(
+            "The evaluation collections are not installed with the tool. Run this command in a checkout of the MiniMilvus repository, "
+            + "or evaluate your own questions with --eval-folder FOLDER.");
+
+    /// <summary>The questions are stored beside their folder, so that they are not indexed with the documents.</summary>
     public static IReadOnlyList<EvaluationCollection> LoadAll(string root) =>
-        [
-            .. Directory.GetDirectories(root)
-                .Order(StringComparer.Ordinal)
-                .Where(f => File.Exists(Path.Combine(f, QuestionsFile)))
-                .Select(Load),
-        ];
+        [.. Directory.GetFiles(root, "*.json").Order(StringComparer.Ordinal).Select(Load)];
 
-    private static EvaluationCollection Load(string folder)
+    private static IEnumerable<string> Ancestors(string? folder) =>
+        folder is null ? [] : Ancestors(Path.GetDirectoryName(folder)).Prepend(folder);
+
+    private static EvaluationCollection Load(string file)
     {
-        using var json = JsonDocument.Parse(File.ReadAllBytes(Path.Combine(folder, QuestionsFile)));
+        var folder = Path.ChangeExtension(file, null);
+        using var json = JsonDocument.Parse(File.ReadAllBytes(file));
         var questions = json.RootElement.GetProperty("questions").EnumerateArray()
             .Select(q => new EvaluationQuestion(q.GetProperty("ask").GetString()!, Answers(q.GetProperty("answer"))));
         return new EvaluationCollection(Path.GetFileName(folder), folder, json.RootElement.GetProperty("use").GetString()!, [.. questions]);

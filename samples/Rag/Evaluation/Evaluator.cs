@@ -67,5 +67,5 @@ internal sealed class Evaluator(
 
     private static int RankOf(EvaluationQuestion question, IReadOnlyList<Candidate> ranking) =>
         ranking.Select(c => c.Passage).DistinctBy(p => p.Id).Take(Depth).ToList()
-            .FindIndex(p => question.IsAnsweredBy(p.Path, p.Passage.Text)) + 1;
+            .FindIndex(p => question.IsAnsweredBy(p.Path, p.Passage.CleanText)) + 1;
 }

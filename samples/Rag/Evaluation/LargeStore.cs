@@ -61,7 +61,7 @@ internal sealed class LargeStore(MilvusClient client, Embedder embedder, string 
 
                     async Task<bool> IsFoundAsync(PassageStore by) =>
                         (await by.FindAsync(vector, words, sources, limit, ct)).Any(p =>
-                            p.Source == source && question.Answers.Any(a => a.IsShownBy(p.Path, p.Passage.Text)));
+                            p.Source == source && question.Answers.Any(a => a.IsShownBy(p.Path, p.Passage.CleanText)));
                 }
                 return new CandidateFigures(subject, count, foundByMeaning, foundByBoth);
             }

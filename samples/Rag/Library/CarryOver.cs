@@ -2,6 +2,7 @@ using System.Diagnostics;
 using MiniMilvus.Client;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Library;

@@ -8,6 +8,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Library;
@@ -292,7 +293,10 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         var passages = (await _store.PassagesAsync(source, path, ct)).Select(p => p.Passage).ToList();
         return passages.Count == 0 ? null : new DocumentView(
-            Path.GetFileName(path), string.Concat(passages.Select(p => p.Text)), [.. passages.SelectMany(p => p.Blocks)]);
+            Path.GetFileName(path), string.Concat(passages.Select(p => p.Text)), [.. passages.SelectMany(p => p.Blocks)])
+        {
+            CleanText = string.Concat(passages.Select(p => p.CleanText)), IsVerbatim = passages[0].Line is not null,
+        };
     }
 
     /// <summary>All sentences and table rows of a source.</summary>

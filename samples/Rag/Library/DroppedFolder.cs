@@ -80,7 +80,9 @@ internal sealed class DroppedFolder(string root)
     {
         try
         {
-            return [.. DocumentReader.Read(name, bytes).Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)];
+            var document = DocumentReader.Read(name, bytes);
+            var text = document.Blocks.IsEmpty ? document.Text : document.CleanText;
+            return [.. text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)];
         }
         catch (UnreadableFileException)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -110,28 +111,10 @@ internal sealed record Answer(
 /// <summary>Sentences of a document, as they stand there.</summary>
 /// <param name="Source">Id of the source; empty for a typed sentence.</param>
 /// <param name="Place">Where a person looks: "page 12", "line 31", "row 7".</param>
-/// <param name="Start">Where the quote begins in the text of <see cref="DocumentView"/>.</param>
+/// <param name="Start">Where the quote begins in <see cref="DocumentView.CleanText"/>.</param>
 internal sealed record Quote(int Number, string Source, string Path, string Heading, string Place, int Start, int Length, string Text);
 
 internal readonly record struct AnswerTiming(TimeSpan Embedding, TimeSpan Searching, TimeSpan Answering);
 
 /// <param name="UntilFound">From the acknowledgement to the first hit on another connection.</param>
 internal sealed record NoteReceipt(string Sentence, TimeSpan UntilAcknowledged, TimeSpan UntilFound);
-
-/// <param name="Text">The whole text, without markup.</param>
-internal sealed record DocumentView(string Title, string Text, ImmutableArray<TextBlock> Blocks);
-
-internal enum TextBlockKind
-{
-    Paragraph,
-    Heading,
-    ListItem,
-    TableRow,
-    Code,
-}
-
-/// <summary>A stretch of a document's text.</summary>
-/// <param name="Level">Of a heading: 1 to 6.</param>
-/// <param name="Page">Of a document that has pages: from 1.</param>
-/// <param name="Line">Where it begins in its file: a line, or a table's row; from 1. Line ends inside a block are the file's own.</param>
-internal readonly record struct TextBlock(TextBlockKind Kind, int Start, int Length, int Level = 0, int? Page = null, int? Line = null);

@@ -9,7 +9,7 @@ internal sealed class PassageEmbedder(Embedder embedder)
 {
     private readonly float[] _placeholder = new float[embedder.Dimension];
 
-    public static string TextOf(Passage passage) => $"{HeadingOf(passage)}.\n{passage.Text}";
+    public static string TextOf(Passage passage) => $"{HeadingOf(passage)}.\n{passage.CleanText}";
 
     public static string HeadingOf(Passage passage) => passage.Heading.Replace(Passage.HeadingSeparator, ". ", StringComparison.Ordinal);
 
@@ -18,7 +18,7 @@ internal sealed class PassageEmbedder(Embedder embedder)
 
     /// <summary>
     /// Prepares a file's rows without calling the model. Unchanged text keeps its vector, even if the file name or a heading above it has
-    /// changed. New text gets a placeholder.
+    /// changed. New text gets a placeholder, which is permanent if the passage has no clean text.
     /// </summary>
     public List<EmbeddedPassage> Reuse(string path, IEnumerable<Passage> passages, IEnumerable<StoredPassage> previous)
     {
@@ -28,9 +28,10 @@ internal sealed class PassageEmbedder(Embedder embedder)
         {
             var old = byText[KeyOf(p)].MaxBy(o => o.Passage.Heading == p.Heading);
             var terms = old?.Path == path && (old.Passage.Heading, old.Passage.Text) == (p.Heading, p.Text) ? old.Terms : null;
-            return new EmbeddedPassage(p, old?.Vector ?? _placeholder, terms ?? PassageTerms.Of(path, p), old is { HasVector: true });
+            var isFinal = old is { HasVector: true } || p.CleanText.Length == 0;
+            return new EmbeddedPassage(p, old?.Vector ?? _placeholder, terms ?? PassageTerms.Of(path, p), isFinal);
         })];
     }
 
-    private static string KeyOf(Passage passage) => passage.Text.TrimEnd();
+    private static string KeyOf(Passage passage) => passage.CleanText.Length > 0 ? passage.CleanText.TrimEnd() : passage.Text;
 }

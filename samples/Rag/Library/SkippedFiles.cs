@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -29,5 +30,5 @@ internal static class SkippedFiles
 
     /// <summary>An unlisted reason counts as a failure.</summary>
     public static bool IsFailure(string reason) => !IsByPath(reason) && !reason.EndsWith("files are not read", StringComparison.Ordinal)
-        && reason is not (Link or Credentials or PrivateKey or Empty or "without text" or "minified code" or "generated code");
+        && reason is not (Link or Credentials or PrivateKey or Empty or DocumentReader.WithoutText or DocumentReader.Binary);
 }

@@ -21,7 +21,8 @@ internal static class ToolResults
             from hit in await library.SearchAsync(search.Query, search.Limit, ct)
             let first = hit.Passage.Units.FirstOrDefault()
             let file = FileOf(library.Sources.FirstOrDefault(s => s.Id == hit.Source), hit.Path)
-            select new { file, first.Line, first.Page, hit.Passage.Heading, Offset = hit.Passage.Start, hit.Passage.Text };
+            let line = hit.Passage.Line ?? first.Line
+            select new { file, line, first.Page, hit.Passage.Heading, Offset = hit.Passage.Start, hit.Passage.Text };
         return new { passages, IndexingComplete = status.IsComplete, status.PendingFiles };
     }
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using MiniMilvus.Client;
-using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
 
 namespace MiniMilvus.Rag.Store;
@@ -37,7 +36,7 @@ internal sealed record PassageRow(
             Number(PassageSchema.FilePassages, r => r.FilePassages),
             Number(PassageSchema.Start, r => r.Content.Passage.Start),
             Text(PassageSchema.Text, r => r.Content.Passage.Text),
-            Text(PassageSchema.Blocks, r => EncodeBlocks(r.Content.Passage.Blocks)),
+            Text(PassageSchema.Blocks, r => PassageLayout.Encode(r.Content.Passage)),
             Text(PassageSchema.Units, r => UnitColumn.Encode(r.Content.Passage.Units)),
             FieldData.CreateFloatVector(PassageSchema.Vector, [.. rows.Select(r => r.Content.Vector)]),
             FieldData.Create(PassageSchema.HasVector, [.. rows.Select(r => r.Content.HasVector)]),
@@ -71,8 +70,8 @@ internal sealed record PassageRow(
         var (ordinals, starts) = (rows.Column<long>(PassageSchema.Ordinal).Data, rows.Column<long>(PassageSchema.Start).Data);
         return [.. Enumerable.Range(0, ids.Count).Select(i =>
         {
-            var passage = new Passage(
-                (int)ordinals[i], headings[i], (int)starts[i], texts[i], UnitColumn.Decode(units[i]), DecodeBlocks(blocks[i]));
+            var passage = PassageLayout.Decode(
+                blocks[i], new Passage((int)ordinals[i], headings[i], (int)starts[i], texts[i], UnitColumn.Decode(units[i]), []));
             return new StoredPassage(ids[i], sources[i], paths[i], passage, Score: 0, vectors[i], terms?[i], hasVector?[i] ?? true);
         })];
 
@@ -81,11 +80,4 @@ internal sealed record PassageRow(
 
     public static IReadOnlyList<T>? Optional<T>(IReadOnlyList<FieldData> rows, string name) =>
         (rows.FirstOrDefault(c => c.FieldName == name) as FieldData<T>)?.Data;
-
-    private static string EncodeBlocks(ImmutableArray<TextBlock> blocks) =>
-        JsonSerializer.Serialize(blocks.Select(b => new[] { (int)b.Kind, b.Start, b.Length, b.Level, b.Page ?? 0, b.Line ?? 0 }));
-
-    private static ImmutableArray<TextBlock> DecodeBlocks(string column) =>
-        [.. JsonSerializer.Deserialize<int[][]>(column)!
-            .Select(b => new TextBlock((TextBlockKind)b[0], b[1], b[2], b[3], b[4] == 0 ? null : b[4], b[5] == 0 ? null : b[5]))];
 }

@@ -12,8 +12,8 @@ internal static class PassageTerms
     /// <summary>The stems of the headings and the text, and any further ones of the path, separated by spaces.</summary>
     public static string Of(string path, Passage passage)
     {
-        var language = LanguageDetector.Detect(passage.Text) ?? TextLanguage.English;
-        var own = language.SearchTerms($"{passage.Heading}\n{passage.Text}").ToList();
+        var language = LanguageDetector.Detect(passage.CleanText.Length > 0 ? passage.CleanText : passage.Text) ?? TextLanguage.English;
+        var own = language.SearchTerms($"{passage.Heading}\n{passage.KeywordText()}").ToList();
         var terms = string.Join(' ', OfPath(path).Except(own).Concat(own));
         return terms.Length <= CharsMax ? terms : terms[..Math.Max(0, terms.LastIndexOf(' ', CharsMax))];
     }

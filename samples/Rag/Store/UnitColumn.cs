@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Store;
 

@@ -25,8 +25,9 @@ internal static class LibraryEndpoints
         app.MapPost("/api/notes", (Sentence sentence, CancellationToken ct) =>
             restarts.RunAsync(again => library.AddNoteAsync(Required(sentence.Text, "a sentence"), again), ct));
         app.MapGet("/api/document", async (string source, string path, CancellationToken ct) =>
-            await restarts.RunAsync(again => library.OpenAsync(source, path, again), ct)
-                ?? throw new BadHttpRequestException($"{path} no longer exists.", StatusCodes.Status404NotFound));
+            await restarts.RunAsync(again => library.OpenAsync(source, path, again), ct) is { } view
+                ? new { view.Title, Text = view.Blocks.IsEmpty ? view.Text : view.CleanText, view.Blocks }
+                : throw new BadHttpRequestException($"{path} no longer exists.", StatusCodes.Status404NotFound));
         app.MapPost("/api/tick", async (Tick tick, CancellationToken ct) =>
         {
             await restarts.RunAsync(

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Rag.Embedding;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Tests.Embedding;
 

@@ -29,7 +29,7 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         Assert.Equal("The red canoe leaks.", canoe.Quotes[0].Text);
         var zorblatt = await library.AskAsync("What hangs behind the zorblatt?", default);
         Assert.Equal("The paddle hangs behind the zorblatt.", zorblatt.Quotes[0].Text);
-        Assert.Equal("Boats\nThe red canoe leaks.", (await library.OpenAsync(library.Sources[0].Id, "a.md", default))!.Text);
+        Assert.Equal("# Boats\n\nThe red canoe leaks.", (await library.OpenAsync(library.Sources[0].Id, "a.md", default))!.Text);
     }
 
     [Fact]

@@ -98,7 +98,7 @@ public sealed class LibraryTests(LibraryServer server) : IClassFixture<LibrarySe
         var plan = new DroppedFile("../trip/plan.md", () => new MemoryStream("# Trip\n\nWe leave at nine."u8.ToArray()));
         var source = await library.AddFilesAsync([plan], null, default);
         Assert.Equal(["trip/plan.md"], source.Files.Select(f => f.Path));
-        Assert.Equal("Trip\nWe leave at nine.", (await library.OpenAsync(source.Id, "trip/plan.md", default))!.Text);
+        Assert.Equal("# Trip\n\nWe leave at nine.", (await library.OpenAsync(source.Id, "trip/plan.md", default))!.Text);
         await library.RemoveAsync(source.Id, default);
         Assert.Null(await library.OpenAsync(source.Id, "trip/plan.md", default));
         Assert.Empty(library.Sources);

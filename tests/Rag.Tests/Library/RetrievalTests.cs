@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
+using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Tests.Library;

@@ -20,7 +20,7 @@ public sealed class ReuseTests : IDisposable
     {
         var length = 0;
         var blocks = ProjectDocumentation.Files().Select(f => DocumentReader.Read(f.Path, File.ReadAllBytes(f.FullPath)))
-            .SelectMany(d => d.Blocks.Select(b => (b.Kind, Text: d.Text.Substring(b.Start, b.Length))))
+            .SelectMany(d => d.Blocks.Select(b => (b.Kind, Text: d.CleanText.Substring(b.Start, b.Length))))
             .Where(b => b.Kind == TextBlockKind.Heading ? hasHeadings : b.Kind != TextBlockKind.Code && b.Text.Length < 500)
             .DistinctBy(b => b.Text).TakeWhile(b => (length += b.Text.Length) < 200_000).ToList();
         Assert.InRange(await SaveAsync("manual.md", blocks), 350, 1_000);

@@ -107,13 +107,13 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     }
 
     [Fact]
-    public async Task Document_that_has_only_markup_left_is_removed()
+    public async Task Document_that_has_only_markup_left_loses_its_old_text()
     {
         await StartAsync();
         Write("page.html", $"<html><body><p>{New}</p></body></html>");
-        await UntilTextAsync("page.html", New);
+        await UntilTextAsync("page.html", $"<html><body><p>{New}</p></body></html>");
         Write("page.html", "<html><body></body></html>");
-        await UntilTextAsync("page.html", null);
+        await UntilTextAsync("page.html", "<html><body></body></html>");
     }
 
     [Fact]

@@ -304,7 +304,7 @@ public sealed class DocumentReaderTests
     {
         var blocks = DocumentReader.Read("bolts.pdf", Samples.PriceList(pages: 3, rows: 30));
         var rows = blocks.Blocks.Where(b => b.Kind == TextBlockKind.TableRow)
-            .Select(b => (b.Page, blocks.Text.Substring(b.Start, b.Length))).ToList();
+            .Select(b => (b.Page, blocks.CleanText.Substring(b.Start, b.Length))).ToList();
         Assert.Equal(90, rows.Count);
         Assert.Equal((1, "Article: Bolt 1; Size: M4; Price: 1.30"), rows[0]);
         Assert.Equal((3, "Article: Bolt 90; Size: M4; Price: 90.30"), rows[^1]);
@@ -328,7 +328,7 @@ public sealed class DocumentReaderTests
                 (TextBlockKind.TableRow, 1, "Property: Delay; Lumo: 0.4 s; Lumo Pro: 0.2 s"), (TextBlockKind.Heading, 2, "Warranty"),
                 (TextBlockKind.Paragraph, 2, "The warranty lasts 24 months."),
             ],
-            document.Blocks.Select(b => (b.Kind, b.Page!.Value, document.Text.Substring(b.Start, b.Length))));
+            document.Blocks.Select(b => (b.Kind, b.Page!.Value, document.CleanText.Substring(b.Start, b.Length))));
     }
 
     [Fact]
@@ -415,6 +415,6 @@ public sealed class DocumentReaderTests
     private static IEnumerable<string> Read(string name, byte[] bytes)
     {
         var document = DocumentReader.Read(name, bytes);
-        return document.Blocks.Select(b => $"{b.Kind} {b.Line}: {document.Text.Substring(b.Start, b.Length).Replace('\n', '/')}");
+        return document.Blocks.Select(b => $"{b.Kind} {b.Line}: {document.CleanText.Substring(b.Start, b.Length).Replace('\n', '/')}");
     }
 }

@@ -101,5 +101,5 @@ public sealed class MailTests
     private static DocumentView Read(string text) => DocumentReader.Read("a.eml", Encoding.UTF8.GetBytes(text.ReplaceLineEndings("\r\n")));
 
     private static IEnumerable<string> Blocks(DocumentView mail) =>
-        mail.Blocks.Select(b => $"{b.Kind} {b.Level}: {mail.Text.Substring(b.Start, b.Length)}");
+        mail.Blocks.Select(b => $"{b.Kind} {b.Level}: {mail.CleanText.Substring(b.Start, b.Length)}");
 }

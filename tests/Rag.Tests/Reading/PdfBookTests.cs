@@ -68,7 +68,7 @@ public sealed class PdfBookTests
         var document = Read(Lines("Boats are lifted in May. The crane is"), Lines("booked at the office. It costs 40 euros."));
         Assert.Equal(
             [(1, "Boats are lifted in May. The crane is booked at the office."), (2, "It costs 40 euros.")],
-            document.Blocks.Select(b => (b.Page ?? 0, document.Text.Substring(b.Start, b.Length))));
+            document.Blocks.Select(b => (b.Page ?? 0, document.CleanText.Substring(b.Start, b.Length))));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class PdfBookTests
     private static List<string> Texts(params Text[][] pages)
     {
         var document = Read(pages);
-        return [.. document.Blocks.Select(b => document.Text.Substring(b.Start, b.Length))];
+        return [.. document.Blocks.Select(b => document.CleanText.Substring(b.Start, b.Length))];
     }
 
     private static DocumentView Read(params Text[][] pages)

@@ -103,6 +103,6 @@ public sealed class PdfTests
     private static IEnumerable<string> Read(byte[] pdf)
     {
         var document = DocumentReader.Read("a.pdf", pdf);
-        return document.Blocks.Select(b => document.Text.Substring(b.Start, b.Length));
+        return document.Blocks.Select(b => document.CleanText.Substring(b.Start, b.Length));
     }
 }

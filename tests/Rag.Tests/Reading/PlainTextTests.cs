@@ -57,6 +57,6 @@ public sealed class PlainTextTests
     private static IEnumerable<string> Read(string text)
     {
         var document = DocumentReader.Read("a.txt", Encoding.UTF8.GetBytes(text));
-        return document.Blocks.Select(b => $"{b.Kind} {b.Line}: {document.Text.Substring(b.Start, b.Length).Replace('\n', '/')}");
+        return document.Blocks.Select(b => $"{b.Kind} {b.Line}: {document.CleanText.Substring(b.Start, b.Length).Replace('\n', '/')}");
     }
 }

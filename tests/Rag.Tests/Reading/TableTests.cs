@@ -65,6 +65,6 @@ public sealed class TableTests
     private static IEnumerable<string> Texts(string name, string text)
     {
         var document = DocumentReader.Read(name, Encoding.UTF8.GetBytes(text));
-        return document.Blocks.Select(b => document.Text.Substring(b.Start, b.Length));
+        return document.Blocks.Select(b => document.CleanText.Substring(b.Start, b.Length));
     }
 }

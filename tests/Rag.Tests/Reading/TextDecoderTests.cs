@@ -50,6 +50,26 @@ public sealed class TextDecoderTests
     public void A_byte_order_mark_is_no_part_of_the_text(string encoding) =>
         Assert.Equal(German, TextDecoder.Decode([.. Encoding.GetEncoding(encoding).GetPreamble(), .. Samples.In(encoding, German)]));
 
+    [Theory]
+    [InlineData("shift_jis", "商品,数量,倉庫\n鉛筆,30,東京\n")]
+    [InlineData("shift_jis", "id,name\n1,田中\n")]
+    [InlineData("windows-1250", "Imię;Miasto\nPaweł;Łódź\n")]
+    [InlineData("windows-1250", "Jan;Gdańsk\n")]
+    [InlineData("iso-8859-2", "Miasto\nDąbrowa\nOświęcim\n")]
+    [InlineData("windows-1250", "Jméno;Město\nDvořák;Brno\n")]
+    [InlineData("windows-1254", "Ad;Şehir\nAyşe;Muğla\nGül;Aydın\n")]
+    [InlineData("windows-1252", "Name;Nº\nSøren;1\nMuñoz;2\nHélène;3\nJoão;4 m³\n")]
+    public void Small_tables_in_legacy_encodings_are_decoded(string encoding, string text) =>
+        Assert.Equal(text, TextDecoder.Decode(Samples.In(encoding, text)));
+
+    [Fact]
+    public void Unidentified_encoding_is_reported_not_guessed()
+    {
+        Assert.Equal("unknown text encoding: save it as UTF-8", ZipSamples.Reason("a.csv", Samples.In("gb2312", "id,city\n1,北京\n")));
+        var ascii = new string(' ', 200);
+        Assert.Equal(ascii + '\uFFFD', TextDecoder.Decode([.. Encoding.ASCII.GetBytes(ascii), 0x81]));
+    }
+
     /// <summary>A line of another file was pasted in, or a letter was cut in two.</summary>
     [Fact]
     public void A_stray_byte_does_not_make_a_text_another_encoding() =>

@@ -61,6 +61,6 @@ public sealed class WrittenLinesTests
     {
         var document = DocumentReader.Read("a.txt", Encoding.UTF8.GetBytes(text));
         return document.Blocks.Select(b => (b.Kind == TextBlockKind.Heading ? "Heading: " : "")
-            + document.Text.Substring(b.Start, b.Length).Replace('\n', '/'));
+            + document.CleanText.Substring(b.Start, b.Length).Replace('\n', '/'));
     }
 }

@@ -46,7 +46,7 @@ internal static class ZipSamples
     public static List<string> Blocks(string name, byte[] bytes)
     {
         var document = DocumentReader.Read(name, bytes);
-        return [.. document.Blocks.Select(b => $"{b.Kind} {b.Page ?? b.Line}: {document.Text.Substring(b.Start, b.Length)}")];
+        return [.. document.Blocks.Select(b => $"{b.Kind} {b.Page ?? b.Line}: {document.CleanText.Substring(b.Start, b.Length)}")];
     }
 
     public static string Reason(string name, byte[] bytes) =>

@@ -64,7 +64,7 @@ function find(text, { start, text: quote }) {
 }
 
 function parts({ text, blocks }, start, length) {
-  const all = blocks.length > 0 ? blocks : [{ kind: 'paragraph', start: 0, length: text.length, level: 0, page: null }];
+  const all = blocks.length > 0 ? blocks : [{ kind: 'code', start: 0, length: text.length, level: 0, page: null }];
   const result = [];
   let page = null;
   all.forEach((block, index) => {

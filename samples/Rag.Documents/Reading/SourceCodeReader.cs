@@ -1,16 +1,16 @@
 using System.Collections.Frozen;
 using System.Text.RegularExpressions;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
 /// <summary>
-/// Reads source files without parsing them. Code is kept verbatim and cited by line. Comments that fill whole lines become paragraphs, so
-/// that an answer can quote a complete sentence from them.
+/// Reads code, configuration and any other text line by line. In the clean text, comments that consist of sentences become paragraphs, so
+/// that an answer can quote them. Generated, minified and large files get no clean text: they are only searched by keyword.
 /// </summary>
 internal static partial class SourceCodeReader
 {
-    private const int BytesMax = 1024 * 1024;
+    private const int CharsMax = 10 << 20;
+    private const int HandwrittenCharsMax = 1 << 20;
     private const int MinifiedLineChars = 1000;
     private const int HeaderLines = 20;
 
@@ -24,14 +24,21 @@ internal static partial class SourceCodeReader
     }.SelectMany(l => l.Extensions.Split(' ').Select(e => KeyValuePair.Create(e, l.Marker)))
         .ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
-    public static bool Knows(string name) => CommentMarkers.ContainsKey(Path.GetExtension(name));
-
-    public static DocumentView Read(string name, byte[] bytes)
+    public static DocumentView Read(string name, SourceText source)
     {
-        var lines = ReadLines(name, bytes);
-        var comments = Comments(lines, CommentMarkers[Path.GetExtension(name)]);
+        if (source.Verbatim.Length > CharsMax)
+        {
+            throw new UnreadableFileException($"code or data larger than {CharsMax >> 20} MB");
+        }
+        var (document, lines) = (new DocumentBuilder(name, source), source.Normalized.Split('\n'));
+        if (source.Verbatim.Length > HandwrittenCharsMax || IsGenerated(name, lines))
+        {
+            return document.Build();
+        }
+        var comments = CommentMarkers.TryGetValue(Path.GetExtension(name), out var marker)
+            ? Comments(lines, marker)
+            : new string?[lines.Length];
         var texts = lines.Zip(comments, (line, comment) => comment ?? line).ToArray();
-        var document = new DocumentBuilder(name);
         for (int first = 0, end; first < lines.Length; first = end)
         {
             var kind = KindOf(first);
@@ -42,7 +49,10 @@ internal static partial class SourceCodeReader
             }
             if (kind is not null)
             {
-                document.Add(kind.Value, string.Join('\n', texts[first..end]), line: first + 1);
+                // Commented-out code keeps its markers, or a quote would present it as live code.
+                var isProse = kind == TextBlockKind.Paragraph && IsProse(texts[first..end]);
+                var text = string.Join('\n', (isProse ? texts : lines)[first..end]);
+                document.Add(isProse ? TextBlockKind.Paragraph : TextBlockKind.Code, text, line: first + 1);
             }
         }
         return document.Build();
@@ -51,17 +61,12 @@ internal static partial class SourceCodeReader
             string.IsNullOrWhiteSpace(texts[i]) ? null : comments[i] is null ? TextBlockKind.Code : TextBlockKind.Paragraph;
     }
 
-    private static string[] ReadLines(string name, byte[] bytes)
-    {
-        // Compilers and editors do not count a form feed as a line break.
-        var lines = LineBreak().Split(TextDecoder.DecodeVerbatim(bytes));
-        var reason = lines.Where(l => l.Length > MinifiedLineChars).Sum(l => l.Length) * 2 > lines.Sum(l => l.Length)
-                || name.EndsWith(".min.js", StringComparison.OrdinalIgnoreCase) ? "minified code"
-            : GeneratedName().IsMatch(name) || lines.Take(HeaderLines).Any(IsGeneratedNotice) ? "generated code"
-            : bytes.Length > BytesMax ? $"a source file larger than {BytesMax >> 20} MB"
-            : null;
-        return reason is null ? lines : throw new UnreadableFileException(reason);
-    }
+    private static bool IsProse(string[] comment) =>
+        comment[^1].TrimEnd() is [.., not (' ' or '.'), '.' or '!' or '?' or '。'] && !comment.Any(line => Statement().IsMatch(line));
+
+    private static bool IsGenerated(string name, string[] lines) =>
+        GeneratedName().IsMatch(name) || lines.Take(HeaderLines).Any(IsGeneratedNotice)
+        || lines.Where(l => l.Length > MinifiedLineChars).Sum(l => l.Length) * 2 > lines.Sum(l => l.Length);
 
     private static bool IsGeneratedNotice(string line) => line.Length <= MinifiedLineChars && GeneratedNotice().IsMatch(line);
 
@@ -92,8 +97,8 @@ internal static partial class SourceCodeReader
         DocumentationTag().Replace(comment, m => m.Groups["parameter"].Success ? $"{m.Groups["name"]}: " : m.Groups["name"].Value)
             is var text && text.Any(char.IsLetterOrDigit) ? text : "";
 
-    [GeneratedRegex(@"\r\n|\r|\n")]
-    private static partial Regex LineBreak();
+    [GeneratedRegex(@"=|\w\(|[;{}]\s*$|\s(#|//|--)\s")]
+    private static partial Regex Statement();
 
     [GeneratedRegex(@"\*+/$|^/\*+!?|^\*+")]
     private static partial Regex BlockMarkers();
@@ -103,7 +108,9 @@ internal static partial class SourceCodeReader
         + """( \w+="(?<name>[^"]*)")? ?/?>""")]
     private static partial Regex DocumentationTag();
 
-    [GeneratedRegex(@"(\.(g|g\.i|designer|generated|pb)|_pb2(_grpc)?)\.\w+$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"(\.(g|g\.i|designer|generated|pb|min)|_pb2(_grpc)?)\.\w+$|[.-]lock(\.json|\.yaml)?$|\.(svg|map|sum|eps|ps)$",
+        RegexOptions.IgnoreCase)]
     private static partial Regex GeneratedName();
 
     // The conventions of .NET, Go, Meta's tools and most other generators, in a comment at the top of the file.

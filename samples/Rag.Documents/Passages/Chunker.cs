@@ -1,25 +1,24 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
-using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Passages;
 
 /// <summary>
-/// Cuts a document into passages that the sentence model can take in whole: it reads 256 word pieces and drops the rest without a word.
+/// Splits a document into passages whose clean text fits the embedding model, which truncates its input at 256 tokens.
 /// A passage never crosses a heading and never cuts a sentence, unless the sentence alone is longer than a passage.
 /// </summary>
-internal static partial class Chunker
+public static partial class Chunker
 {
     public const int CharsMax = 560;
     public const int UnitsMax = 12;
 
-    /// <param name="unitsMax">Fewer than usual where the vectors of a model are so long that no more of them fit into a row.</param>
     /// <param name="previous">The passages before an edit. Unchanged ones keep their boundaries, so an edit does not shift them.</param>
-    public static ImmutableArray<Passage> Cut(
-        string path, DocumentView document, int unitsMax = UnitsMax, IEnumerable<Passage>? previous = null)
+    public static ImmutableArray<Passage> Cut(string path, DocumentView document, IEnumerable<Passage>? previous = null)
     {
-        var old = (previous ?? []).Where(p => p.Units.Length > 0).ToDictionary(p => p.Ordinal);
-        var byFirstUnit = old.Values.ToLookup(p => p.Text.Substring(p.Units[0].Start, p.Units[0].Length));
+        var old = (previous ?? []).Where(p => p.Units.Length > 0).Select((p, i) => p with { Ordinal = i })
+            .ToDictionary(p => p.Ordinal);
+        var byFirstUnit = old.Values.ToLookup(p => p.CleanText.Substring(p.Units[0].Start, p.Units[0].Length));
         var (keptOrdinal, keptEnd) = (-1, 0);
         var passages = ImmutableArray.CreateBuilder<Passage>();
         var trail = new string?[7];
@@ -37,7 +36,7 @@ internal static partial class Chunker
                     AddEmpty(block);
                     continue;
                 }
-                var text = document.Text.Substring(block.Start, block.Length).Replace('\n', ' ');
+                var text = document.CleanText.Substring(block.Start, block.Length).Replace('\n', ' ');
                 if (HasText() || block.Start - start > CharsMax)
                 {
                     Close(block.Start);
@@ -51,13 +50,15 @@ internal static partial class Chunker
                 }
                 continue;
             }
-            foreach (var unit in Units(document.Text, block))
+            foreach (var unit in Units(document.CleanText, block))
             {
                 Add(unit);
             }
         }
-        Close(document.Text.Length);
-        return passages.ToImmutable();
+        Close(document.CleanText.Length);
+        return document.IsVerbatim || document.Text != document.CleanText
+            ? SourceAlignment.Apply(document, passages, NameOf(path))
+            : passages.ToImmutable();
 
         bool HasText() => units.Exists(u => u.Kind != TextBlockKind.Heading);
 
@@ -67,7 +68,7 @@ internal static partial class Chunker
             {
                 Resynchronize(unit);
             }
-            if (units.Count == unitsMax || (units.Count > 0 && unit.Start + unit.Length - units[0].Start > CharsMax))
+            if (units.Count == UnitsMax || (units.Count > 0 && unit.Start + unit.Length - units[0].Start > CharsMax))
             {
                 CloseBefore(unit);
             }
@@ -79,7 +80,8 @@ internal static partial class Chunker
         {
             var kept = old.TryGetValue(keptOrdinal + 1, out var next) && IsAt(unit, next)
                 ? next
-                : byFirstUnit[document.Text.Substring(unit.Start, unit.Length)].Where(p => IsAt(unit, p)).MaxBy(p => p.Text.Length);
+                : byFirstUnit[document.CleanText.Substring(unit.Start, unit.Length)]
+                    .Where(p => IsAt(unit, p)).MaxBy(p => p.CleanText.Length);
             // A passage that ended the document has no trailing space. It stays open, so that appended lines fill it.
             if (units.Count > 0 && (kept is not null || keptEnd == unit.Start))
             {
@@ -87,17 +89,17 @@ internal static partial class Chunker
             }
             if (kept is not null)
             {
-                (keptOrdinal, keptEnd) = (kept.Ordinal, unit.Start - kept.Units[0].Start + kept.Text.Length);
+                (keptOrdinal, keptEnd) = (kept.Ordinal, unit.Start - kept.Units[0].Start + kept.CleanText.Length);
             }
         }
 
         bool IsAt(Unit first, Passage passage) => first.Start - passage.Units[0].Start is var at && at >= start
-            && document.Text.AsSpan(at).StartsWith(passage.Text, StringComparison.Ordinal);
+            && document.CleanText.AsSpan(at).StartsWith(passage.CleanText, StringComparison.Ordinal);
 
         // "Can I bring my dog?" stays with its answer.
         void CloseBefore(Unit unit)
         {
-            var asked = units.FindLastIndex(u => u.StandsAlone || document.Text[u.Start + u.Length - 1] != '?') + 1;
+            var asked = units.FindLastIndex(u => u.StandsAlone || document.CleanText[u.Start + u.Length - 1] != '?') + 1;
             if (asked == 0 || asked == units.Count || unit.Start + unit.Length - units[asked].Start > CharsMax)
             {
                 Close(unit.Start);
@@ -109,7 +111,7 @@ internal static partial class Chunker
             units.AddRange(questions);
         }
 
-        // A heading without a text is all that there is to be found. It still ends what stands above it.
+        // The heading of an empty section is indexed as text, but still ends the previous section.
         void AddEmpty(TextBlock block)
         {
             Array.Clear(trail, block.Level, 7 - block.Level);
@@ -136,11 +138,11 @@ internal static partial class Chunker
             var blocks = document.Blocks[firstBlock..nextBlock];
             if (units.Count == 0)
             {
-                // Headings without a text below them can still be asked for.
-                units.AddRange(blocks.Take(unitsMax).Select(b => new Unit(b.Start, b.Length, b.Kind, b.Page, b.Line)));
+                // A passage of headings alone must be quotable too.
+                units.AddRange(blocks.Take(UnitsMax).Select(b => new Unit(b.Start, b.Length, b.Kind, b.Page, b.Line)));
             }
             var ownUnits = units.Select(u => u with { Start = u.Start - from });
-            passages.Add(new Passage(passages.Count, heading, from, document.Text[from..end], [.. ownUnits], blocks));
+            passages.Add(new Passage(passages.Count, heading, from, document.CleanText[from..end], [.. ownUnits], blocks));
             units.Clear();
             start = end;
         }
@@ -158,7 +160,7 @@ internal static partial class Chunker
                 || (text.Count(c => c == ' ') >= 3 && (text[^1] is '.' or '!' || text.AsSpan().ContainsAnyInRange('0', '9'))));
     }
 
-    // Of a section, and not of a day: "12. Mai", "24.12. geschlossen", "24 hours".
+    // A section number, but not a date or quantity such as "12. Mai", "24.12. geschlossen", "24 hours".
     [GeneratedRegex(
         @"^((§|Chapter|Kapitel)\s*\d+|\d{1,2}[.)]|\d{1,2}(\.\d{1,2})+)\s+(?!(Jan|Feb|Mär|Apr|Mai|Jun|Jul|Aug|Sep|Okt|Nov|Dez))")]
     private static partial Regex Number();
@@ -174,9 +176,10 @@ internal static partial class Chunker
             TextBlockKind.Code => Lines(text, block),
             _ => Sentences.Split(text, block.Start, block.Length),
         };
+        var (line, counted) = (block.Line, block.Start);
         foreach (var (start, length) in ranges.SelectMany(r => Shortened(text, r.Start, r.Length)))
         {
-            var line = block.Line + text.AsSpan(block.Start, start - block.Start).Count('\n');
+            (line, counted) = (line + text.AsSpan(counted, start - counted).Count('\n'), start);
             yield return new Unit(start, length, block.Kind, block.Page, line);
         }
     }
@@ -187,10 +190,11 @@ internal static partial class Chunker
         foreach (var line in text.Substring(block.Start, block.Length).Split('\n'))
         {
             // A lone brace is not worth a vector, but a passage ends only at a unit, so a long run of such lines needs some.
-            if (line.Any(char.IsLetterOrDigit) || (!string.IsNullOrWhiteSpace(line) && !(start + line.Length - lastUnit <= CharsMax)))
+            if (line.Any(char.IsLetterOrDigit) || start + line.Length - (lastUnit ?? block.Start) > CharsMax
+                || (lastUnit is null && !string.IsNullOrWhiteSpace(line)))
             {
                 lastUnit = start;
-                yield return (start, line.Length);
+                yield return (start, Math.Max(1, line.Length));
             }
             start += line.Length + 1;
         }
@@ -202,7 +206,7 @@ internal static partial class Chunker
         {
             var cut = text.LastIndexOfAny([' ', '\n', ';', ','], start + CharsMax - 1, CharsMax / 2);
             var piece = cut < 0 ? CharsMax : cut + 1 - start;
-            // Never between the halves of one character.
+            // Do not split a surrogate pair.
             piece -= char.IsHighSurrogate(text[start + piece - 1]) ? 1 : 0;
             yield return (start, piece);
             (start, length) = (start + piece, length - piece);

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Text;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>Puts a document together, block by block; blocks are cleaned and stand on lines of their own.</summary>
-internal sealed class DocumentBuilder(string name)
+/// <summary>Builds a document's clean text from blocks, each on its own lines.</summary>
+/// <param name="source">The file, if it is plain text.</param>
+internal sealed class DocumentBuilder(string name, SourceText? source = null)
 {
-    /// <summary>What is longer is a text in large letters.</summary>
+    /// <summary>A longer heading is treated as a paragraph in large type.</summary>
     private const int HeadingCharsMax = 150;
 
     /// <summary>A small workbook can repeat one long string in millions of cells.</summary>
@@ -15,13 +15,22 @@ internal sealed class DocumentBuilder(string name)
 
     private readonly StringBuilder _text = new();
     private readonly ImmutableArray<TextBlock>.Builder _blocks = ImmutableArray.CreateBuilder<TextBlock>();
+    private readonly List<Anchor> _anchors = [];
     private string? _title;
+    private int? _origin;
 
     public bool IsEmpty => _blocks.Count == 0;
 
-    /// <param name="line">Of the file, from 1; or the row of a table.</param>
+    /// <summary>Sets the source offset of the next block, which defaults to the start of its line. Null has no effect.</summary>
+    public void StartAt(int? offset) => _origin = offset ?? _origin;
+
+    public void StartAtLine(int line) => StartAt(source?.StartOf(line));
+
+    /// <param name="line">The 1-based line of the file, or row of the table.</param>
     public void Add(TextBlockKind kind, string text, int level = 0, int? page = null, int? line = null)
     {
+        var origin = _origin ?? (line is null ? null : source?.StartOf(line.Value));
+        _origin = null;
         var clean = kind == TextBlockKind.Code ? TidyText.CleanCode(text) : TidyText.Clean(text);
         if (clean.Length == 0)
         {
@@ -39,6 +48,10 @@ internal sealed class DocumentBuilder(string name)
         {
             _text.Append('\n');
         }
+        if (origin < source?.Verbatim.Length && origin > (_anchors is [.., var last] ? last.Source : -1))
+        {
+            _anchors.Add(new Anchor(_text.Length, origin.Value));
+        }
         _blocks.Add(new TextBlock(kind, _text.Length, clean.Length, level, page, line));
         _text.Append(clean);
         if (kind == TextBlockKind.Heading && level == 1)
@@ -50,13 +63,13 @@ internal sealed class DocumentBuilder(string name)
     public void AddHeading(string text, int level, int? page = null, int? line = null) =>
         Add(TextBlockKind.Heading, text, Math.Clamp(level, 1, 6), page, line);
 
-    /// <summary>Adds a document that lies inside this one; its lines and pages are not those of the file.</summary>
+    /// <summary>Adds an embedded document, without its line and page numbers.</summary>
     public void Append(DocumentView inner, int levelsDown)
     {
         foreach (var block in inner.Blocks)
         {
             var level = block.Kind == TextBlockKind.Heading ? Math.Min(block.Level + levelsDown, 6) : block.Level;
-            Add(block.Kind, inner.Text.Substring(block.Start, block.Length), level);
+            Add(block.Kind, inner.CleanText.Substring(block.Start, block.Length), level);
         }
     }
 
@@ -68,5 +81,12 @@ internal sealed class DocumentBuilder(string name)
         }
     }
 
-    public DocumentView Build() => new(_title ?? Path.GetFileName(name), _text.ToString(), _blocks.ToImmutable());
+    public DocumentView Build()
+    {
+        var clean = _text.ToString();
+        return new(_title ?? Path.GetFileName(name), source?.Verbatim ?? clean, _blocks.ToImmutable())
+        {
+            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors],
+        };
+    }
 }

@@ -3,6 +3,9 @@ namespace MiniMilvus.Rag.Reading;
 /// <param name="Line">Where the row begins in its file: the number that a spreadsheet shows beside it.</param>
 internal sealed record TableRow(string[] Cells, int? Line = null, int? Page = null)
 {
+    /// <summary>The row's offset in the source text, if <see cref="Line"/> does not determine it.</summary>
+    public int? Offset { get; init; }
+
     public int Filled => Cells.Count(c => !string.IsNullOrWhiteSpace(c));
 }
 

@@ -3,20 +3,21 @@ using System.Text.RegularExpressions;
 using AngleSharp.Dom;
 using AngleSharp.Html.Dom;
 using AngleSharp.Html.Parser;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>What a browser would show of a page, without its menus.</summary>
+/// <summary>Reads HTML. The clean text is the visible text without navigation.</summary>
 internal static partial class HtmlReader
 {
     public static DocumentView Read(string name, byte[] bytes, bool isXhtml)
     {
         var start = Encoding.Latin1.GetString(bytes.AsSpan(0, Math.Min(bytes.Length, 2048)));
-        var text = TextDecoder.Decode(bytes, DeclaredEncoding().Match(start) is { Success: true } match ? match.Groups[1].Value : null);
-        // An HTML parser takes <title/> or <script/> for a start tag, and the rest of the page for its content.
-        var page = new HtmlParser().ParseDocument(isXhtml ? EmptyElement().Replace(text, "<$1$2></$1>") : text);
-        var document = new DocumentBuilder(name);
+        var declared = DeclaredEncoding().Match(start) is { Success: true } match ? match.Groups[1].Value : null;
+        var text = TextDecoder.DecodeVerbatim(bytes, declared);
+        // An HTML parser reads <title/> or <script/> as a start tag. A comment of equal length preserves all offsets.
+        var html = isXhtml ? EmptyElement().Replace(text, tag => "<?".PadRight(tag.Length - 1) + ">") : text;
+        var page = new HtmlParser(new HtmlParserOptions { IsKeepingSourceReferences = true }).ParseDocument(html);
+        var document = new DocumentBuilder(name, new SourceText(text));
         document.SetTitle(page.Title);
         if (page.Body is { } body)
         {
@@ -25,7 +26,9 @@ internal static partial class HtmlReader
         return document.Build();
     }
 
-    /// <summary>Adds a piece of HTML that stands inside another format.</summary>
+    public static int? Offset(IElement element) => element.SourceReference?.Position.Index;
+
+    /// <summary>Adds HTML that is embedded in another format.</summary>
     public static void AddTo(DocumentBuilder document, string html, TextBlockKind kind, int? line)
     {
         var page = new HtmlParser().ParseDocument(html);
@@ -38,7 +41,7 @@ internal static partial class HtmlReader
     [GeneratedRegex("""(?:charset|encoding)\s*=\s*["']?([\w-]+)""", RegexOptions.IgnoreCase)]
     private static partial Regex DeclaredEncoding();
 
-    [GeneratedRegex(@"<(?!br\b)([A-Za-z][\w:]*)(\s[^<>]*)?/>")]
+    [GeneratedRegex(@"<(?!(br|hr|p|t[dhr])\b)[A-Za-z][\w:]*(\s[^<>]*)?/>")]
     private static partial Regex EmptyElement();
 
     /// <summary>Collects inline text until a block begins or ends.</summary>
@@ -81,6 +84,7 @@ internal static partial class HtmlReader
 
         private void VisitBlock(IElement block, TextBlockKind kind)
         {
+            document.StartAt(Offset(block));
             switch (block.TagName)
             {
                 case ['H', >= '1' and <= '6' and var level]:

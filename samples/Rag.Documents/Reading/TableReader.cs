@@ -1,5 +1,4 @@
 using CsvHelper;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
@@ -8,15 +7,16 @@ internal static class TableReader
 {
     private static readonly char[] Separators = [';', '\t', ',', '|'];
 
-    public static DocumentView Read(string name, string text)
+    public static DocumentView Read(string name, SourceText source)
     {
-        var document = new DocumentBuilder(name);
-        TableRows.AddTo(document, Rows(text), TableShape.Export);
+        var document = new DocumentBuilder(name, source);
+        TableRows.AddTo(document, Rows(source), TableShape.Export);
         return document.Build();
     }
 
-    private static List<TableRow> Rows(string text)
+    private static List<TableRow> Rows(SourceText source)
     {
+        var text = source.Normalized;
         var hint = text.StartsWith("sep=", StringComparison.OrdinalIgnoreCase) && text.Length > 4 ? text[4] : (char?)null;
         if (hint is not null)
         {
@@ -24,13 +24,17 @@ internal static class TableReader
         }
         if (hint is { } given && char.IsAscii(given))
         {
-            return Rows(text, given);
+            return Numbered(Rows(text, given));
         }
         var ways = Separators.Select(s => Rows(text, s)).ToList();
         // The header has no commas but those that separate; sentences below it may have them in every row. A title above it has other
         // parts.
         var header = ways.Select(HeaderOf).Where(i => i >= 0).DefaultIfEmpty(0).Min();
-        return ways.MaxBy(rows => Agreement(rows, header))!;
+        return Numbered(ways.MaxBy(rows => Agreement(rows, header))!);
+
+        // Rows are cited as a spreadsheet numbers them: an empty line is a row, and a row may span several lines.
+        List<TableRow> Numbered(List<TableRow> rows) =>
+            [.. rows.Select((row, i) => row with { Line = i + 1, Offset = source.StartOf(row.Line!.Value + (hint is null ? 0 : 1)) })];
     }
 
     private static int HeaderOf(List<TableRow> rows) => Enumerable.Range(0, rows.Count)
@@ -41,7 +45,7 @@ internal static class TableReader
         var isBroken = false;
         var options = new CsvReaderOptions
         {
-            Separator = separator, HasHeader = false, SkipEmptyLines = false, TrimWhitespace = true,
+            Separator = separator, HasHeader = false, SkipEmptyLines = false, TrimWhitespace = true, TrackLineNumbers = true,
             OnMalformedRecord = record => isBroken |= record.Reason == CsvMalformedReason.UnterminatedQuote,
         };
         var rows = Read(text, options);
@@ -55,8 +59,7 @@ internal static class TableReader
         using var reader = CsvReader.FromText(text, options);
         while (reader.Read())
         {
-            // Counted as a spreadsheet does: a cell with line breaks is one row, an empty line is one, too.
-            rows.Add(new TableRow(reader.Current.ToArray(), rows.Count + 1));
+            rows.Add(new TableRow(reader.Current.ToArray(), (int)reader.LineNumber));
         }
         return rows;
     }

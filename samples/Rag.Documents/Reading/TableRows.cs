@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
@@ -62,6 +61,7 @@ internal static partial class TableRows
         var parts = Parts(header, cells).DefaultIfEmpty(header.FirstOrDefault() ?? "").ToList();
         var name = NameOf(parts);
         var text = "";
+        document.StartAt(row.Offset);
         foreach (var part in parts)
         {
             if (text.Length > name.Length && text.Length + part.Length > RowCharsMax)
@@ -101,6 +101,7 @@ internal static partial class TableRows
     private static void AddAlone(DocumentBuilder document, TableRow row, bool isHeading)
     {
         var text = string.Join(' ', row.Cells.Where(c => !string.IsNullOrWhiteSpace(c)));
+        document.StartAt(row.Offset);
         document.Add(isHeading ? TextBlockKind.Heading : TextBlockKind.Paragraph, text, isHeading ? 3 : 0, row.Page, row.Line);
     }
 

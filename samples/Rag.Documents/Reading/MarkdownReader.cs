@@ -5,25 +5,36 @@ using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;
 using Markdig.Syntax;
 using Markdig.Syntax.Inlines;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>Markdown as the text that its readers see.</summary>
+/// <summary>Reads Markdown. The clean text is the front matter and the rendered text.</summary>
 internal static class MarkdownReader
 {
     private static readonly MarkdownPipeline Pipeline = new MarkdownPipelineBuilder()
         .UsePipeTables().UseGridTables().UseYamlFrontMatter().UseEmphasisExtras()
         .UseTaskLists().UseDefinitionLists().UseAutoLinks().Build();
 
-    public static DocumentView Read(string name, string text)
+    public static DocumentView Read(string name, SourceText source)
     {
-        var document = new DocumentBuilder(name);
-        foreach (var block in Markdown.Parse(text, Pipeline))
+        MarkdownDocument blocks;
+        try
+        {
+            blocks = Markdown.Parse(source.Normalized, Pipeline);
+        }
+        catch (ArgumentException)
+        {
+            // Markdig rejects deep nesting and very large tables.
+            return PlainTextReader.Read(name, source);
+        }
+        var document = new DocumentBuilder(name, source);
+        var yaml = blocks.OfType<YamlFrontMatterBlock>().FirstOrDefault()?.Lines.ToString() ?? "";
+        var properties = FrontMatter.AddTo(document, yaml, line: 2);
+        foreach (var block in blocks)
         {
             Add(document, block, TextBlockKind.Paragraph);
         }
-        return document.Build();
+        return document.Build() with { Properties = properties };
     }
 
     private static void Add(DocumentBuilder document, Block block, TextBlockKind kind, string number = "")
@@ -40,18 +51,20 @@ internal static class MarkdownReader
                 HtmlReader.AddTo(document, html.Lines.ToString(), kind, line);
                 break;
             case CodeBlock code:
+                document.StartAtLine(line);
                 document.Add(TextBlockKind.Code, code.Lines.ToString(), line: code is FencedCodeBlock ? line + 1 : line);
                 break;
             case Table table:
                 var rows = table.OfType<Markdig.Extensions.Tables.TableRow>()
                     .Select(r => (r.IsHeader, Row: new TableRow([.. r.OfType<TableCell>().Select(Text)], r.Line + 1))).ToList();
-                // Markdown wants a header; who has none leaves it empty.
+                document.StartAtLine(line);
+                // Markdown requires a header row, so tables without one leave it empty.
                 TableRows.AddTo(
                     document, [.. rows.Select(r => r.Row)],
                     rows.Exists(r => r.IsHeader && r.Row.Filled > 0) ? TableShape.NamedColumns : TableShape.Unknown);
                 break;
             case LeafBlock { Inline: { } inline }:
-                // A line that is bold from end to end is a heading to everybody but the parser.
+                // Authors use an entirely bold line as a heading.
                 if (kind == TextBlockKind.Paragraph && IsBold(inline))
                 {
                     document.AddHeading(Text(inline), 6, line: line);

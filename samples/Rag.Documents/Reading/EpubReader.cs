@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Xml;
 using System.Xml.Linq;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 

@@ -1,17 +1,15 @@
-using MiniMilvus.Rag.Library;
-
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>Text without markup: its headings, lists, tables and wrapped lines are told by how they stand.</summary>
+/// <summary>Reads text without markup, inferring headings, lists, tables and wrapped lines from the layout.</summary>
 internal static class PlainTextReader
 {
     private const int WrapMin = 50;
 
-    public static DocumentView Read(string name, string text)
+    public static DocumentView Read(string name, SourceText source)
     {
-        var lines = QuotedMail.Unmark(text.Split('\n'));
+        var lines = QuotedMail.Unmark(source.Normalized.Split('\n'));
         var width = lines.Select(l => l.TrimEnd().Length).Order().ElementAt(lines.Length * 9 / 10);
-        var document = new DocumentBuilder(name);
+        var document = new DocumentBuilder(name, source);
         var tables = new AlignedColumns(lines);
         var at = 0;
         while (at < lines.Length)

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using DocumentFormat.OpenXml;
 using DocumentFormat.OpenXml.Packaging;
-using MiniMilvus.Rag.Library;
 using W = DocumentFormat.OpenXml.Wordprocessing;
 
 namespace MiniMilvus.Rag.Reading;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using DocumentFormat.OpenXml;
 using DocumentFormat.OpenXml.Packaging;
-using MiniMilvus.Rag.Library;
 using S = DocumentFormat.OpenXml.Spreadsheet;
 
 namespace MiniMilvus.Rag.Reading;

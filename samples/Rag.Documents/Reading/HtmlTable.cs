@@ -19,7 +19,8 @@ internal static class HtmlTable
             : whole.TrueForAll(r => r.Cells is [{ TagName: "TH" }, { TagName: "TD" }]) ? TableShape.NamedRows
             : whole is [{ ParentElement.TagName: "THEAD" }, _, ..] ? TableShape.NamedColumns
             : TableShape.Unknown;
-        TableRows.AddTo(document, [.. Rows(table, sight, shape).Select(cells => new TableRow(cells, line))], shape);
+        var rows = Rows(table, sight, shape).Zip(table.Rows, (cells, row) => new TableRow(cells, line) { Offset = HtmlReader.Offset(row) });
+        TableRows.AddTo(document, [.. rows], shape);
     }
 
     private static IEnumerable<string[]> Rows(IHtmlTableElement table, HtmlSight sight, TableShape shape)

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using MimeKit;
-using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Reading;
 
@@ -27,7 +26,7 @@ internal static class MailReader
         catch (FormatException)
         {
             // It does not begin with headers: an editor saved it.
-            return PlainTextReader.Read(name, TextDecoder.Decode(bytes));
+            return PlainTextReader.Read(name, new SourceText(TextDecoder.DecodeVerbatim(bytes)));
         }
     }
 
@@ -71,7 +70,7 @@ internal static class MailReader
                 HtmlReader.AddTo(document, TextOf(page), TextBlockKind.Paragraph, line: null);
                 break;
             case TextPart { FileName: null, IsPlain: true } text:
-                document.Append(PlainTextReader.Read("", TextOf(text)), levelsDown: 1);
+                document.Append(PlainTextReader.Read("", new SourceText(TextOf(text))), levelsDown: 1);
                 break;
             case MimePart { ContentType.MediaSubtype: "pkcs7-mime" or "pgp-encrypted" }:
                 throw new UnreadableFileException("an encrypted mail");
@@ -88,6 +87,10 @@ internal static class MailReader
         try
         {
             var attached = DocumentReader.Checked(read);
+            if (attached.Blocks.IsEmpty)
+            {
+                throw new UnreadableFileException("only markup or machine-generated text");
+            }
             document.AddHeading($"Attached: {name}", 2);
             document.Append(attached, levelsDown: 2);
         }

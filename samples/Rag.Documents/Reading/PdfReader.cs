@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
 using UglyToad.PdfPig;
 using UglyToad.PdfPig.Exceptions;
@@ -8,7 +7,7 @@ namespace MiniMilvus.Rag.Reading;
 
 /// <summary>
 /// Reads PDFs. Positioned glyphs become words and lines; running heads, page numbers and tables of contents are removed; the remaining
-/// lines become headings, paragraphs and tables.
+/// lines become headings, paragraphs and tables. Form values follow the text of their page.
 /// </summary>
 internal static partial class PdfReader
 {
@@ -19,10 +18,19 @@ internal static partial class PdfReader
     {
         var document = new DocumentBuilder(name);
         using var pdf = Open(bytes);
-        var pages = pdf.GetPages().Select(PdfLine.Of).ToList();
+        var (form, pages, values) = (new PdfForm(pdf), new List<List<PdfLine>>(), new Queue<(int Page, string Text)>());
+        foreach (var page in pdf.GetPages())
+        {
+            pages.Add(PdfLine.Of(page));
+            foreach (var value in form.Values(page, pages[^1]))
+            {
+                values.Enqueue((page.Number, value));
+            }
+        }
         if (pages.TrueForAll(p => p.Count == 0))
         {
-            throw new UnreadableFileException("a PDF without text: perhaps scanned pages");
+            AddValuesBefore(int.MaxValue);
+            return document.IsEmpty ? throw new UnreadableFileException("a PDF without text: perhaps scanned pages") : document.Build();
         }
         var bodySize = BodySize([.. pages.SelectMany(PdfColumns.InOrder)]);
         var lines = PdfContents.Without(
@@ -33,6 +41,7 @@ internal static partial class PdfReader
         var at = 0;
         while (at < lines.Count)
         {
+            AddValuesBefore(lines[at].Page);
             if (PdfTable.Read(lines, at) is { Rows.Count: > 0 } table)
             {
                 TableRows.AddTo(document, table.Rows);
@@ -47,11 +56,20 @@ internal static partial class PdfReader
             AddParagraph(document, lines[at..next], joiner, HeadingLevel(lines[at], bodySize));
             at = next;
         }
+        AddValuesBefore(int.MaxValue);
         if (pdf.Information.Title is { Length: > 3 } title && !title.Contains('.', StringComparison.Ordinal))
         {
             document.SetTitle(title);
         }
         return document.Build();
+
+        void AddValuesBefore(int page)
+        {
+            while (values.TryPeek(out var value) && value.Page < page)
+            {
+                document.Add(TextBlockKind.TableRow, values.Dequeue().Text, page: value.Page);
+            }
+        }
     }
 
     private static PdfDocument Open(byte[] bytes)

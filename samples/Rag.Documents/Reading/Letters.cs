@@ -37,7 +37,7 @@ internal static class Letters
     /// <summary>Appends a character, joined to the letter before it where it is that letter's mark.</summary>
     public static void AppendComposed(this StringBuilder text, char next)
     {
-        if (text.Length > 0 && Composed.TryGetValue((text[^1], next), out var letter))
+        if (!char.IsAscii(next) && text.Length > 0 && Composed.TryGetValue((text[^1], next), out var letter))
         {
             text[^1] = letter;
             return;

@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+
+namespace MiniMilvus.Rag.Reading;
+
+/// <summary>A document as it was written, and as clean text for models and quotes.</summary>
+/// <param name="Text">Exactly the decoded file if that is plain text; otherwise the extracted text.</param>
+/// <param name="Blocks">The structure of <see cref="CleanText"/>.</param>
+public sealed record DocumentView(string Title, string Text, ImmutableArray<TextBlock> Blocks)
+{
+    /// <summary>The text without markup, and with column names in every table row. It is empty for machine-generated files.</summary>
+    public string CleanText { get => field ?? Text; init; }
+
+    /// <summary>Whether <see cref="Text"/> is the file itself, with the same line numbers.</summary>
+    public bool IsVerbatim { get; init; }
+
+    /// <summary>The YAML front matter. Nested keys are joined by dots, and a list has one value per item.</summary>
+    public IReadOnlyDictionary<string, ImmutableArray<string>> Properties { get; init; } =
+        ImmutableDictionary<string, ImmutableArray<string>>.Empty;
+
+    /// <summary>Ascending in both offsets.</summary>
+    internal ImmutableArray<Anchor> Anchors { get; init; } = [];
+}
+
+/// <summary>The same position in a document's clean text and in its source text.</summary>
+internal readonly record struct Anchor(int Clean, int Source);
+
+public enum TextBlockKind
+{
+    Paragraph,
+    Heading,
+    ListItem,
+    TableRow,
+    Code,
+}
+
+/// <summary>A range of a document's clean text.</summary>
+/// <param name="Level">1 to 6 for a heading.</param>
+/// <param name="Page">1-based, if the document has pages.</param>
+/// <param name="Line">The 1-based line or table row at which the block starts. Line breaks within a block are those of the file.</param>
+public readonly record struct TextBlock(TextBlockKind Kind, int Start, int Length, int Level = 0, int? Page = null, int? Line = null);
