@@ -10,7 +10,7 @@ if (args.Contains("--mcp"))
     Console.SetOut(Console.Error);
 }
 return args is [FolderEmbedding.Option, var documents, var file]
-    ? await FolderEmbedding.RunAsync(documents, file, Console.Error)
+    ? await FolderEmbedding.RunAsync(UserPath.ExpandHome(documents), UserPath.ExpandHome(file), Console.Error)
     : await RagOptions.Command(DefaultDataFolder(), RunAsync).Parse(args).InvokeAsync();
 
 // In a checkout its own data folder, which git ignores; elsewhere an existing store in the working folder, or the user's.
@@ -45,9 +45,9 @@ static async Task<int> RunAsync(RagOptions options, CancellationToken ct)
     {
         return 130;
     }
-    catch (Exception e) when (RagApplication.IsToldInOneLine(e))
+    catch (Exception e) when (UserErrors.IsExpected(e))
     {
-        screen.Error(RagApplication.MessageOf(e));
+        screen.Error(UserErrors.MessageOf(e));
         return 1;
     }
 }

@@ -36,7 +36,20 @@ internal sealed record RagOptions
     public string WorkingFolder { get; init; } = Environment.CurrentDirectory;
     internal (double?, int, Uri?, string) Answering => (Threshold, Passages, ChatUrl, ChatModel);
 
-    public string PathOf(string folder) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder, WorkingFolder));
+    /// <summary>An earlier owner of the store has already applied these options.</summary>
+    public bool IsFailover { get; init; }
+
+    internal bool IsEvaluation => Evaluate || Calibrate || EvaluationFolder is not null;
+
+    /// <summary>The absolute paths of <see cref="Documents"/>.</summary>
+    internal string[] Folders => [.. Documents.Select(PathOf).Distinct()];
+
+    /// <summary>The folders of an assistant, which stay stored and watched while it is connected.</summary>
+    internal string[] Pinned => Mcp ? Folders : [];
+
+    public string PathOf(string folder) => UserPath.Resolve(folder, WorkingFolder);
+
+    public RagOptions ForFailover() => this with { Remove = [], Refit = false, IsFailover = true };
 
     public static RootCommand Command(string defaultDataFolder, Func<RagOptions, CancellationToken, Task<int>> run)
     {
@@ -45,7 +58,7 @@ internal sealed record RagOptions
         var documents = new Option<string[]>("--documents")
         {
             Description = "A folder or file to search: PDF, Word, Excel, PowerPoint, EPUB, Markdown, text, HTML, CSV, TSV, email, "
-                + "source code. May be repeated; other sources stay stored, but are not searched unless the store is already in use.",
+                + "source code. May be repeated; --mcp and --ask search only these. Default: the saved selection.",
         };
         var remove = new Option<string[]>("--remove")
         {
@@ -141,10 +154,10 @@ internal sealed record RagOptions
                 Mcp = parsed.GetValue(mcp),
                 Evaluate = parsed.GetValue(eval),
                 Calibrate = parsed.GetValue(calibrate),
-                EvaluationFolder = parsed.GetValue(evalFolder),
+                EvaluationFolder = parsed.GetValue(evalFolder) is { } set ? UserPath.ExpandHome(set) : null,
                 Documents = parsed.GetValue(documents) ?? [],
                 Remove = parsed.GetValue(remove) ?? [],
-                DataFolder = parsed.GetValue(data)!,
+                DataFolder = DataFolderOf(parsed.GetValue(data)!),
                 Address = parsed.GetValue(address),
                 ServerPort = parsed.GetValue(serverPort),
                 PagePort = parsed.GetValue(noPage) ? null : parsed.GetValue(port),
@@ -162,6 +175,9 @@ internal sealed record RagOptions
             ct));
         return root;
     }
+
+    /// <summary>Earlier releases created a folder named "~". A store in such a folder stays in use.</summary>
+    private static string DataFolderOf(string path) => Directory.Exists(Path.Combine(path, "server")) ? path : UserPath.ExpandHome(path);
 
     private static double? ParseThreshold(ArgumentResult result)
     {

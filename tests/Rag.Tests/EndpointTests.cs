@@ -108,7 +108,7 @@ public sealed class EndpointTests : IAsyncLifetime, IDisposable
             _mock.Reply(status, body, retryAfter);
         }
         var error = await Assert.ThrowsAnyAsync<Exception>(() => embedder.EmbedAsync(["a", "b"], default));
-        Assert.True(RagApplication.IsToldInOneLine(error), error.ToString());
+        Assert.True(UserErrors.IsExpected(error), error.ToString());
         Assert.Contains(expected, error.Message, StringComparison.Ordinal);
         Assert.Equal(attempts, _mock.Requests.Count);
     }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
@@ -24,7 +23,7 @@ internal sealed record LibraryOptions(
     public Func<string, FileSystemWatcher> CreateWatcher { get; init; } = folder => new(folder);
 }
 
-/// <summary>The library on a MiniMilvus server. Refreshes are serialized; questions and watched edits run concurrently.</summary>
+/// <summary>The library on a MiniMilvus server. Questions, refreshes and watched edits run concurrently.</summary>
 internal sealed class DocumentLibrary : ILibrary, IDisposable
 {
     public const int SentenceCharsMax = 4_000;
@@ -45,7 +44,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     private readonly DroppedFolder _dropped;
     private readonly bool _hasDocumentation;
     private readonly LibraryOptions _options;
-    private readonly ConcurrentDictionary<string, FolderWatcher> _watchers = new();
+    private readonly SourceSync _sync;
 
     private DocumentLibrary(
         LibraryOptions options, MilvusClient client, MilvusClient outside, Embedder embedder, Answerer answerer, bool hasWords)
@@ -59,7 +58,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
         _indexer = new Indexer(_store, _embedder, _sources, Scan);
-        _vectors = new VectorFront(_store, _embedder, _sources, _indexer.OnEmbedded);
+        _vectors = new VectorFront(_store, _embedder, _sources, _indexer.Updates.OnEmbedded);
+        _sync = new SourceSync(_sources, _indexer, _collection, options);
         _dropped = new DroppedFolder(options.DroppedFolder);
         _hasDocumentation = options.HasDocumentation && Directory.Exists(ProjectDocumentation.Folder);
     }
@@ -68,15 +68,12 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     public Task Changed => _sources.Changed.Next;
 
-    public IndexingStatus Status => _watchers.Values.Select(w => w.Status)
-        .Concat(TickedFiles.Select(f => f.Status)).Aggregate(new IndexingStatus(true, 0), (a, b) => a.Plus(b));
+    public IndexingStatus Status => ScopeOf([]).Status;
 
-    public ImmutableArray<FileUpdate> Updates => _indexer.Updates;
+    public ImmutableArray<FileUpdate> Updates => _indexer.Updates.Latest();
 
     /// <summary>Whether the server supports full-text search.</summary>
     public bool HasFullText => _store.HasWords;
-
-    private IEnumerable<SourceFiles> TickedFiles => _sources.Ticked.Select(_sources.FilesOf).OfType<SourceFiles>();
 
     private bool HasOwnFiles => _sources.All.Any(s => s.Id != ProjectDocumentation.Id && s.Files.Length > 0);
 
@@ -126,50 +123,31 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         var read = new HashSet<string>();
         while (_sources.All.FirstOrDefault(s => s.IsTicked && read.Add(s.Id)) is { } source)
         {
-            await ReadAsync(Require(source.Id), progress, ct);
+            await RefreshAsync(source.Id, progress, ct);
         }
     }
 
-    public async Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct)
-    {
-        using var _ = await _changing.EnterAsync(ct);
-        if (_sources.Find(source) is { } description) // else it was removed meanwhile
-        {
-            await ReadAsync(description, progress, ct);
-        }
-    }
+    public Task RefreshAsync(string source, IProgress<IndexingProgress>? progress, CancellationToken ct) =>
+        _sync.RefreshAsync(source, progress, ct);
 
-    /// <summary>Follows the selected folders until canceled. Their initial load is left to a refresh.</summary>
-    public async Task WatchAsync(Action<string> warn, CancellationToken ct)
-    {
-        var following = new Dictionary<string, Task>();
-        var embedding = _vectors.FollowAsync(warn, ct);
-        while (!ct.IsCancellationRequested)
-        {
-            var changed = Changed;
-            foreach (var id in _sources.Ticked.Where(id => !_watchers.ContainsKey(id)))
-            {
-                if (_sources.Find(id) is { Folder: { } folder } && _sources.FilesOf(id) is { } files)
-                {
-                    following[id] = FollowAsync(folder, new IndexRun(id, files, [""], Warn: line => warn($"{folder}: {line}")), ct);
-                }
-            }
-            await changed.WaitAsync(ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        await Task.WhenAll(following.Values.Append(embedding));
-    }
+    /// <inheritdoc cref="SourceSync.WatchAsync"/>
+    public Task WatchAsync(Action<string> warn, CancellationToken ct, bool onlyPinned = false) =>
+        Task.WhenAll(_sync.WatchAsync(warn, onlyPinned, ct), onlyPinned ? Task.CompletedTask : _vectors.FollowAsync(warn, ct));
 
-    public async Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct)
-    {
-        var full = Existing(path);
-        return await AddAsync(() => Task.FromResult(Describe(full)), progress, ct);
-    }
+    /// <param name="folders">Absolute paths; empty for the saved selection.</param>
+    public Scope ScopeOf(IReadOnlyList<string> folders) => new(folders, _sources, _sync, _indexer.Updates);
+
+    /// <inheritdoc cref="SourceList.PinAsync"/>
+    public Task PinAsync(IReadOnlyList<string> folders, CancellationToken connected) => _sources.PinAsync(folders, connected);
+
+    public Task<Source> AddFolderAsync(string path, IProgress<IndexingProgress>? progress, CancellationToken ct) =>
+        AddAsync(() => Task.FromResult(_sources.Describe(path)), progress, ct);
 
     /// <summary>Adds and selects a file or folder for the next refresh, without waiting for indexing in progress.</summary>
     /// <returns>The id of the source.</returns>
     public async Task<string> ListFolderAsync(string path, CancellationToken ct)
     {
-        var description = Describe(Existing(path));
+        var description = _sources.Describe(path);
         await ListAsync(description, ct);
         if (!HasOwnFiles)
         {
@@ -219,20 +197,18 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         if (_sources.Find(ProjectDocumentation.Id) is { IsTicked: false } documentation && _sources.All.Length == 1)
         {
             await _sources.TickAsync(documentation.Id, true, ct);
-            await ReadAsync(documentation, null, ct);
+            await RefreshAsync(documentation.Id, null, ct);
         }
     }
 
-    public Task<Answer> AskAsync(string question, CancellationToken ct) => AskAsync(question, [], ct);
+    public Task<Answer> AskAsync(string question, CancellationToken ct) => AskAsync(question, ScopeOf([]), ct);
 
-    /// <param name="folders">If any of these are sources, only they are searched.</param>
-    public async Task<Answer> AskAsync(string question, string[] folders, CancellationToken ct)
+    /// <summary>Answers from the scope's sources and from typed sentences.</summary>
+    public async Task<Answer> AskAsync(string question, Scope scope, CancellationToken ct)
     {
         // Read before the search: a file that is finished in the meantime may have been missed.
-        var (pending, vectors) = (TickedFiles.Sum(f => f.Pending), TickedFiles.Sum(f => f.Status.PendingVectors));
-        var named = folders.SelectMany(folder => Sources.Where(s => s.Folder == folder)).Select(s => s.Id).ToList();
-        var sources = named is [] ? _sources.Ticked : named;
-        var (answer, _) = await WhenLoadedAsync(() => _answerer.AnswerAsync(question, _store, sources, ct), ct);
+        var (pending, vectors) = (scope.Ids.Sum(id => _sources.FilesOf(id)?.Pending ?? 0), scope.Status.PendingVectors);
+        var (answer, _) = await WhenLoadedAsync(() => _answerer.AnswerAsync(question, _store, scope.Ids, ct), ct);
         return answer.WithNotice(pending switch
         {
             0 when vectors > 0 => "Files are still being indexed: some passages are found only by keyword.",
@@ -248,9 +224,9 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         string question, CancellationToken ct, bool byMeaning = false) =>
         WhenLoadedAsync(() => _answerer.AnswerAsync(question, byMeaning ? _byMeaning : _store, _sources.Ticked, ct), ct);
 
-    /// <summary>The best passages of the selected sources and the typed sentences, best first.</summary>
-    public Task<IReadOnlyList<StoredPassage>> SearchAsync(string query, int limit, CancellationToken ct) =>
-        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, _sources.Ticked, limit, ct), ct);
+    /// <summary>The best passages in a scope, best first.</summary>
+    public Task<IReadOnlyList<StoredPassage>> SearchAsync(Scope scope, string query, int limit, CancellationToken ct) =>
+        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, scope.SearchedIds, limit, ct), ct);
 
     private async Task<T> WhenLoadedAsync<T>(Func<Task<T>> read, CancellationToken ct)
     {
@@ -323,7 +299,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         await versions.DropAllAsync(ct);
     }
 
-    public void Dispose() => _watchers.Clear();
+    public void Dispose() => _sync.Dispose();
 
     private async Task<Source> AddAsync(Func<Task<SourceDescription>> describe, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
@@ -333,7 +309,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
             var (description, isFirst) = (await describe(), !HasOwnFiles);
             // Listed first, so that an interrupted source is searchable and is resumed at the next start.
             await ListAsync(description, ct);
-            await ReadAsync(description, progress, ct);
+            await RefreshAsync(description.Id, progress, ct);
             if (isFirst)
             {
                 await _sources.TickAsync(ProjectDocumentation.Id, false, ct);
@@ -348,21 +324,6 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         await _sources.AddAsync(description, ct);
         await _sources.TickAsync(description.Id, true, ct);
-    }
-
-    private async Task ReadAsync(SourceDescription source, IProgress<IndexingProgress>? progress, CancellationToken ct)
-    {
-        var files = _sources.FilesOf(source.Id)!;
-        files.IsRefreshed = false;
-        try
-        {
-            await UpdateAsync(new(source.Id, files, [""], progress, _watchers.TryGetValue(source.Id, out var w) ? w.Retry : null), ct);
-            await _sources.SaveSkippedAsync(source.Id, ct);
-        }
-        finally
-        {
-            files.IsRefreshed = !ct.IsCancellationRequested;
-        }
     }
 
     private IReadOnlyList<FoundFile> Scan(IndexRun run)
@@ -385,63 +346,6 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
             && run.Files.Within(relative).Any(f => f.Hash is not null);
     }
 
-    /// <summary>Watches one source until it is deselected or removed.</summary>
-    private async Task FollowAsync(string folder, IndexRun whole, CancellationToken ct)
-    {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var watcher = _watchers[whole.Source] = new FolderWatcher(folder, whole, run => UpdateAsync(run, stop.Token), _options);
-        var running = Task.Run(() => watcher.RunAsync(stop.Token), CancellationToken.None);
-        for (var changed = Changed; !ct.IsCancellationRequested && TickedFiles.Contains(whole.Files); changed = Changed)
-        {
-            await changed.WaitAsync(ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        await stop.CancelAsync();
-        await running;
-        _watchers.TryRemove(whole.Source, out _);
-        _sources.Changed.Pulse();
-    }
-
-    /// <summary>After a failure, the source is incomplete until a run over all of it succeeds.</summary>
-    private async Task UpdateAsync(IndexRun run, CancellationToken ct)
-    {
-        var failures = run.Files.Failures;
-        try
-        {
-            await (failures > 0 ? CollectionVersions.LoadAsync(_collection, ct) : Task.CompletedTask); // The server may have restarted.
-            await _indexer.UpdateAsync(run, ct);
-            Interlocked.CompareExchange(ref run.Files.Failures, run.Scopes.Contains("") ? 0 : failures, failures);
-        }
-        catch (Exception e) when (!ct.IsCancellationRequested)
-        {
-            if (Interlocked.Increment(ref run.Files.Failures) == 1)
-            {
-                run.Warn?.Invoke($"indexing failed and will be retried: {RagApplication.MessageOf(e)}");
-            }
-            throw;
-        }
-    }
-
     private SourceDescription Require(string id) =>
         _sources.Find(id) ?? throw MiniMilvusException.Invalid($"There is no source {id}.");
-
-    private static string Existing(string path)
-    {
-        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        return Directory.Exists(full) || File.Exists(full)
-            ? full
-            : throw MiniMilvusException.Invalid($"There is no file or folder {full}.");
-    }
-
-    private SourceDescription Describe(string folder)
-    {
-        var id = $"folder-{PassageStore.HashOf(folder)[..12]}";
-        return _sources.Find(id) ?? new SourceDescription(id, NameFor(folder), folder, true, _sources.NextNumber, []);
-    }
-
-    /// <summary>The folder's name, prefixed with its parent's if another source has the same name.</summary>
-    private string NameFor(string folder)
-    {
-        var name = Path.GetFileName(folder) is { Length: > 0 } own ? own : folder;
-        return _sources.All.Any(s => s.Name == name) ? $"{Path.GetFileName(Path.GetDirectoryName(folder))}/{name}" : name;
-    }
 }

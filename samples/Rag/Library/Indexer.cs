@@ -29,25 +29,16 @@ internal sealed class Indexer(
     // Usually one upsert, and small enough for an edit to wait behind.
     private const int PassagesAtOnce = 192;
     private const int BatchesInFlight = 3;
-    private const int UpdatesKept = 20;
     private const int FilesMax = 15_000; // One query lists a source's files.
     private const string Locked = "cannot be opened";
     private static readonly TimeSpan WriterTimeout = TimeSpan.FromSeconds(10);
-
-    private ImmutableArray<FileUpdate> _updates = [];
 
     /// <summary>A file's next state. Without passages, its stored version is removed, or only gets a new date.</summary>
     private sealed record Change(IndexedFile File, ImmutableArray<Passage> Passages, IReadOnlyList<StoredPassage> Previous);
 
     private sealed record LockedChange(Change Change, IDisposable Lock, TimeSpan Read);
 
-    public ImmutableArray<FileUpdate> Updates => _updates;
-
-    /// <summary>Records the last stage of a file's updates.</summary>
-    public void OnEmbedded(string source, PendingFile file) => ImmutableInterlocked.Update(ref _updates, all => [.. all.Select(u =>
-        (u.Source, u.Path) == (source, file.Path) && u is { Embedded: > 0, Embed.Ticks: 0 }
-            ? u with { Embed = Stopwatch.GetElapsedTime(file.Since) }
-            : u)]);
+    public UpdateLog Updates { get; } = new();
 
     public async Task UpdateAsync(IndexRun run, CancellationToken ct)
     {
@@ -232,9 +223,9 @@ internal sealed class Indexer(
             report(versions[^1].Path, versions.Sum(v => v.Passages.Count));
             foreach (var (file, version) in run.Warn is null ? [] : edits)
             {
-                ImmutableInterlocked.Update(ref _updates, all => [.. all.TakeLast(UpdatesKept - 1), new FileUpdate(
-                    all.IsEmpty ? 1 : all[^1].Number + 1, run.Source, version.Path, version.Passages.Count,
-                    pending.GetValueOrDefault(version.Path), file.Read, TimeSpan.Zero, durable, clock.Elapsed - durable)]);
+                Updates.Add(new FileUpdate(
+                    Number: 0, run.Source, version.Path, version.Passages.Count,
+                    pending.GetValueOrDefault(version.Path), file.Read, TimeSpan.Zero, durable, clock.Elapsed - durable));
             }
         }
         catch (Exception) when (!ct.IsCancellationRequested)

@@ -59,7 +59,7 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
             {
                 if (!hasWarned)
                 {
-                    warn($"Embedding failed and will be retried: {RagApplication.MessageOf(e)}");
+                    warn($"Embedding failed and will be retried: {UserErrors.MessageOf(e)}");
                 }
                 hasWarned = true;
                 // A new edit does not wait for the backoff, which may be due to another file.
@@ -72,7 +72,7 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
     }
 
     private IEnumerable<(string Id, SourceFiles Files)> Selected(IReadOnlyCollection<string>? only) =>
-        from id in sources.Ticked
+        from id in sources.Ticked.Union(sources.Pinned)
         let files = sources.FilesOf(id)
         where files is not null && (only is null || only.Contains(id))
         select (id, files);
@@ -108,7 +108,7 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
             _failures++;
-            var (now, problem) = (Stopwatch.GetTimestamp(), RagApplication.MessageOf(e));
+            var (now, problem) = (Stopwatch.GetTimestamp(), UserErrors.MessageOf(e));
             batch.ForEach(file => files.Vectors.Change(file.Path, f => f with { FailedAt = now, Problem = $"{f.Path}: {problem}" }));
             throw;
         }

@@ -10,7 +10,8 @@ using ModelContextProtocol.Server;
 namespace MiniMilvus.Rag.Mcp;
 
 /// <summary>The MCP tools, for stdio and HTTP. The store's owner computes the <see cref="ToolResults"/>.</summary>
-internal sealed class McpTools(SharedStore store, CancellationToken stop)
+/// <param name="folders">The absolute paths that this connection was given; empty for the saved selection.</param>
+internal sealed class McpTools(SharedStore store, IReadOnlyList<string> folders, CancellationToken stop)
 {
     /// <summary>Clients usually give up after a minute.</summary>
     private static readonly TimeSpan CallTimeMax = TimeSpan.FromSeconds(50);
@@ -54,7 +55,7 @@ internal sealed class McpTools(SharedStore store, CancellationToken stop)
         deadline.CancelAfter(CallTimeMax);
         try
         {
-            var json = (await store.CallAsync<JsonObject>(tool, request, deadline.Token)).ToJsonString(Unescaped);
+            var json = (await store.CallAsync<JsonObject>(tool, folders, request, deadline.Token)).ToJsonString(Unescaped);
             return new CallToolResult { Content = [new TextContentBlock { Text = json }], StructuredContent = JsonElement.Parse(json) };
         }
         catch (Exception e) when (e is InvalidOperationException or HttpRequestException or OperationCanceledException)

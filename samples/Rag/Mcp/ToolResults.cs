@@ -13,22 +13,22 @@ internal static class ToolResults
 
     public sealed record Read(string File, int Offset, int Before, int After);
 
-    public static async Task<object> SearchAsync(DocumentLibrary library, Search search, CancellationToken ct)
+    public static async Task<object> SearchAsync(DocumentLibrary library, Scope scope, Search search, CancellationToken ct)
     {
         // Read first: the search may miss a file that is finished meanwhile.
-        var status = library.Status;
+        var status = scope.Status;
         var passages =
-            from hit in await library.SearchAsync(search.Query, search.Limit, ct)
+            from hit in await library.SearchAsync(scope, search.Query, search.Limit, ct)
             let first = hit.Passage.Units.FirstOrDefault()
-            let file = FileOf(library.Sources.FirstOrDefault(s => s.Id == hit.Source), hit.Path)
+            let file = FileOf(scope.Sources.FirstOrDefault(s => s.Id == hit.Source), hit.Path)
             let line = hit.Passage.Line ?? first.Line
             select new { file, line, first.Page, hit.Passage.Heading, Offset = hit.Passage.Start, hit.Passage.Text };
         return new { passages, IndexingComplete = status.IsComplete, status.PendingFiles };
     }
 
-    public static async Task<object> ReadAsync(ILibrary library, Read read, CancellationToken ct)
+    public static async Task<object> ReadAsync(ILibrary library, Scope scope, Read read, CancellationToken ct)
     {
-        var (source, path) = library.Sources.Where(s => s.IsTicked)
+        var (source, path) = scope.Sources
             .SelectMany(s => s.Files.Where(f => FileOf(s, f.Path) == read.File).Select(f => (s.Id, f.Path))).FirstOrDefault();
         if (source is null || await library.OpenAsync(source, path, ct) is not { Text: var text })
         {
@@ -44,18 +44,18 @@ internal static class ToolResults
         int Boundary(int at) => at >= text.Length ? text.Length : char.IsLowSurrogate(text[at]) ? at + 1 : at;
     }
 
-    public static object Status(ILibrary library, int? serverProcess) => new
+    public static object Status(Scope scope, int? serverProcess) => new
     {
-        IndexingComplete = library.Status.IsComplete, library.Status.PendingFiles, IndexerProcess = Environment.ProcessId, serverProcess,
-        Sources = library.Sources.Where(s => s.IsTicked).Select(s => new
+        IndexingComplete = scope.Status.IsComplete, scope.Status.PendingFiles, IndexerProcess = Environment.ProcessId, serverProcess,
+        Sources = scope.Sources.Select(s => new
         {
             s.Name, s.Folder, Files = s.Files.Count(f => f.Passages > 0), Passages = s.Files.Sum(f => f.Passages),
             SkippedFiles = s.Files.Count(f => f.SkippedBecause is not null),
             Problems = s.Files.Where(f => f.SkippedBecause is not null).Take(ProblemsMax).Select(f => $"{f.Path}: {f.SkippedBecause}"),
         }),
-        Updates = library.Updates.Select(u => new
+        Updates = scope.Updates.Select(u => new
         {
-            u.Number, File = FileOf(library.Sources.FirstOrDefault(s => s.Id == u.Source), u.Path), u.Passages, u.Embedded,
+            u.Number, File = FileOf(scope.Sources.FirstOrDefault(s => s.Id == u.Source), u.Path), u.Passages, u.Embedded,
             ReadMs = u.Read.TotalMilliseconds, EmbedMs = u.Embed.TotalMilliseconds,
             DurableMs = u.Durable.TotalMilliseconds, SearchableMs = u.Searchable.TotalMilliseconds,
         }),

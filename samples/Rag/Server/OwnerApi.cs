@@ -2,26 +2,58 @@ using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Web;
 
 namespace MiniMilvus.Rag.Server;
 
+/// <param name="Folders">The caller's <see cref="Scope"/>.</param>
+internal sealed record ScopedRequest<T>(IReadOnlyList<string> Folders, T Request);
+
+internal sealed record Joined(int Process, Uri? Page, List<string> Lines, List<string> Errors);
+
 /// <summary>The owner's side of <see cref="SharedStore"/>: JSON over loopback, below a secret path that is new for each owner.</summary>
-internal sealed class OwnerApi(ServerConnection server, CancellationToken stop) : IAsyncDisposable
+internal sealed class OwnerApi(ServerConnection server, DocumentLibrary library, CancellationToken stop) : IAsyncDisposable
 {
     private readonly string _secret = Guid.NewGuid().ToString("N");
     private readonly WebApplication _app = PageServer.Build(port: 0, services => services.ConfigureHttpJsonOptions(
         json => json.SerializerOptions.DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull));
 
-    public void Map<T>(string operation, Func<T, Task<object>> handle) =>
-        _app.MapPost($"/{_secret}/{operation}", context => ReplyAsync(context, handle));
+    public void Map<T>(string operation, Func<Scope, T, Task<object>> handle) => MapPost<ScopedRequest<T>>(
+        operation, (context, call) => ReplyAsync(context, () => handle(library.ScopeOf(call.Folders), call.Request)));
 
-    private async Task ReplyAsync<T>(HttpContext context, Func<T, Task<object>> handle)
+    /// <summary>The reply is one line, and then stays open: the handler's token is canceled when the caller exits or is killed.</summary>
+    public void MapJoin(Func<RagOptions, CancellationToken, Task<Joined>> admit)
+    {
+        MapPost<RagOptions>(SharedStore.JoinOperation, async (context, options) =>
+        {
+            using var connected = CancellationTokenSource.CreateLinkedTokenSource(stop, context.RequestAborted);
+            try
+            {
+                await ReplyAsync(context, async () => await admit(options, connected.Token));
+                await context.Response.WriteAsync("\n", connected.Token);
+                await Task.Delay(Timeout.Infinite, connected.Token);
+            }
+            finally
+            {
+                await connected.CancelAsync();
+            }
+        });
+        // Earlier releases join here, and would send requests without a scope.
+        MapPost<object>("join", (_, _) => throw new InvalidOperationException("A newer release uses this store. Restart this program."));
+    }
+
+    private async Task ReplyAsync(HttpContext context, Func<Task<object>> handle) =>
+        await context.Response.WriteAsJsonAsync(await new RestartRetry(server).RunAsync(_ => handle(), stop), stop);
+
+    private void MapPost<T>(string operation, Func<HttpContext, T, Task> handle) =>
+        _app.MapPost($"/{_secret}/{operation}", context => HandleAsync(context, handle));
+
+    private async Task HandleAsync<T>(HttpContext context, Func<HttpContext, T, Task> handle)
     {
         try
         {
-            var request = await context.Request.ReadFromJsonAsync<T>(stop);
-            await context.Response.WriteAsJsonAsync(await new RestartRetry(server).RunAsync(_ => handle(request!), stop), stop);
+            await handle(context, (await context.Request.ReadFromJsonAsync<T>(stop))!);
         }
         catch (Exception e) when (stop.IsCancellationRequested || server.IsLost(e))
         {

@@ -13,14 +13,16 @@ namespace MiniMilvus.Rag.Server;
 /// </summary>
 internal sealed class SharedStore(RagOptions options) : IDisposable
 {
+    public const string JoinOperation = "attach";
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     private readonly string _folder =
         Path.Combine(options.DataFolder, "locks", PassageStore.HashOf($"{options.Address}/{options.Collection}")[..12]);
+    private HttpResponseMessage? _membership;
 
     /// <summary>The address of the last owner that selected this process's folders.</summary>
-    public string? Owner { get; set; }
+    private string? Owner { get; set; }
 
     public static FolderLock? TryLock(string folder)
     {
@@ -61,11 +63,11 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
     }
 
     /// <summary>Waits for an owner, and repeats the request after a failover.</summary>
-    public async Task<T> CallAsync<T>(string operation, object request, CancellationToken ct) where T : class
+    public async Task<T> CallAsync<T>(string operation, IReadOnlyList<string> folders, object request, CancellationToken ct) where T : class
     {
         while (true)
         {
-            if (Owner is { } owner && await TryCallAsync<T>(owner, operation, request, ct) is { } reply)
+            if (Owner is { } owner && await TryCallAsync<T>(owner, operation, folders, request, ct) is { } reply)
             {
                 return reply;
             }
@@ -74,22 +76,54 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
     }
 
     /// <summary>Returns null if that owner has exited.</summary>
-    public async Task<T?> TryCallAsync<T>(string owner, string operation, object request, CancellationToken ct) where T : class
+    public Task<T?> TryCallAsync<T>(string owner, string operation, IReadOnlyList<string> folders, object request, CancellationToken ct)
+        where T : class => TryPostAsync<T>(owner, operation, new ScopedRequest<object>(folders, request), ct);
+
+    /// <summary>Returns null if that owner has exited. The connection stays open, which keeps an assistant's folders pinned.</summary>
+    public async Task<Joined?> TryJoinAsync(string owner, RagOptions request, CancellationToken ct)
     {
+        var joined = await TryPostAsync<Joined>(owner, JoinOperation, request, ct);
+        Owner = joined is null ? null : owner;
+        return joined;
+    }
+
+    public void Dispose()
+    {
+        _membership?.Dispose();
+        _http.Dispose();
+    }
+
+    private async Task<T?> TryPostAsync<T>(string owner, string operation, object body, CancellationToken ct) where T : class
+    {
+        HttpResponseMessage? reply = null;
         try
         {
-            using var reply = await _http.PostAsJsonAsync($"{owner}/{operation}", request, ct);
-            return reply.StatusCode == HttpStatusCode.BadGateway
-                ? throw new InvalidOperationException($"{(await reply.Content.ReadFromJsonAsync<JsonElement>(ct)).GetProperty("error")}")
-                : await reply.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<T>(ct);
+            using var request = new HttpRequestMessage(HttpMethod.Post, $"{owner}/{operation}") { Content = JsonContent.Create(body) };
+            reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
+            if (reply.StatusCode == HttpStatusCode.BadGateway)
+            {
+                throw new InvalidOperationException($"{(await reply.Content.ReadFromJsonAsync<JsonElement>(ct)).GetProperty("error")}");
+            }
+            if (reply.StatusCode == HttpStatusCode.NotFound && operation == JoinOperation)
+            {
+                throw new InvalidOperationException($"An earlier release uses this store. Stop {FolderLock.FindOwner(_folder)} first.");
+            }
+            using var lines = new StreamReader(await reply.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(ct), leaveOpen: true);
+            if (operation == JoinOperation)
+            {
+                (_membership, reply) = (reply, _membership);
+            }
+            return await lines.ReadLineAsync(ct) is { } line ? JsonSerializer.Deserialize<T>(line, JsonSerializerOptions.Web) : null;
         }
-        catch (HttpRequestException e) when (e.StatusCode != HttpStatusCode.RequestEntityTooLarge)
+        catch (Exception e) when (e is IOException or HttpRequestException { StatusCode: not HttpStatusCode.RequestEntityTooLarge })
         {
             return null;
         }
+        finally
+        {
+            reply?.Dispose();
+        }
     }
-
-    public void Dispose() => _http.Dispose();
 
     private FileStream OpenAddress(FileMode mode) => new(Path.Combine(_folder, "address"), mode, FileAccess.ReadWrite, FileShare.ReadWrite);
 }

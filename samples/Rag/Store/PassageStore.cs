@@ -46,7 +46,8 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, int limit, CancellationToken ct)
     {
         var byWords = Math.Max(1, (int)(limit * WordsShare));
-        return FuseAsync(vector, words, sources, (limit, byWords), limit + byWords, ct); // Keep every hit: the caller reranks them.
+        // Keep every hit: the caller reranks them.
+        return FuseAsync(vector, words, sources.Prepend(""), (limit, byWords), limit + byWords, ct);
     }
 
     /// <summary>Reciprocal rank fusion of a vector search and a BM25 search, on one snapshot.</summary>
@@ -55,7 +56,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
         ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, (int Vector, int Words) depth, int limit,
         CancellationToken ct, ConsistencyLevel level = ConsistencyLevel.Strong)
     {
-        var among = In(PassageSchema.Source, sources.Prepend(""));
+        var among = In(PassageSchema.Source, sources);
         var excluded = new HashSet<string>();
         while (true)
         {
@@ -114,7 +115,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     /// <summary>The passages nearest to a vector among those of the sources and the typed sentences.</summary>
     public Task<IReadOnlyList<StoredPassage>> SearchAsync(
         ReadOnlyMemory<float> vector, IEnumerable<string> sources, int limit, CancellationToken ct,
-        ConsistencyLevel level = ConsistencyLevel.Strong) => FuseAsync(vector, "", sources, (limit, 0), limit, ct, level);
+        ConsistencyLevel level = ConsistencyLevel.Strong) => FuseAsync(vector, "", sources.Prepend(""), (limit, 0), limit, ct, level);
 
     /// <summary>The current version of each file of a source.</summary>
     public async Task<IReadOnlyList<StoredFile>> FilesAsync(string source, CancellationToken ct)

@@ -61,11 +61,7 @@ internal static class LibraryEndpoints
             doing: "Removing"));
         app.MapPost("/api/folders", (Folder folder) =>
         {
-            var path = Required(folder.Path, "a folder's path");
-            // A shell would have done this with ~/notes.
-            var full = path == "~" || path.StartsWith("~/", StringComparison.Ordinal)
-                ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[1..])
-                : Path.GetFullPath(path);
+            var full = UserPath.Resolve(Required(folder.Path, "a folder's path"));
             return Directory.Exists(full) || File.Exists(full)
                 ? jobs.Start(full, (progress, ct) => restarts.RunAsync(again => library.AddFolderAsync(full, progress, again), ct))
                 : throw new BadHttpRequestException($"There is no folder {full} on this computer.", StatusCodes.Status404NotFound);

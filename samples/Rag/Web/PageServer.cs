@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.FileProviders;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Rag.Library;
-using MiniMilvus.Rag.Mcp;
 using MiniMilvus.Rag.Server;
 
 namespace MiniMilvus.Rag.Web;
@@ -17,7 +16,7 @@ internal sealed record PageParts(
     ILibrary Library, IDatabaseServer Server, Func<CancellationToken, Task<long>> CountPassagesAsync, string DataFolder)
 {
     public PageLimits Limits { get; init; } = new();
-    public McpTools? Tools { get; init; }
+    public HttpAssistants? Assistants { get; init; }
 }
 
 /// <summary>The page: a small web server on the loopback address.</summary>
@@ -105,7 +104,11 @@ internal sealed class PageServer : IAsyncDisposable
     {
         // Without MCP sessions, clients can continue with the store's next owner.
         var app = Build(port, services => services.ConfigureHttpJsonOptions(json => PageJson.Configure(json.SerializerOptions))
-            .AddMcpServer(mcp => parts.Tools?.Configure(mcp)).WithHttpTransport(http => http.Stateless = true));
+            .AddMcpServer().WithHttpTransport(http =>
+            {
+                http.Stateless = true;
+                http.ConfigureSessionOptions = parts.Assistants is { } assistants ? assistants.ConfigureAsync : null;
+            }));
         var jobs = new IndexingJobs();
         var log = new LogForwarder(parts.Server, app.Lifetime.ApplicationStopping);
         var incoming = new IncomingFiles(Path.Combine(parts.DataFolder, "incoming"), parts.Limits);

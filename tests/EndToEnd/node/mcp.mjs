@@ -134,24 +134,35 @@ const scenarios = {
     index();
     await Promise.all(agents.map(complete));
     const web = await connect(new StreamableHTTPClientTransport(new URL(`${page}/mcp`)));
-    for (const client of [...agents, web]) await checkTools(client, boat);
+    const webCats = await connect(new StreamableHTTPClientTransport(new URL(`${page}/mcp?documents=~/../cats`)));
+    for (const client of [agents[0], web]) await checkTools(client, boat);
+    for (const client of [agents[1], webCats]) {
+      assert.deepEqual([await sources(client), await hits(client, 'pier four')], [['cats'], []]);
+      assert.ok((await client.callTool({ name: 'read', arguments: { file: boat } })).isError);
+    }
+    await assert.rejects(connect(new StreamableHTTPClientTransport(new URL(`${page}/mcp?document=cats`))), /documents=PATH/);
     await checkOrigins();
 
     write('dog.md', 'The dog sleeps in the barn.\n');
     assert.match((await run('--documents', 'dog.md', '--ask', 'Where does the dog sleep?')).stdout, /in the barn/);
-    assert.doesNotMatch((await run('--documents', 'dog.md', '--ask', 'Where is the boat?')).stdout, /pier four/);
+    const { stdout } = await run('--documents', 'dog.md', '--remove', 'boats', '--remove', 'cats', '--ask', 'Where is the boat?');
+    assert.doesNotMatch(stdout, /pier four/);
+    assert.match(stdout, /boats is in use.*cats is in use/s);
     assert.equal((await hits(web, 'barn'))[0].file, path.resolve('dog.md'));
 
     await assert.rejects(run('--mcp', '--documents', 'typo'), /no file or folder/);
 
     embedded.length = 0;
+    const [boats] = agents;
     await killOwner(agents);
     await complete(agents[0]);
+    await complete(web);
+    assert.deepEqual(await sources(agents[0]), [agents[0] === boats ? 'boats' : 'cats']);
     assert.deepEqual(await sources(web), ['boats', 'cats', 'dog.md']);
     assert.deepEqual(embedded.filter(text => /moored|attic|barn/.test(text)), []);
     write(boat, 'The boat is moored at pier nine.\n');
     write('cats/cat.md', 'The cat sleeps in the cellar.\n');
-    await Promise.all([found(web, 'pier nine'), found(agents[0], 'cellar')]);
+    await Promise.all([found(web, 'pier nine'), found(webCats, 'cellar')]);
 
     // The client skips lines that are not JSON, and kills a server that outlives its input, so check both without it.
     const raw = run('--mcp');
@@ -159,7 +170,7 @@ const scenarios = {
     await once(raw.child.stdout, 'data');
     raw.child.stdin.end();
     assert.equal(JSON.parse((await raw).stdout).id, 1);
-    return [web, ...agents];
+    return [web, webCats, ...agents];
   },
 
   async failovers() {

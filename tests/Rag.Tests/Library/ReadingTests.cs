@@ -64,7 +64,7 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
         await library.AddFolderAsync(dogs, null, default);
         var (reached, goOn) = HoldAt("cat");
         var options = new RagOptions { DataFolder = server.FolderOf(_alias), Documents = [cats, dogs] };
-        var preparing = new RagApplication(options, new PlainScreen(TextWriter.Null, TextReader.Null)).PrepareAsync(library, null, default);
+        var preparing = new SourceSetup(library, options).PrepareAsync(new PlainScreen(TextWriter.Null, TextReader.Null), null, default);
         await reached;
         Assert.Equal(["cats", "dogs"], Ticked());
         var dropping = library.AddFilesAsync([new DroppedFile("a.txt", () => new MemoryStream("A parrot."u8.ToArray()))], null, default);
@@ -86,7 +86,7 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
         using var browser = new HttpClient { BaseAddress = page.Address };
         var (reached, goOn) = HoldAt("cat");
         var options = new RagOptions { DataFolder = server.FolderOf(_alias), Documents = [cats, dogs] };
-        var preparing = new RagApplication(options, new PlainScreen(TextWriter.Null, TextReader.Null)).PrepareAsync(library, page, default);
+        var preparing = new SourceSetup(library, options).PrepareAsync(new PlainScreen(TextWriter.Null, TextReader.Null), page, default);
         await reached;
         await library.TickAsync(dogsSource.Id, false, default);
         var catsId = library.Sources.First(s => s.Name == "cats").Id;

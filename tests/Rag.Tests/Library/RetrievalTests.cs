@@ -68,13 +68,14 @@ public sealed class RetrievalTests(LibraryServer server) : IClassFixture<Library
         var folder = server.Write(_alias, ("docs/a.md", "# Oven\n\nIt is hot.\n\n# Mower\n\nThe belt is loose."));
         var source = await library.AddFolderAsync(folder, null, default);
 
-        var hit = Assert.Single(await library.SearchAsync("loose belt", 1, default));
+        var hit = Assert.Single(await library.SearchAsync(library.ScopeOf([]), "loose belt", 1, default));
 
         Assert.Equal(("a.md", 7), (hit.Path, hit.Passage.Units[0].Line));
-        await Assert.ThrowsAsync<MiniMilvusException>(() => library.SearchAsync(" ", 1, default));
-        await Assert.ThrowsAsync<MiniMilvusException>(() => library.SearchAsync("belt", Answerer.SearchLimitMax + 1, default));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => library.SearchAsync(library.ScopeOf([]), " ", 1, default));
+        await Assert.ThrowsAsync<MiniMilvusException>(
+            () => library.SearchAsync(library.ScopeOf([]), "belt", Answerer.SearchLimitMax + 1, default));
         await library.TickAsync(source.Id, false, default);
-        Assert.Empty(await library.SearchAsync("loose belt", 1, default));
+        Assert.Empty(await library.SearchAsync(library.ScopeOf([]), "loose belt", 1, default));
     }
 
     private Task<PassageStore> OpenAsync(MilvusClient client) =>
