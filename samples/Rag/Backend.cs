@@ -20,8 +20,8 @@ internal sealed record Backend(ServerConnection Server, MilvusClient Outside, Em
         {
             // The server starts while the model loads.
             var opening = OpenEmbedderAsync(options, endpoints, ct);
-            await using var server = await ServerConnection.OpenAsync(
-                options.Address, options.DataFolder, new ServerPorts(options.ServerPort), ct);
+            var ports = new ServerPorts(options.ServerPort, IsOwnerOnly: !options.AllowOtherAccounts);
+            await using var server = await ServerConnection.OpenAsync(options.Address, options.DataFolder, ports, ct, new(options));
             using var embedder = await opening;
             try
             {

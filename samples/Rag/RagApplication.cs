@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host.Security;
 using MiniMilvus.Rag.Evaluation;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Mcp;
@@ -22,6 +23,11 @@ internal sealed class RagApplication(RagOptions options, IScreen screen)
         if (options.Mcp && (options.IsEvaluation || options.Ask is not null))
         {
             throw MiniMilvusException.Invalid("--mcp cannot be combined with --ask or an evaluation.");
+        }
+        PrivateFolder.ProtectStore(options.DataFolder, warning => screen.Info($"Warning  {warning}"));
+        if (!options.AllowOtherAccounts)
+        {
+            await OwnerOnlyPorts.RequireSupportAsync("Pass --allow-other-accounts to run without this check.", ct);
         }
         if (options.IsEvaluation)
         {

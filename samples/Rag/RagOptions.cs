@@ -32,6 +32,7 @@ internal sealed record RagOptions
     public int EmbeddingsBatch { get; init; } = DefaultEmbeddingsBatch;
     public Uri? ChatUrl { get; init; }
     public string ChatModel { get; init; } = "gpt-4o-mini";
+    public bool AllowOtherAccounts { get; init; }
     public bool Plain { get; init; }
     public string WorkingFolder { get; init; } = Environment.CurrentDirectory;
     internal (double?, int, Uri?, string) Answering => (Threshold, Passages, ChatUrl, ChatModel);
@@ -89,7 +90,8 @@ internal sealed record RagOptions
         };
         var serverPort = new Option<int>("--server-port")
         {
-            Description = "Port of the local server, which is started if none is listening (0: start one on any free port).",
+            Description = "Port of the local server, which is started if none is listening. With 0, or if another --data folder uses "
+                + "the port, a free one is chosen.",
             DefaultValueFactory = _ => MilvusClient.DefaultPort,
         };
         var port = new Option<int>("--port")
@@ -98,6 +100,10 @@ internal sealed record RagOptions
             DefaultValueFactory = _ => PageServer.DefaultPort,
         };
         var noPage = new Option<bool>("--no-page") { Description = "Chat in the terminal only, without the web page." };
+        var allowOthers = new Option<bool>("--allow-other-accounts")
+        {
+            Description = "Let every account on this computer use the page, MCP over HTTP and the local server.",
+        };
         var collection = new Option<string>("--collection")
         {
             Description = "Alias under which the passages are kept.",
@@ -142,7 +148,7 @@ internal sealed record RagOptions
         foreach (var option in new Option[]
         {
             ask, mcp, documents, remove, eval, evalFolder, calibrate, data, address, serverPort, port, noPage, collection, refit, passages,
-            threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, chatUrl, chatModel, plain,
+            threshold, embeddingsUrl, embeddingsModel, embeddingsBatch, chatUrl, chatModel, plain, allowOthers,
         })
         {
             root.Options.Add(option);
@@ -170,6 +176,7 @@ internal sealed record RagOptions
                 EmbeddingsBatch = parsed.GetValue(embeddingsBatch),
                 ChatUrl = parsed.GetValue(chatUrl),
                 ChatModel = parsed.GetValue(chatModel)!,
+                AllowOtherAccounts = parsed.GetValue(allowOthers),
                 Plain = parsed.GetValue(plain),
             },
             ct));

@@ -99,6 +99,12 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var own = new OwnAddress(options);
         var api = new ApiPort(tls, new RestOrigins(options.RestOrigins, own), TimeProvider.System);
         api.AddServices(builder.Services);
+        if (options.Security.OwnerOnly)
+        {
+            await OwnerOnlyPorts.RequireSupportAsync("Turn off Common:Security:OwnerOnly.", ct);
+            builder.WebHost.ConfigureKestrel(OwnerOnlyPorts.Use);
+        }
+
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             var address = IPAddress.Parse(options.Listen);

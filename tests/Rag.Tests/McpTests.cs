@@ -20,6 +20,9 @@ public sealed class McpTests : IDisposable
     public Task Agents_on_two_collections_survive_repeated_failovers() => RunScenarioAsync("failovers", s_sample);
 
     [LongFact("node")]
+    public Task Data_folders_that_start_together_on_one_port_stay_separate() => RunScenarioAsync("separate", s_sample);
+
+    [LongFact("node")]
     public async Task The_installed_tool_finds_the_users_store_from_any_folder()
     {
         var tools = Path.Combine(_folder.Path, "tools");

@@ -30,6 +30,15 @@ public sealed class OptionsTests
     public async Task A_value_that_makes_no_sense_is_refused_before_anything_starts(string option, string value) =>
         Assert.Null(await ParseAsync(option, value));
 
+    [Fact]
+    public async Task Leading_tilde_is_the_home_folder_in_every_path()
+    {
+        var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
+        var options = await ParseAsync("--documents", "~/a/", "--documents", "~", "--documents", "~a", "--data=~/d", "--eval-folder=~/e");
+        Assert.Equal([Path.Join(home, "a"), home, Path.GetFullPath("~a")], options!.Folders);
+        Assert.Equal((Path.Join(home, "/d"), Path.Join(home, "/e")), (options.DataFolder, options.EvaluationFolder));
+    }
+
     private static async Task<RagOptions?> ParseAsync(params string[] arguments)
     {
         RagOptions? parsed = null;

@@ -38,7 +38,9 @@ internal sealed class DroppedFolder(string root)
     {
         if (Directory.Exists(root))
         {
-            Directory.Delete(root, recursive: true);
+            // The folder itself stays, with its permissions.
+            Array.ForEach(Directory.GetDirectories(root), folder => Directory.Delete(folder, recursive: true));
+            Array.ForEach(Directory.GetFiles(root), File.Delete);
         }
     }
 

@@ -11,6 +11,7 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
     private static readonly TimeSpan SteadyTime = TimeSpan.FromSeconds(30);
 
     private readonly string _folder;
+    private readonly bool _isOwnerOnly;
     private readonly CancellationTokenSource _stop = new();
     private readonly AsyncSignal _changed = new();
     private readonly Task _keeping;
@@ -18,9 +19,9 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
     private ServerState _state;
     private volatile bool _isKilled;
 
-    private KeptServer(string folder, ServerProcess process)
+    private KeptServer(string folder, bool isOwnerOnly, ServerProcess process)
     {
-        (_folder, _process, _state) = (folder, process, Up(process));
+        (_folder, _isOwnerOnly, _process, _state) = (folder, isOwnerOnly, process, Up(process));
         _keeping = KeepAsync();
     }
 
@@ -28,8 +29,8 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
 
     public Task Changed => _changed.Next;
 
-    public static async Task<KeptServer> StartAsync(string folder, int grpcPort, int httpPort, CancellationToken ct) =>
-        new(folder, await ServerProcess.StartAsync(folder, grpcPort, httpPort, ct));
+    public static async Task<KeptServer> StartAsync(string folder, ServerPorts ports, CancellationToken ct) =>
+        new(folder, ports.IsOwnerOnly, await ServerProcess.StartAsync(folder, ports.Grpc, ports.Http, ct, ports.IsOwnerOnly));
 
     public async Task KillAsync(CancellationToken ct)
     {
@@ -101,12 +102,12 @@ internal sealed class KeptServer : IDatabaseServer, IAsyncDisposable
     {
         try
         {
-            return await ServerProcess.StartAsync(_folder, PortOf(State.Address), PortOf(State.HttpAddress), _stop.Token);
+            return await ServerProcess.StartAsync(_folder, PortOf(State.Address), PortOf(State.HttpAddress), _stop.Token, _isOwnerOnly);
         }
         catch (InvalidOperationException)
         {
             // The HTTP port is ephemeral, so another process may have taken it. Any other failure recurs and is reported.
-            return await ServerProcess.StartAsync(_folder, PortOf(State.Address), httpPort: 0, _stop.Token);
+            return await ServerProcess.StartAsync(_folder, PortOf(State.Address), httpPort: 0, _stop.Token, _isOwnerOnly);
         }
     }
 

@@ -6,8 +6,8 @@ using MiniMilvus.Storage.Disk;
 namespace MiniMilvus.Rag.Server;
 
 /// <summary>
-/// The connection to the server named by --address, or else to 127.0.0.1:19530. If nothing listens there, a server is started as a child
-/// process, which other Milvus clients can use too.
+/// The connection to the server named by --address, or else to the data folder's server. That is a child process of this or another
+/// process with the same folder, or a standalone server on the store's port if <see cref="ServerClaim"/> allows it.
 /// </summary>
 internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
 
     private readonly IDatabaseServer _server;
     private readonly IAsyncDisposable _owned;
-    private FolderLock? _parentLock;
+    private IDisposable?[] _held = [];
 
     private ServerConnection(IDatabaseServer server, IAsyncDisposable owned, string description)
     {
@@ -35,32 +35,55 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
     /// <summary>The server is the child of another process with this data folder, and exits with it.</summary>
     public bool IsBorrowed { get; private init; }
 
-    public static async Task<ServerConnection> OpenAsync(string? address, string dataFolder, ServerPorts ports, CancellationToken ct)
+    public static string LockFolderOf(string dataFolder) => Path.Combine(dataFolder, "locks", "server");
+
+    /// <param name="claim">Null accepts any standalone server.</param>
+    public static async Task<ServerConnection> OpenAsync(
+        string? address, string dataFolder, ServerPorts ports, CancellationToken ct, ServerClaim? claim = null)
     {
-        var known = address ?? string.Create(CultureInfo.InvariantCulture, $"{DefaultHost}:{ports.Grpc}");
-        var (host, port) = Parse(known);
-        var parentLock = address is null ? await LockAsync(dataFolder, port, ct) : null;
-        if (address is not null || (port != 0 && await FoundServer.IsListeningAsync(host, port, ct)))
+        if (address is not null)
         {
-            var refusal = address is not null
-                ? "This server was specified with --address: only a server that this program started can be killed here."
-                : "This server was already running: only a server that this program started can be killed here.";
-            var http = string.Create(CultureInfo.InvariantCulture, $"{host}:{ports.FoundHttp}");
-            var found = new FoundServer(host, port, new ServerState(known, http, null, IsUp: true, null, refusal));
-            parentLock?.Dispose();
-            return new ServerConnection(found, found, "a running server") { IsBorrowed = address is null && parentLock is null };
+            return Found(address, ports, "was specified with --address");
         }
-        var folder = ServerFolder.Open(Path.Combine(dataFolder, "server"));
-        var kept = await KeptServer.StartAsync(folder, port, ports.Http, ct);
-        var place = string.Create(CultureInfo.InvariantCulture, $"process {kept.State.ProcessId}, data in {folder}");
-        return new ServerConnection(kept, kept, place) { _parentLock = parentLock };
+        var locks = LockFolderOf(dataFolder);
+        FolderLock? parentLock;
+        for (var waited = TimeSpan.Zero; (parentLock = SharedStore.TryLock(locks)) is null; waited += SharedStore.PollInterval)
+        {
+            if (waited > HandoverTime + ServerProcess.StartTime)
+            {
+                throw new TimeoutException($"{dataFolder} is in use by {FolderLock.FindOwner(locks)}, whose server cannot be reached.");
+            }
+            if (SharedStore.ReadAddress(locks) is { } sibling && await FoundServer.IsListeningAsync(DefaultHost, Parse(sibling).Port, ct))
+            {
+                return Found(sibling, ports, "was already running", isBorrowed: true);
+            }
+            await Task.Delay(SharedStore.PollInterval, ct);
+        }
+        IDisposable?[] held = [TryReserve(ports.Grpc), parentLock];
+        try
+        {
+            SharedStore.WriteAddress(locks, "");
+            var server = await FindOrStartAsync(Path.Combine(dataFolder, "server"), ports, isReserved: held[0] is not null, claim, ct);
+            if (server.State.ProcessId is not null)
+            {
+                SharedStore.WriteAddress(locks, server.Address);
+                (server._held, held) = (held, []);
+            }
+            return server;
+        }
+        finally
+        {
+            Array.ForEach(held, h => h?.Dispose());
+        }
     }
 
     /// <summary>Opens another connection to the same server, with credentials from the environment.</summary>
-    public MilvusClient Connect()
+    public MilvusClient Connect() => Connect(Address);
+
+    private static MilvusClient Connect(string address)
     {
-        var (host, port) = Parse(Address);
-        var scheme = Address.StartsWith(Tls, StringComparison.OrdinalIgnoreCase) ? Tls : Plain;
+        var (host, port) = Parse(address);
+        var scheme = address.StartsWith(Tls, StringComparison.OrdinalIgnoreCase) ? Tls : Plain;
         // RestartRetry repeats work as soon as the server is back. The client's backoff would only lengthen the measured outage.
         var options = new MilvusClientOptions { Retry = MilvusRetryPolicy.None };
         return MilvusClient.FromEnvironment(string.Create(CultureInfo.InvariantCulture, $"{scheme}{host}:{port}"), options);
@@ -75,24 +98,69 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
     {
         Client.Dispose();
         await _owned.DisposeAsync();
-        _parentLock?.Dispose();
+        Array.ForEach(_held, h => h?.Dispose());
     }
 
-    /// <summary>Takes the right to start the data folder's server. Returns null if another process has started it.</summary>
-    private static async Task<FolderLock?> LockAsync(string dataFolder, int port, CancellationToken ct)
+    private static async Task<ServerConnection> FindOrStartAsync(
+        string folder, ServerPorts ports, bool isReserved, ServerClaim? claim, CancellationToken ct)
     {
-        var metadata = Path.Combine(dataFolder, "server", "meta");
-        var held = SharedStore.TryLock(Path.Combine(dataFolder, "locks", "server"));
-        // The server of a killed parent may still be shutting down, and that of a live one may still be starting.
-        for (var waited = TimeSpan.Zero; waited < HandoverTime && await IsInTransitionAsync(); waited += SharedStore.PollInterval)
+        // The server of a killed parent may still be shutting down. One that stays was started on this folder by hand.
+        for (var waited = TimeSpan.Zero; waited < HandoverTime && IsInUse(); waited += SharedStore.PollInterval)
         {
             await Task.Delay(SharedStore.PollInterval, ct);
         }
-        return held;
+        var port = isReserved ? ports.Grpc : 0;
+        if (port != 0 && await FoundServer.IsListeningAsync(DefaultHost, port, ct))
+        {
+            var address = string.Create(CultureInfo.InvariantCulture, $"{DefaultHost}:{port}");
+            using var client = Connect(address);
+            if (claim is null || IsInUse() || await claim.TryClaimAsync(client, ct))
+            {
+                return Found(address, ports, "was already running");
+            }
+            port = 0;
+        }
+        folder = ServerFolder.Open(folder);
+        PrivateFolder.TryCreate(folder); // It may have been moved. ProtectStore has already reported a failure.
+        var kept = await KeptServer.StartAsync(folder, ports with { Grpc = port }, ct);
+        var reason = port == ports.Grpc ? "" : $"because port {ports.Grpc} is in use, ";
+        var server = new ServerConnection(kept, kept, $"{reason}process {kept.State.ProcessId}, data in {folder}");
+        await (claim?.MarkAsync(server.Client, ct) ?? Task.CompletedTask);
+        return server;
 
-        async Task<bool> IsInTransitionAsync() => held is null
-            ? port != 0 && !await FoundServer.IsListeningAsync(DefaultHost, port, ct)
-            : FolderLock.FindOwner(metadata) is not null;
+        bool IsInUse() => FolderLock.FindOwner(Path.Combine(folder, "meta")) is not null;
+    }
+
+    private static ServerConnection Found(string address, ServerPorts ports, string origin, bool isBorrowed = false)
+    {
+        var (host, port) = Parse(address);
+        var http = string.Create(CultureInfo.InvariantCulture, $"{host}:{ports.FoundHttp}");
+        var refusal = $"This server {origin}: only a server that this program started can be killed here.";
+        var found = new FoundServer(host, port, new ServerState(address, http, null, IsUp: true, null, refusal));
+        return new ServerConnection(found, found, "a running server") { IsBorrowed = isBorrowed };
+    }
+
+    /// <summary>
+    /// Reserves a port against the account's other stores, even while the server starts or restarts. Stores have no folder in common, so
+    /// the lock is the existence of a named mutex. Returns null if the port cannot be reserved.
+    /// </summary>
+    private static Mutex? TryReserve(int port)
+    {
+        try
+        {
+            var visibility = new NamedWaitHandleOptions { CurrentUserOnly = true, CurrentSessionOnly = false };
+            var mutex = new Mutex(initiallyOwned: false, $"minimilvus-rag-port-{port}", visibility, out var isNew);
+            if (isNew)
+            {
+                return mutex;
+            }
+            mutex.Dispose();
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or WaitHandleCannotBeOpenedException)
+        {
+            return null;
+        }
     }
 
     private static (string Host, int Port) Parse(string address)
@@ -108,4 +176,4 @@ internal sealed class ServerConnection : IDatabaseServer, IAsyncDisposable
 /// <param name="Grpc">The port of a running server, or of the one to start; 0 starts one on any free port.</param>
 /// <param name="FoundHttp">The port of the live log of a server that was already running.</param>
 /// <param name="Http">The HTTP port of a server that is started; 0 is any free port.</param>
-internal sealed record ServerPorts(int Grpc = MilvusClient.DefaultPort, int FoundHttp = 9091, int Http = 0);
+internal sealed record ServerPorts(int Grpc = MilvusClient.DefaultPort, int FoundHttp = 9091, int Http = 0, bool IsOwnerOnly = true);

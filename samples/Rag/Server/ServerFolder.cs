@@ -43,7 +43,7 @@ internal static class ServerFolder
 
     private static string MetadataOf(string folder) => Path.Combine(folder, "meta");
 
-    private static bool HasData(string folder) => Directory.Exists(MetadataOf(folder));
+    public static bool HasData(string folder) => Directory.Exists(MetadataOf(folder));
 
     private static bool IsBelow(string folder, string path) =>
         path.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal);

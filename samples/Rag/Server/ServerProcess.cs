@@ -12,7 +12,7 @@ namespace MiniMilvus.Rag.Server;
 internal sealed class ServerProcess : IAsyncDisposable
 {
     private const int LogLinesMax = 50;
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan StartTime = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(15);
 
     private readonly BackgroundProcess _server;
@@ -31,7 +31,8 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     /// <summary>Returns when the server is ready. Port 0 selects a free port.</summary>
     /// <param name="dataFolder">An absolute path, because the server has a different working folder.</param>
-    public static async Task<ServerProcess> StartAsync(string dataFolder, int grpcPort, int httpPort, CancellationToken ct)
+    public static async Task<ServerProcess> StartAsync(
+        string dataFolder, int grpcPort, int httpPort, CancellationToken ct, bool isOwnerOnly = true)
     {
         Directory.CreateDirectory(dataFolder);
         // It runs in its data folder, so that it does not read an unrelated appsettings.json in the user's.
@@ -39,7 +40,7 @@ internal sealed class ServerProcess : IAsyncDisposable
             DotnetProgram(),
             [
                 Path.Combine(AppContext.BaseDirectory, "minimilvus.dll"), "run", "--exit-on-stdin-close",
-                "--data", dataFolder, "--log-level", "Warning",
+                "--data", dataFolder, "--log-level", "Warning", "--common.security.ownerOnly", isOwnerOnly ? "true" : "false",
                 "--grpc-port", grpcPort.ToString(CultureInfo.InvariantCulture),
                 "--http-port", httpPort.ToString(CultureInfo.InvariantCulture),
             ])

@@ -39,27 +39,34 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
     /// <summary>Joins each new owner, until this process gets the lock.</summary>
     public async Task<FolderLock> FollowAsync(Func<string, Task> join, CancellationToken ct)
     {
-        _ = OperatingSystem.IsWindows()
-            ? Directory.CreateDirectory(_folder)
-            : Directory.CreateDirectory(_folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(_folder);
         FolderLock? held;
         while ((held = TryLock(_folder)) is null)
         {
-            using var reader = new StreamReader(OpenAddress(FileMode.OpenOrCreate));
-            if (await reader.ReadLineAsync(ct) is { } address && address != Owner)
+            if (ReadAddress(_folder) is { } address && address != Owner)
             {
                 await join(address);
             }
             await Task.Delay(PollInterval, ct);
         }
-        await OpenAddress(FileMode.Create).DisposeAsync();
+        WriteAddress(_folder, "");
+        Owner = null;
         return held;
     }
 
-    public void Publish(string address)
+    public void Publish(string address) => WriteAddress(_folder, Owner = address);
+
+    /// <summary>The address that a lock's holder has stored beside it, or null.</summary>
+    public static string? ReadAddress(string folder)
     {
-        using var writer = new StreamWriter(OpenAddress(FileMode.Create));
-        writer.Write(Owner = address);
+        using var reader = new StreamReader(OpenAddress(folder, FileMode.OpenOrCreate));
+        return reader.ReadLine();
+    }
+
+    public static void WriteAddress(string folder, string address)
+    {
+        using var writer = new StreamWriter(OpenAddress(folder, FileMode.Create));
+        writer.Write(address);
     }
 
     /// <summary>Waits for an owner, and repeats the request after a failover.</summary>
@@ -125,5 +132,6 @@ internal sealed class SharedStore(RagOptions options) : IDisposable
         }
     }
 
-    private FileStream OpenAddress(FileMode mode) => new(Path.Combine(_folder, "address"), mode, FileAccess.ReadWrite, FileShare.ReadWrite);
+    private static FileStream OpenAddress(string folder, FileMode mode) =>
+        new(Path.Combine(folder, "address"), mode, FileAccess.ReadWrite, FileShare.ReadWrite);
 }

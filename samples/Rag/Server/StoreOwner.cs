@@ -31,6 +31,7 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
             {
                 screen.Info(Wording.NoFullText);
             }
+            WarnOfStandaloneServer(screen.Info);
             await ServeAsync(library, onSelected, indexed, ct);
         }
         finally
@@ -43,7 +44,10 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await using var assistants = new HttpAssistants(library, store, screen.Error, stop.Token);
-        var parts = new PageParts(library, _server, library.CountPassagesAsync, options.DataFolder) { Assistants = assistants };
+        var parts = new PageParts(library, _server, library.CountPassagesAsync, options.DataFolder)
+        {
+            Assistants = assistants, IsOwnerOnly = !options.AllowOtherAccounts,
+        };
         var api = CreateApi(library, parts, stop.Token);
         var serverLost = _server.IsBorrowed ? _server.Changed : Task.Delay(Timeout.Infinite, ct);
         var watching = library.WatchAsync(line => screen.Info($"Warning  {line}"), stop.Token, onlyPinned: options.Ask is not null);
@@ -76,7 +80,7 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
 
     private OwnerApi CreateApi(DocumentLibrary library, PageParts parts, CancellationToken ct)
     {
-        var api = new OwnerApi(_server, library, ct);
+        var api = new OwnerApi(_server, library, parts.IsOwnerOnly, ct);
         api.Map<string>("ask", async (scope, question) => await library.AskAsync(question, scope, ct));
         api.Map<string>("note", async (_, sentence) => await library.AddNoteAsync(sentence, ct));
         api.Map<ToolResults.Search>("search", (scope, search) => ToolResults.SearchAsync(library, scope, search, ct));
@@ -103,13 +107,27 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
             throw MiniMilvusException.Invalid(
                 $"Process {Environment.ProcessId} is using this store. Stop it before using --refit or another embedding model.");
         }
+        if (other.AllowOtherAccounts != options.AllowOtherAccounts)
+        {
+            throw MiniMilvusException.Invalid($"Process {Environment.ProcessId} is using this store "
+                + $"{(options.AllowOtherAccounts ? "with" : "without")} --allow-other-accounts. Do the same, or use another --data.");
+        }
         var joined = new Joined(Environment.ProcessId, (await OpenPageAsync(parts, other.PagePort, connected))?.Address, [], []);
         if (!other.Mcp && other.Answering != options.Answering)
         {
             joined.Lines.Add("Warning  Answers use that process's --threshold, --passages and --chat-url, which differ from yours.");
         }
+        WarnOfStandaloneServer(joined.Lines.Add);
         await new SourceSetup(library, other).SelectAsync(joined.Lines.Add, joined.Errors.Add, connected);
         return joined;
+    }
+
+    private void WarnOfStandaloneServer(Action<string> print)
+    {
+        if (options is { Address: null, AllowOtherAccounts: false } && _server is { IsBorrowed: false, State.ProcessId: null })
+        {
+            print($"Warning  Any client of the server at {_server.Address} can read the passages. --server-port 0 starts a private one.");
+        }
     }
 
     private async Task<PageServer?> OpenPageAsync(PageParts parts, int? wanted, CancellationToken ct)

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.FileProviders;
 using Microsoft.Extensions.Logging;
+using MiniMilvus.Host.Security;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Server;
 
@@ -16,6 +17,7 @@ internal sealed record PageParts(
     ILibrary Library, IDatabaseServer Server, Func<CancellationToken, Task<long>> CountPassagesAsync, string DataFolder)
 {
     public PageLimits Limits { get; init; } = new();
+    public bool IsOwnerOnly { get; init; } = true;
     public HttpAssistants? Assistants { get; init; }
 }
 
@@ -82,7 +84,7 @@ internal sealed class PageServer : IAsyncDisposable
     }
 
     /// <summary>A web application on loopback that rejects requests from other origins.</summary>
-    public static WebApplication Build(int port, Action<IServiceCollection> configure)
+    public static WebApplication Build(int port, bool isOwnerOnly, Action<IServiceCollection> configure)
     {
         // The other builders read settings files and environment variables that are not meant for this page.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
@@ -90,6 +92,10 @@ internal sealed class PageServer : IAsyncDisposable
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = PageLimits.BodyBytesMax;
+            if (isOwnerOnly)
+            {
+                OwnerOnlyPorts.Use(kestrel);
+            }
             kestrel.Listen(IPAddress.Loopback, port);
         });
         configure(builder.Services.AddRoutingCore());
@@ -103,7 +109,8 @@ internal sealed class PageServer : IAsyncDisposable
     private static async Task<PageServer> ListenAsync(PageParts parts, int port, CancellationToken ct)
     {
         // Without MCP sessions, clients can continue with the store's next owner.
-        var app = Build(port, services => services.ConfigureHttpJsonOptions(json => PageJson.Configure(json.SerializerOptions))
+        var app = Build(port, parts.IsOwnerOnly, services => services
+            .ConfigureHttpJsonOptions(json => PageJson.Configure(json.SerializerOptions))
             .AddMcpServer().WithHttpTransport(http =>
             {
                 http.Stateless = true;

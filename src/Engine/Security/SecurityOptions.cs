@@ -15,6 +15,9 @@ public sealed record SecurityOptions
     /// <summary>Whether clients have to log in, and may do what their roles may.</summary>
     public bool AuthorizationEnabled { get; init; }
 
+    /// <summary>Whether the ports accept only local connections from the account that runs the server (on Linux, also root).</summary>
+    public bool OwnerOnly { get; init; }
+
     /// <summary>The password of the user root, until users or roles are changed for the first time.</summary>
     public string DefaultRootPassword { get; init; } = KnownRootPassword;
 

@@ -117,6 +117,16 @@ async function checkOrigins() {
   }
 }
 
+// Only root can run a client under another account.
+async function checkAccounts() {
+  if (process.platform !== 'linux' || process.getuid() !== 0) return;
+  for (const url of [page, `http://127.0.0.1:${serverPort}`]) {
+    const get = `http.get('${url}', () => process.exit(0)).on('error', () => process.exit(7))`;
+    await promisify(execFile)(process.execPath, ['-e', get]);
+    await assert.rejects(promisify(execFile)(process.execPath, ['-e', `process.setuid('nobody'); ${get}`]), { code: 7 });
+  }
+}
+
 const boat = write('boats/boat.md', '# Boat\n\nThe boat 🚤 is moored at pier four.\n');
 write('cats/cat.md', 'The cat sleeps in the attic.\n');
 const scenarios = {
@@ -142,12 +152,13 @@ const scenarios = {
     }
     await assert.rejects(connect(new StreamableHTTPClientTransport(new URL(`${page}/mcp?document=cats`))), /documents=PATH/);
     await checkOrigins();
+    await checkAccounts();
 
     write('dog.md', 'The dog sleeps in the barn.\n');
     assert.match((await run('--documents', 'dog.md', '--ask', 'Where does the dog sleep?')).stdout, /in the barn/);
-    const { stdout } = await run('--documents', 'dog.md', '--remove', 'boats', '--remove', 'cats', '--ask', 'Where is the boat?');
+    const { stdout, stderr } = await run('--documents', 'dog.md', '--remove', 'boats', '--remove', 'cats', '--ask', 'Where is the boat?');
     assert.doesNotMatch(stdout, /pier four/);
-    assert.match(stdout, /boats is in use.*cats is in use/s);
+    assert.match(stderr, /boats is in use.*cats is in use/s);
     assert.equal((await hits(web, 'barn'))[0].file, path.resolve('dog.md'));
 
     await assert.rejects(run('--mcp', '--documents', 'typo'), /no file or folder/);
@@ -195,6 +206,22 @@ const scenarios = {
     await found(other, 'attic');
     assert.deepEqual(await sources(other), ['cats']);
     return [other];
+  },
+
+  async separate() {
+    common.splice(common.indexOf('--data'), 2);
+    const [boats, cats] = await Promise.all(['boats', 'cats'].map(name => agent(['--documents', name, '--data', `~/${name}`])));
+    await Promise.all([found(boats, 'pier four'), found(cats, 'attic')]);
+    for (const name of ['boats', 'cats']) assert.ok(fs.existsSync(`home/${name}/server/meta`));
+    await boats.close();
+    await found(cats, 'attic');
+
+    // A killed assistant releases its folder.
+    const guest = await agent(['--documents', 'boats', '--data', '~/cats']);
+    await found(guest, 'pier four');
+    process.kill(guest.transport.pid, 'SIGKILL');
+    await until(async () => /Removed/.test((await run('--data', '~/cats', '--remove', 'boats', '--ask', 'Why?')).stdout));
+    return [cats];
   },
 
   async installed() {

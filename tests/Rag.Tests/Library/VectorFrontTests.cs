@@ -22,7 +22,8 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
             OnNextEmbedding(() => throw new IOException("The endpoint is down."));
             await Assert.ThrowsAsync<IOException>(() => first.AddFolderAsync(folder, null, default));
             Assert.Equal(new IndexingStatus(false, 0, 120, "b.md: The endpoint is down."), first.Status);
-            Assert.Equal(Enumerable.Repeat("c.md", 40), (await first.SearchAsync("cod", 100, default)).Select(p => p.Path));
+            var hits = await first.SearchAsync(first.ScopeOf([]), "cod", 100, default);
+            Assert.Equal(Enumerable.Repeat("c.md", 40), hits.Select(p => p.Path));
             Assert.Contains("only by keyword", (await first.AskAsync("Where is the cod?", default)).Notice, StringComparison.Ordinal);
         }
         using var library = await server.OpenAsync(_alias);
@@ -30,7 +31,7 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
         server.Model.BeforeEmbedding = texts => Task.FromResult(order += texts[0][0]);
         await library.RefreshAsync(null, default);
         Assert.Equal(("bac", new IndexingStatus(true, 0)), (order, library.Status));
-        Assert.Equal(100, (await library.SearchAsync("cod", 100, default)).Count(p => p.HasVector));
+        Assert.Equal(100, (await library.SearchAsync(library.ScopeOf([]), "cod", 100, default)).Count(p => p.HasVector));
     }
 
     [Theory]
@@ -93,8 +94,8 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
         var source = await library.AddFolderAsync(server.Write(_alias, ("f/a.md", Chapters("red ant"))), null, default);
         server.Write(_alias, ("f/b.md", Chapters("red bee")));
         await library.RefreshAsync(source.Id, null, default);
-        Assert.Equal([false, true], (await library.SearchAsync("red bee", 2, default)).Select(p => p.HasVector));
-        Assert.Equal([true, true], (await library.SearchAsync("red ant", 2, default)).Select(p => p.HasVector));
+        Assert.Equal([false, true], (await library.SearchAsync(library.ScopeOf([]), "red bee", 2, default)).Select(p => p.HasVector));
+        Assert.Equal([true, true], (await library.SearchAsync(library.ScopeOf([]), "red ant", 2, default)).Select(p => p.HasVector));
     }
 
     [Fact]
@@ -109,8 +110,10 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
         await library.RefreshAsync(null, default);
         foreach (var query in (string[])["alder notice", "birch notice", "cedar notice", "oak notice", "客户"])
         {
-            Assert.StartsWith(query[..2], (await library.SearchAsync(query, 1, default))[0].Path, StringComparison.Ordinal);
-            Assert.StartsWith(query[..2], (await library.AskAsync(query, default)).Quotes[0].Path, StringComparison.Ordinal);
+            Assert.StartsWith(
+                query[..2], (await library.SearchAsync(library.ScopeOf([]), query, 1, default))[0].Path, StringComparison.Ordinal);
+            Assert.StartsWith(
+                query[..2], (await library.AskAsync(query, default)).Quotes[0].Path, StringComparison.Ordinal);
         }
     }
 

@@ -1,0 +1,68 @@
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Rag.Library;
+
+namespace MiniMilvus.Rag.Tests.Library;
+
+public sealed class ScopeTests(LibraryServer server) : IClassFixture<LibraryServer>
+{
+    private readonly string _alias = server.NewAlias();
+
+    [Fact]
+    public async Task Named_folder_excludes_its_parent_dropped_files_and_typed_sentences()
+    {
+        var (parent, work) = (server.Write(_alias, ("all/a.md", "A red boat.")), server.Write(_alias, ("all/work/a.md", "A blue boat.")));
+        using var library = await server.OpenAsync(_alias);
+        await library.AddFolderAsync(parent, null, default);
+        await library.TickAsync((await library.AddFolderAsync(work, null, default)).Id, false, default);
+        await library.AddFilesAsync([new DroppedFile("a.txt", () => new MemoryStream("A green boat."u8.ToArray()))], null, default);
+        await library.AddNoteAsync("A gray boat.", default);
+
+        Assert.Equal(["A blue boat."], await FindAsync(library, work));
+        Assert.Equal([work], library.ScopeOf([work]).Sources.Select(s => s.Folder));
+        Assert.Equal(["A blue boat.", "A gray boat.", "A green boat.", "A red boat."], await FindAsync(library));
+        Assert.Empty(await FindAsync(library, work + "-unknown"));
+
+        await library.ListFolderAsync(server.Write(_alias, ("unread/a.md", "A boat.")), default);
+        Assert.Equal((false, true), (library.Status.IsComplete, library.ScopeOf([work]).Status.IsComplete));
+    }
+
+    [Fact]
+    public async Task Pinned_folder_stays_watched_and_stored_until_its_last_assistant_disconnects()
+    {
+        var work = server.Write(_alias, ("work/a.md", "A red boat."));
+        using var library = await server.OpenAsync(_alias);
+        using CancellationTokenSource first = new(), second = new();
+        var id = (await library.AddFolderAsync(work, null, default)).Id;
+        await library.PinAsync([work], first.Token);
+        await library.PinAsync([work], second.Token);
+        await library.TickOnlyAsync([], default);
+        await first.CancelAsync();
+        var watching = library.WatchAsync(_ => { }, second.Token);
+
+        server.Write(_alias, ("work/a.md", "A blue boat."));
+        await WatchTests.UntilAsync(() => library.ScopeOf([work]).Updates.Any(u => u.Passages > 0));
+        Assert.Equal(["A blue boat."], await FindAsync(library, work));
+        Assert.Empty(library.ScopeOf([]).Updates);
+        await Assert.ThrowsAsync<MiniMilvusException>(() => library.RemoveAsync(id, default));
+
+        await second.CancelAsync();
+        await watching;
+        await library.RemoveAsync(id, default);
+        Assert.Empty(library.Sources);
+    }
+
+    [Fact]
+    public void Updates_of_a_busy_folder_neither_displace_nor_renumber_those_of_another()
+    {
+        var log = new UpdateLog();
+        foreach (var source in Enumerable.Repeat("diary", 50).Prepend("work").Append("work"))
+        {
+            log.Add(new(0, source, "a.md", 1, 1, default, default, default, default));
+        }
+        Assert.Equal([(1L, "work"), (2L, "work")], log.Renumbered(["work"]).Select(u => (u.Number, u.Source)));
+        Assert.Equal((50, 52), (log.Renumbered(["diary"])[^1].Number, log.Latest()[^1].Number));
+    }
+
+    private static async Task<IEnumerable<string>> FindAsync(DocumentLibrary library, params string[] folders) =>
+        (await library.SearchAsync(library.ScopeOf(folders), "boat", 10, default)).Select(hit => hit.Passage.Text.Trim()).Order();
+}
