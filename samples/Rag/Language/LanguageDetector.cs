@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Embedding;
 
@@ -12,6 +13,10 @@ internal static partial class LanguageDetector
 
     /// <summary>Fewer words than this do not show that a text is in a language without a stop list.</summary>
     private const int OtherWordsMin = 12;
+    private const int CachedWordsMax = 30_000;
+
+    // Running every language's analyzer on every word would dominate keyword indexing.
+    private static readonly ConcurrentDictionary<string, TextLanguage[]> StopWordLanguages = new();
 
     /// <param name="expected">Wins unless another language has more stop words, because short texts fit several languages.</param>
     /// <returns>Null if the text gives no evidence, as keywords and most tables do.</returns>
@@ -22,8 +27,14 @@ internal static partial class LanguageDetector
         {
             return Han().IsMatch(text) && !KanaOrHangul().IsMatch(text) ? TextLanguage.Chinese : TextLanguage.Other;
         }
+        if (StopWordLanguages.Count > CachedWordsMax)
+        {
+            StopWordLanguages.Clear();
+        }
+        var counts = words.SelectMany(word => StopWordLanguages.GetOrAdd(
+            word, static w => [.. TextLanguage.WithStopWords.Where(l => l.IsStopWord(w))])).CountBy(l => l).ToDictionary();
         var (best, count) = TextLanguage.WithStopWords.OrderByDescending(l => l == expected)
-            .Select(l => (Language: l, Count: l.CountStopWords(words))).MaxBy(l => l.Count);
+            .Select(l => (Language: l, Count: counts.GetValueOrDefault(l))).MaxBy(l => l.Count);
         // A language without a stop list cannot compete, so it takes more evidence to rule it out.
         if (count >= StopWordsMin && count >= (expected == TextLanguage.Other ? 2 : 1) * StopWordShareMin * words.Count)
         {

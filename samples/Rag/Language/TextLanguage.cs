@@ -70,13 +70,6 @@ internal sealed class TextLanguage
     public bool IsStopWord(string word) =>
         !_withoutStopWords.Value.Analyze(word.ToLowerInvariant()).Any() || !_withoutStopWords.Value.Analyze(Letters.Fold(word)).Any();
 
-    /// <param name="words">In lower case.</param>
-    public int CountStopWords(IReadOnlyCollection<string> words)
-    {
-        var others = _withoutStopWords.Value.Tokens(string.Join(' ', words));
-        return words.Count - _withoutStopWords.Value.Analyze(Letters.Fold(string.Join(' ', others))).Count();
-    }
-
     // Spanish question words are stop words with an accent: "cuándo", "quién".
     private bool IsAccentedStopWord(string text, TextToken token) =>
         !System.Text.Ascii.IsValid(text.AsSpan(token.Start, token.Length)) && IsStopWord(text.Substring(token.Start, token.Length));
