@@ -34,7 +34,9 @@ internal sealed class Indexer(
     private static readonly TimeSpan WriterTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>A file's next state. Without passages, its stored version is removed, or only gets a new date.</summary>
-    private sealed record Change(IndexedFile File, ImmutableArray<Passage> Passages, IReadOnlyList<StoredPassage> Previous);
+    private sealed record Change(
+        IndexedFile File, ImmutableArray<Passage> Passages, IReadOnlyList<StoredPassage> Previous,
+        string Properties = PassageRow.NoProperties);
 
     private sealed record LockedChange(Change Change, IDisposable Lock, TimeSpan Read);
 
@@ -181,7 +183,7 @@ internal sealed class Indexer(
             var passages = Chunker.Cut(known.Path, document, previous: previous.Select(p => p.Passage));
             return new(
                 new(known.Path, content.Hash, passages.Length, null, content.Stamp) { Modified = content.Modified },
-                passages, previous);
+                passages, previous, PassageRow.EncodeProperties(document.Properties));
         }
         catch (UnreadableFileException e)
         {
@@ -240,7 +242,8 @@ internal sealed class Indexer(
     }
 
     private FileVersion VersionOf(Change change) => new(
-        change.File.Path, change.File.Hash ?? "", embedder.Reuse(change.File.Path, change.Passages, change.Previous), change.File.Modified);
+        change.File.Path, change.File.Hash ?? "", embedder.Reuse(change.File.Path, change.Passages, change.Previous), change.File.Modified,
+        change.Properties);
 
     private static void Record(IndexRun run, IndexedFile file)
     {

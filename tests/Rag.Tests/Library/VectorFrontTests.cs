@@ -76,14 +76,15 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
     }
 
     [Fact]
-    public async Task Touched_file_gets_its_date_and_keeps_its_vectors()
+    public async Task Touched_file_gets_its_date_and_keeps_its_vectors_and_properties()
     {
         using var library = await server.OpenAsync(_alias);
-        await library.AddFolderAsync(server.Write(_alias, ("f/a.md", Chapters("ant") + Chapters("bee"))), null, default);
+        await library.AddFolderAsync(server.Write(_alias, ("f/a.md", "---\nTags: [Tax]\n---\n" + Chapters("ant"))), null, default);
         var embedded = server.Model.Embedded;
         Touch("a.md", 7);
         await library.RefreshAsync(null, default);
-        Assert.Equal(Enumerable.Repeat((7L, true), 80), (await RowsAsync()).Select(r => (r.Modified, r.Content.HasVector)));
+        var rows = await RowsAsync();
+        Assert.Equal([(7, true, """{"tags":["tax"]}""")], rows.Select(r => (r.Modified, r.Content.HasVector, r.Properties)).Distinct());
         Assert.Equal(embedded, server.Model.Embedded);
     }
 
