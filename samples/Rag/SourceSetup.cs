@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Server;
 using MiniMilvus.Rag.Terminal;
 using MiniMilvus.Rag.Web;
 
@@ -27,7 +29,14 @@ internal sealed class SourceSetup(DocumentLibrary library, RagOptions options)
             await UserErrors.TryAsync(
                 screen.Error, () => ReadAsync(folder, (progress, turn) => library.RefreshAsync(SourceList.IdOf(folder), progress, turn)));
         }
-        await ReadAsync(library.Sources.IsEmpty ? ProjectDocumentation.Name : "changed files", library.RefreshAsync);
+        try
+        {
+            await ReadAsync(library.Sources.IsEmpty ? ProjectDocumentation.Name : "changed files", library.RefreshAsync);
+        }
+        catch (MilvusException e) when (e.ErrorCode == DiskLimits.FullErrorCode)
+        {
+            screen.Error(e.Message); // The stored passages remain searchable, and the watchers retry.
+        }
         foreach (var source in Listed)
         {
             screen.Show(source);

@@ -15,10 +15,10 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".files li")).ToHaveTextAsync(["manual.md4"]);
         await Expect(world.Page.Locator(".indexed summary")).ToHaveTextAsync("1 file, 4 passages");
         await Expect(world.Page.Locator("#status")).ToContainTextAsync("4 passages");
-        await Expect(world.Page.Locator(".skipped")).ToHaveTextAsync("2 files skipped");
+        await Expect(world.Page.Locator(".skipped")).ToHaveTextAsync("2 files skipped, 2 with errors");
         // By keyboard, because the list moves when the finished job above it disappears.
         await world.Page.Locator(".skipped summary").PressAsync("Enter");
-        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["logo.pngno text in it", "photo.pngno text in it"]);
+        await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (2)logo.png, photo.png"]);
     });
 
     [BrowserFact]

@@ -22,6 +22,14 @@ public static class DocumentReader
     /// <summary>Whether a file is worth opening. False for media, archives, executables, keys and temporary files.</summary>
     public static bool Knows(string name) => !NeverDocuments.Contains(Path.GetExtension(name));
 
+    /// <summary>Whether the start of a file shows that it is neither text nor a document, so that the rest need not be read.</summary>
+    public static bool IsOtherBinary(string name, byte[] head) => Path.GetExtension(name).ToUpperInvariant() switch
+    {
+        ".PDF" or ".EML" or ".DOCX" or ".DOCM" or ".XLSX" or ".XLSM" or ".PPTX" or ".PPTM" or ".EPUB" => false,
+        "" when ZipPackage.IsZip(head) => false,
+        _ => head.AsSpan().IndexOf("%PDF-"u8) < 0 && TextDecoder.StartsAsBinary(head),
+    };
+
     internal static bool IsMail(string name) => name.EndsWith(".eml", StringComparison.OrdinalIgnoreCase);
 
     /// <exception cref="UnreadableFileException">The file has no readable text.</exception>

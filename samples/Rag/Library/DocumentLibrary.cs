@@ -20,7 +20,11 @@ namespace MiniMilvus.Rag.Library;
 internal sealed record LibraryOptions(
     string Alias, string DroppedFolder, bool Refit = false, bool HasDocumentation = true, string? DataFolder = null)
 {
-    public Func<string, FileSystemWatcher> CreateWatcher { get; init; } = folder => new(folder);
+    /// <summary>Replaces the system's own notifications.</summary>
+    public Func<string, FileSystemWatcher>? CreateWatcher { get; init; }
+
+    /// <summary>While true, files are removed but not added.</summary>
+    public Func<bool> IsDiskFull { get; init; } = () => false;
 }
 
 /// <summary>The library on a MiniMilvus server. Questions, refreshes and watched edits run concurrently.</summary>
@@ -51,13 +55,13 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     {
         (_options, _client) = (options, client);
         _collection = client.GetCollection(options.Alias);
-        _store = new PassageStore(_collection, hasWords);
+        _store = new PassageStore(_collection, hasWords) { IsServed = IsServed };
         _byMeaning = new PassageStore(_collection);
         _outside = new PassageStore(outside.GetCollection(options.Alias));
         _embedder = new PassageEmbedder(embedder);
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
-        _indexer = new Indexer(_store, _embedder, _sources, Scan);
+        _indexer = new Indexer(_store, _embedder, _sources, Scan, options.IsDiskFull);
         _vectors = new VectorFront(_store, _embedder, _sources, _indexer.Updates.OnEmbedded);
         _sync = new SourceSync(_sources, _indexer, _collection, options);
         _dropped = new DroppedFolder(options.DroppedFolder);
@@ -268,7 +272,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task<DocumentView?> OpenAsync(string source, string path, CancellationToken ct)
     {
         var passages = (await _store.PassagesAsync(source, path, ct)).Select(p => p.Passage).ToList();
-        return passages.Count == 0 ? null : new DocumentView(
+        return passages.Count == 0 || !IsServed(source, path) ? null : new DocumentView(
             Path.GetFileName(path), string.Concat(passages.Select(p => p.Text)), [.. passages.SelectMany(p => p.Blocks)])
         {
             CleanText = string.Concat(passages.Select(p => p.CleanText)), IsVerbatim = passages[0].Line is not null,
@@ -326,17 +330,24 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         await _sources.TickAsync(description.Id, true, ct);
     }
 
+    /// <summary>Only the user's folders change without the library's knowledge.</summary>
+    private bool IsServed(string source, string path) => _sources.Find(source)?.Folder is null || _indexer.IsServed(source, path);
+
     private IReadOnlyList<FoundFile> Scan(IndexRun run)
     {
         if (_sources.Find(run.Source) is not { Folder: { } place } source)
         {
             return run.Source == ProjectDocumentation.Id ? ProjectDocumentation.Files() : _dropped.Files();
         }
-        var found = FolderScan.Find(place, run.Scopes, _options.DataFolder is { } data ? FolderScan.RealPath(data) : null, IsUnmounted);
+        var found = FolderScan.Find(place, run.Scopes, new() { DataFolder = _options.DataFolder, IsUnmounted = IsUnmounted });
+        if (found is [{ SkippedBecause: SkippedFiles.Denied }])
+        {
+            return found;
+        }
         var isFile = run.Files.Within("").Where(f => f.Path != ".").Take(2).Select(f => f.Path).SequenceEqual([Path.GetFileName(place)]);
         var folder = FolderScan.RealPath(isFile ? Path.GetDirectoryName(place)! : place);
         return !Path.Exists(folder) || (isFile && !Path.Exists(place) && IsUnmounted(".", folder))
-            ? [new FoundFile(".", place, FolderScan.Unreachable)]
+            ? [new FoundFile(".", place, SkippedFiles.Unreachable)]
             : isFile && !Path.Exists(place) ? []
             : found;
 

@@ -1,44 +1,69 @@
 using System.Security.Cryptography;
-using System.Text;
-using System.Text.RegularExpressions;
 using MiniMilvus.Rag.Reading;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Rag.Library;
 
 /// <param name="Stamp">Null if the file is so recent that another write could leave the same timestamp.</param>
-internal sealed partial record FileContent(byte[] Bytes, FileStamp? Stamp, bool IsBeingWritten)
+internal sealed record FileContent(string Name, byte[] Bytes, FileStamp? Stamp, bool IsBeingWritten)
 {
+    private const int HeadBytes = 64 * 1024;
     private static readonly TimeSpan TimestampResolution = TimeSpan.FromSeconds(2);
 
-    public string Hash { get; } = Convert.ToHexStringLower(SHA256.HashData([DocumentReader.Version, .. Bytes]));
+    public string Hash { get; } = HashOf(DocumentReader.Version, Bytes);
 
     /// <summary>In Unix seconds.</summary>
     public long Modified { get; private init; }
 
     /// <summary>Why no version of the file belongs in the index, or null.</summary>
-    public string? Exclusion { get; } = Bytes.AsSpan().Trim(" \t\r\n"u8).IsEmpty ? "empty"
-        : PrivateKey().IsMatch(Encoding.Latin1.GetString(Bytes, 0, Math.Min(Bytes.Length, 1 << 20))) ? "contains a private key"
-        : null;
+    public string? Exclusion { get; } = Bytes.AsSpan().Trim(" \t\r\n"u8).IsEmpty ? SkippedFiles.Empty : Secrets.Find(Name, Bytes);
 
-    public static FileContent Read(string path)
+    /// <summary>Whether a stored version was read from these bytes, by the current readers or the previous ones.</summary>
+    public bool IsStoredAs(string? hash) => hash is not null && (hash == Hash || hash == HashOf(DocumentReader.Version - 1, Bytes));
+
+    /// <summary>Reads only the start of a large binary file.</summary>
+    public static FileContent Read(FoundFile found)
     {
+        var (path, name) = (found.FullPath, Path.GetFileName(found.Path));
         var info = new FileInfo(path);
-        var (bytes, stamp) = (new byte[Math.Min(info.Length, DocumentReader.BytesMax)], FileStamp.Of(info));
+        var (bytes, stamp) = (new byte[Math.Min(info.Length, HeadBytes)], FileStamp.Of(info));
         var isRecent = (DateTime.UtcNow - stamp.Modified).Duration() < TimestampResolution;
         if (bytes.Length == 0)
         {
             // A pipe has no length either, and opening it would block. Many editors truncate a file before they write it.
-            return new(bytes, stamp, IsBeingWritten: isRecent);
+            return new(name, bytes, stamp, IsBeingWritten: isRecent);
         }
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         file.ReadExactly(bytes);
-        return new(bytes, isRecent ? null : stamp, NativeMethods.HasWriter(file) || FileStamp.Of(new FileInfo(path)) != stamp)
+        if (stamp.Length > HeadBytes && !(DocumentReader.IsOtherBinary(name, bytes) && IsRejected(name, bytes)))
+        {
+            Array.Resize(ref bytes, (int)Math.Min(stamp.Length, DocumentReader.BytesMax));
+            file.ReadExactly(bytes.AsSpan(HeadBytes));
+        }
+        return new(name, bytes, isRecent ? null : stamp, NativeMethods.HasWriter(file) || FileStamp.Of(new FileInfo(path)) != stamp)
         {
             Modified = new DateTimeOffset(stamp.Modified).ToUnixTimeSeconds(),
         };
     }
 
-    [GeneratedRegex(@"BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)? ?-{4,5}(\r|\n|\\n)|PuTTY-User-Key-File-\d: |AGE-SECRET-KEY-1\w{50}")]
-    private static partial Regex PrivateKey();
+    public static bool IsRejected(string name, byte[] bytes)
+    {
+        try
+        {
+            DocumentReader.Read(name, bytes);
+            return false;
+        }
+        catch (UnreadableFileException)
+        {
+            return true;
+        }
+    }
+
+    private static string HashOf(byte version, byte[] bytes)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData([version]);
+        hash.AppendData(bytes);
+        return Convert.ToHexStringLower(hash.GetCurrentHash());
+    }
 }

@@ -18,10 +18,12 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
 
     private readonly ConcurrentDictionary<string, (long First, long Due)> _events = new();
     private readonly List<(IndexRun Run, Task Task)> _runs = [];
-    private readonly List<FileSystemWatcher> _watchers = [];
     private readonly AsyncSignal _wake = new();
     private HashSet<string> _backlog = [];
     private volatile bool _mustSubscribe = true, _isPolling, _isBusy = true;
+    private IFolderEvents? _subscription;
+    private string _root = "", _named = ""; // They differ if the source is a link.
+    private bool _isFile;
     private long _rescanAt;
     private int _failures;
 
@@ -45,6 +47,7 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
         finally
         {
             Unsubscribe();
+            whole.Files.Invalidate("");
             await Task.WhenAll(_runs.Select(r => r.Task));
         }
     }
@@ -57,7 +60,8 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
         if (_mustSubscribe)
         {
             (_isBusy, _mustSubscribe, _isPolling, _rescanAt) = (true, false, false, 0);
-            Subscribe();
+            whole.Files.Invalidate("");
+            TryWatch(Subscribe);
         }
         if (_isPolling)
         {
@@ -67,12 +71,22 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
         // Looking ahead by a tick keeps the two halves of a rename together.
         var until = _events.Any(e => e.Value.Due <= now) ? now + TickMs : now;
         var due = _events.Where(e => e.Value.Due <= until && !_runs.Exists(r => r.Run.IsEdit && r.Run.Scopes.Contains(e.Key))).ToList();
-        if (due.Count > 0 && _runs.Count < RunsMax)
+        if (_runs.Count >= RunsMax)
+        {
+            due.ForEach(e => whole.Files.Invalidate(e.Key));
+        }
+        else if (due.Count > 0)
         {
             _isBusy = true;
             var paths = due.Where(_events.TryRemove).Select(e => e.Key).ToHashSet();
-            if (paths.Count > EditPathsMax || paths.Any(p => Directory.Exists(Path.Combine(place, p))))
+            var folders = paths.Where(p => Directory.Exists(Path.Combine(place, p))).ToList();
+            if (folders.Count > 0)
             {
+                TryWatch(() => _subscription?.WatchTree(_root, folders)); // before the run, so that no change falls between them
+            }
+            if (paths.Count > EditPathsMax || folders.Count > 0)
+            {
+                paths.ToList().ForEach(whole.Files.Invalidate);
                 _backlog.UnionWith(paths);
             }
             else
@@ -115,28 +129,30 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
     private void Subscribe()
     {
         Unsubscribe();
+        _root = FolderScan.RealPath(place);
+        _named = Path.Join(FolderScan.RealPath(Path.GetDirectoryName(place) ?? place), Path.GetFileName(place));
+        _isFile = File.Exists(_root);
+        // Some editors delete a file, or rename it to a backup, before they write the new version.
+        var handlers = new FolderEventHandlers(path => OnEvent(path, QuietMs), path => OnEvent(path, RetryMs), OnRenamed, OnError);
+        _subscription = OperatingSystem.IsLinux() && options.CreateWatcher is null
+            ? new InotifyEvents(handlers, new() { DataFolder = options.DataFolder })
+            : new RecursiveEvents(handlers, options.CreateWatcher ?? (folder => new(folder)));
+        // Only the parent sees a folder or a link being replaced. It also reports the changes to a source that is a single file.
+        foreach (var path in new[] { _named, _root }.Distinct().Where(p => Path.GetDirectoryName(p) is not null))
+        {
+            _subscription.WatchEntry(path);
+        }
+        if (Directory.Exists(_root))
+        {
+            _subscription.WatchTree(_root, [""]);
+        }
+    }
+
+    private void TryWatch(Action watch)
+    {
         try
         {
-            var root = FolderScan.RealPath(place);
-            var excluded = options.DataFolder is { } data ? FolderScan.Relative(root, FolderScan.RealPath(data)) + '/' : "/";
-            // Only the parent sees a folder or a link being replaced. It also reports the changes to a source that is a single file.
-            foreach (var path in new[] { place, root }.Distinct().Where(p => Path.GetDirectoryName(p) is not null))
-            {
-                Watch(Path.GetDirectoryName(path)!, Path.GetFileName(path), Directory.Exists(root) || !File.Exists(root)
-                    ? (_, _) => Resubscribe()
-                    : (_, delay) => Mark(Path.GetFileName(place), delay));
-            }
-            if (Directory.Exists(root))
-            {
-                Watch(root, name: null, (full, delay) =>
-                {
-                    var path = FolderScan.Relative(root, Path.GetFileName(full) == ".gitignore" ? Path.GetDirectoryName(full)! : full);
-                    if (path == "." || !(FolderScan.IsOmitted(path) || path.StartsWith(excluded, StringComparison.Ordinal)))
-                    {
-                        Mark(path == "." ? "" : path, delay);
-                    }
-                });
-            }
+            watch();
         }
         catch (Exception e) when (e is IOException or ArgumentException or UnauthorizedAccessException)
         {
@@ -144,30 +160,43 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
         }
     }
 
-    private void Watch(string folder, string? name, Action<string, int> changed)
+    private void OnRenamed(string from, string to)
     {
-        var watcher = options.CreateWatcher(folder);
-        _watchers.Add(watcher);
-        (watcher.Filter, watcher.IncludeSubdirectories) = (name ?? "*", name is null);
-        watcher.Created += (_, e) => changed(e.FullPath, QuietMs);
-        watcher.Changed += (_, e) =>
-        {
-            if (!Directory.Exists(e.FullPath))
-            {
-                changed(e.FullPath, QuietMs);
-            }
-        };
-        // Some editors delete a file, or rename it to a backup, before they write the new version.
-        watcher.Deleted += (_, e) => changed(e.FullPath, RetryMs);
-        watcher.Renamed += (_, e) =>
-        {
-            var isBackup = Path.GetExtension(e.FullPath) != Path.GetExtension(e.OldFullPath) && !Directory.Exists(e.FullPath);
-            changed(e.FullPath, QuietMs);
-            changed(e.OldFullPath, isBackup ? RetryMs : QuietMs);
-        };
-        watcher.Error += (_, e) => OnError(e.GetException());
-        watcher.EnableRaisingEvents = true;
+        var isBackup = Path.GetExtension(to) != Path.GetExtension(from) && !Directory.Exists(to);
+        OnEvent(to, QuietMs);
+        OnEvent(from, isBackup ? RetryMs : QuietMs);
     }
+
+    private void OnEvent(string fullPath, int delayMs)
+    {
+        var isSource = fullPath == _root || fullPath == _named;
+        if (isSource && _isFile)
+        {
+            Mark(Path.GetFileName(place), delayMs);
+        }
+        else if (isSource)
+        {
+            Resubscribe();
+        }
+        else if (FolderScan.Relative(_root, fullPath).Split('/') is [not "..", ..] names)
+        {
+            // A change to the ignore rules affects their whole folder.
+            names = names switch
+            {
+                [.. var folder, ".gitignore" or ".git"] => folder,
+                [.. var folder, ".git", "info", "exclude"] => folder,
+                _ => names,
+            };
+            if (!Enumerable.Range(1, names.Length).Any(count => IsExcluded(string.Join('/', names[..count]))))
+            {
+                Mark(string.Join('/', names), delayMs);
+            }
+        }
+    }
+
+    private bool IsExcluded(string path) =>
+        (SkippedFiles.IsByPath(whole.Files[path].Problem) && File.Exists(Path.Combine(_root, path)))
+        || (SkippedFiles.IsByPath(whole.Files[path + '/'].Problem) && Directory.Exists(Path.Combine(_root, path)));
 
     private void OnError(Exception error)
     {
@@ -199,7 +228,7 @@ internal sealed class FolderWatcher(string place, IndexRun whole, Func<IndexRun,
 
     private void Unsubscribe()
     {
-        _watchers.ForEach(w => w.Dispose());
-        _watchers.Clear();
+        _subscription?.Dispose();
+        _subscription = null;
     }
 }

@@ -53,7 +53,10 @@ internal interface ILibrary
 /// <summary>A folder, the dropped files, or the project's documentation.</summary>
 /// <param name="Id">Unique and stable: two folders of one name have two.</param>
 /// <param name="Folder">Its place on the disk; null for dropped files.</param>
-internal sealed record Source(string Id, string Name, string? Folder, bool IsTicked, ImmutableArray<SourceFile> Files);
+internal sealed record Source(string Id, string Name, string? Folder, bool IsTicked, ImmutableArray<SourceFile> Files)
+{
+    public ImmutableArray<SkippedGroup> Skipped => SkippedFiles.Group(this);
+}
 
 /// <param name="SkippedBecause">Why the file was not read, or null. If it has passages, they are from its previous version.</param>
 internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause);

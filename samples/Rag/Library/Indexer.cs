@@ -24,14 +24,13 @@ internal sealed record IndexRun(
 /// previous one is written and the next one is read. Runs may overlap.
 /// </summary>
 internal sealed class Indexer(
-    PassageStore store, PassageEmbedder embedder, SourceList sources, Func<IndexRun, IReadOnlyList<FoundFile>> scan)
+    PassageStore store, PassageEmbedder embedder, SourceList sources, Func<IndexRun, IReadOnlyList<FoundFile>> scan, Func<bool> isDiskFull)
 {
     // Usually one upsert, and small enough for an edit to wait behind.
     private const int PassagesAtOnce = 192;
     private const int BatchesInFlight = 3;
     private const int FilesMax = 15_000; // One query lists a source's files.
-    private const string Locked = "cannot be opened";
-    private static readonly TimeSpan WriterTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WriterTimeout = TimeSpan.FromSeconds(10), SavePauseMax = TimeSpan.FromSeconds(5);
 
     /// <summary>A file's next state. Without passages, its stored version is removed, or only gets a new date.</summary>
     private sealed record Change(
@@ -41,6 +40,10 @@ internal sealed class Indexer(
     private sealed record LockedChange(Change Change, IDisposable Lock, TimeSpan Read);
 
     public UpdateLog Updates { get; } = new();
+
+    /// <summary>False if a file's passages must not be returned, although they may still be stored.</summary>
+    public bool IsServed(string source, string path) =>
+        sources.FilesOf(source) is not { } files || files.Served.Allows(files[path], () => scan(new(source, files, [path])));
 
     public async Task UpdateAsync(IndexRun run, CancellationToken ct)
     {
@@ -105,15 +108,22 @@ internal sealed class Indexer(
     {
         var known = run.Scopes.SelectMany(run.Files.Within).ToList();
         var found = scan(run);
-        var unreachable = found.Where(f => f.SkippedBecause is FolderScan.Unreachable or FolderScan.TooMany)
-            .SelectMany(f => run.Files.Within(f.Path));
-        var gone = known.ExceptBy(found.Select(f => f.Path).Concat(unreachable.Select(f => f.Path)), f => f.Path);
-        var changed = found.Where(f => run.Files[f.Path].Stamp != f.Stamp || run.Scopes.Contains(f.Path))
+        var unreachable = found.Where(f => f.SkippedBecause is SkippedFiles.Unreachable or SkippedFiles.TooMany)
+            .SelectMany(f => run.Files.Within(f.Path.TrimEnd('/')));
+        var gone = known.ExceptBy(found.Select(f => f.Path).Concat(unreachable.Select(f => f.Path)), f => f.Path).ToList();
+        var changed = found.Where(f => run.Scopes.Contains(f.Path) || !IsCurrent(run.Files[f.Path], f))
             .OrderByDescending(f => f.Stamp.Modified).ToList();
+        var skipped = changed.FindAll(f => f.SkippedBecause is not null);
+        changed.RemoveAll(f => f.SkippedBecause is not null);
+        gone.ForEach(f => run.Files.Served.Invalidate(f.Path));
+        skipped.ForEach(f => run.Files.Served.Invalidate(f.Path));
         // A file that may have been renamed is removed last, so that its vectors can be reused.
         var lengths = changed.Select(f => f.Stamp.Length).ToHashSet();
         var isLast = gone.ToLookup(f => f.Stamp is not { } stamp || lengths.Contains(stamp.Length), f => (f, (FoundFile?)null));
-        return [.. isLast[false], .. changed.Select(f => (run.Files[f.Path], (FoundFile?)f)), .. isLast[true]];
+        return [.. isLast[false], .. skipped.Concat(changed).Select(f => (run.Files[f.Path], (FoundFile?)f)), .. isLast[true]];
+
+        bool IsCurrent(IndexedFile file, FoundFile now) => file.Stamp == now.Stamp && file.Problem == (now.SkippedBecause ?? file.Problem)
+            && (file.Hash is null || run.Files.Served.TryConfirm(file.Path));
     }
 
     /// <summary>Releases the file and returns null if there is nothing to write.</summary>
@@ -129,6 +139,11 @@ internal sealed class Indexer(
                 : await ReadAsync(run, known, found, ct);
             if (change.File.Hash != known.Hash || change.File.Modified != known.Modified)
             {
+                if (change.File.Hash is null)
+                {
+                    run.Files.Served.Withdraw(known.Path);
+                    run.Files.Set(known); // Updates the listing.
+                }
                 return new LockedChange(change, fileLock, Stopwatch.GetElapsedTime(start));
             }
             Record(run, change.File);
@@ -144,11 +159,13 @@ internal sealed class Indexer(
 
     private async Task<Change> ReadAsync(IndexRun run, IndexedFile known, FoundFile found, CancellationToken ct)
     {
-        var isFull = known.Hash is null && run.Files.Stored >= FilesMax;
-        if (found.SkippedBecause is not null || isFull)
+        if (found.SkippedBecause is not null)
         {
-            known = found.SkippedBecause == FolderScan.Link ? new(known.Path) : known;
-            return Keep(found.SkippedBecause ?? $"more than {FilesMax:N0} files: choose a smaller folder", isFull ? null : found.Stamp);
+            return Skip(found.SkippedBecause, found.Stamp);
+        }
+        if (known.Hash is null && (run.Files.Stored >= FilesMax || isDiskFull()))
+        {
+            return Skip(run.Files.Stored >= FilesMax ? $"more than {FilesMax:N0} files: choose a smaller folder" : SkippedFiles.DiskFull);
         }
         // The wait for a writer is limited because some files, such as logs, are never closed.
         var busySince = known.BusySince ?? Stopwatch.GetTimestamp();
@@ -156,11 +173,13 @@ internal sealed class Indexer(
         FileContent content;
         try
         {
-            content = FileContent.Read(found.FullPath);
+            content = FileContent.Read(found);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return e is IOException && known.Problem != Locked && mayWait ? Defer() : Keep(Locked, null);
+            return e is not IOException ? Skip(SkippedFiles.Denied)
+                : known.Problem != SkippedFiles.Locked && mayWait ? Defer()
+                : Skip(SkippedFiles.Locked);
         }
         if (content.IsBeingWritten && content.Hash != known.Hash && mayWait)
         {
@@ -168,12 +187,16 @@ internal sealed class Indexer(
         }
         if (content.Exclusion is not null)
         {
-            return Exclude(content.Exclusion);
+            return Skip(content.Exclusion, content.Stamp);
         }
         if (content.Hash == known.Hash)
         {
             known = known with { Modified = content.Modified };
-            return Keep(null, content.Stamp);
+            return Keep(content.Stamp);
+        }
+        if (known.Hash is not null && isDiskFull())
+        {
+            return content.IsStoredAs(known.Hash) ? Keep(stamp: null) : Skip(SkippedFiles.DiskFull);
         }
         try
         {
@@ -187,12 +210,15 @@ internal sealed class Indexer(
         }
         catch (UnreadableFileException e)
         {
-            return e.Message == DocumentReader.WithoutText ? Exclude(e.Message) : Keep(e.Message, content.Stamp);
+            // Some programs close a file between the steps of a save.
+            var mayBeSaving = known.Hash is not null && mayWait && DateTime.UtcNow - found.Stamp.Modified < SavePauseMax;
+            return mayBeSaving && SkippedFiles.IsFailure(e.Message) ? Defer() : Skip(e.Message, content.Stamp);
         }
 
-        Change Keep(string? problem, FileStamp? stamp) => new(known with { Problem = problem, Stamp = stamp, BusySince = null }, [], []);
+        Change Keep(FileStamp? stamp) => new(known with { Problem = null, Stamp = stamp, BusySince = null }, [], []);
 
-        Change Exclude(string reason) => new(new(known.Path, Problem: reason, Stamp: content.Stamp), [], []);
+        // Removes the stored version. Without a stamp, every scan tries the file again.
+        Change Skip(string reason, FileStamp? stamp = null) => new(new(known.Path, Problem: reason, Stamp: stamp), [], []);
 
         Change Defer()
         {
@@ -230,9 +256,9 @@ internal sealed class Indexer(
                     pending.GetValueOrDefault(version.Path), file.Read, TimeSpan.Zero, durable, clock.Elapsed - durable));
             }
         }
-        catch (Exception) when (!ct.IsCancellationRequested)
+        catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            batch.ForEach(b => run.Files.Set(run.Files[b.Change.File.Path] with { Stamp = null, FailedAt = Stopwatch.GetTimestamp() }));
+            batch.ForEach(b => RecordFailure(run, b.Change.File, e));
             throw;
         }
         finally
@@ -247,11 +273,30 @@ internal sealed class Indexer(
 
     private static void Record(IndexRun run, IndexedFile file)
     {
-        if (file.Problem is not null && file.Problem != run.Files[file.Path].Problem && DocumentReader.Knows(file.Path))
+        var known = run.Files[file.Path];
+        if (file.Problem is { } problem && problem != known.Problem && SkippedFiles.IsFailure(problem))
         {
-            run.Warn?.Invoke($"{file.Path}: {file.Problem}{(file.Passages > 0 ? "; keeping the previous version" : "")}");
+            run.Warn?.Invoke($"{file.Path}: {problem}{(known.Passages > 0 ? "; the previous version is withdrawn" : "")}");
+        }
+        if (file.Hash is null)
+        {
+            run.Files.Served.Forget(file.Path);
+        }
+        else if (file is { BusySince: null, Problem: null } && !ReferenceEquals(file, known))
+        {
+            run.Files.Served.Confirm(file.Path);
         }
         run.Files.Set(file);
+    }
+
+    private static void RecordFailure(IndexRun run, IndexedFile wanted, Exception error)
+    {
+        var known = run.Files[wanted.Path];
+        // Details such as byte counts would give each file a reason of its own.
+        var cause = UserErrors.MessageOf(error).Split(": expected ")[0];
+        var problem = wanted.Hash is null ? $"withdrawn, but not yet deleted from the store: {cause}" : $"could not be stored: {cause}";
+        run.Files.Served.Expire(known.Path, WriterTimeout);
+        run.Files.Set(known with { Problem = problem, Stamp = null, FailedAt = Stopwatch.GetTimestamp() });
     }
 
     private void Release(IndexRun run, IDisposable fileLock)

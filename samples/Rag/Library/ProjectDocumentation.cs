@@ -18,7 +18,8 @@ internal static partial class ProjectDocumentation
     public static IReadOnlyList<FoundFile> Files() =>
         [.. FolderScan.Find(Folder).Where(f => !IsDecision(f) || !Replaced().IsMatch(Head(f.FullPath)))];
 
-    private static bool IsDecision(FoundFile file) => file.Path.StartsWith("docs/decisions/", StringComparison.Ordinal);
+    private static bool IsDecision(FoundFile file) =>
+        file.SkippedBecause is null && file.Path.StartsWith("docs/decisions/", StringComparison.Ordinal);
 
     private static string Head(string path)
     {

@@ -33,6 +33,8 @@ internal sealed class SourceFiles
     /// <summary>False before and during a refresh, and after a canceled one, which a rescan must not resume.</summary>
     public bool IsRefreshed { get; set; }
 
+    public ServedFiles Served { get; } = new();
+
     public ref int Failures => ref _failures;
 
     public int Pending => _pending;
@@ -49,8 +51,17 @@ internal sealed class SourceFiles
     public ImmutableArray<SourceFile> All()
     {
         using var scope = _lock.EnterScope();
-        return _all ??=
-            [.. _byPath.Where(f => f.Passages > 0 || f.Problem is not null).Select(f => new SourceFile(f.Path, f.Passages, f.Problem))];
+        return _all ??= [.. _byPath.Select(f => new SourceFile(f.Path, Served.IsWithdrawn(f.Path) ? 0 : f.Passages, f.Problem))
+            .Where(f => f.Passages > 0 || f.SkippedBecause is not null)];
+    }
+
+    /// <summary>Notes that this file or folder may have changed, and that the indexer will not read it at once.</summary>
+    public void Invalidate(string path)
+    {
+        foreach (var file in Within(path))
+        {
+            Served.Invalidate(file.Path);
+        }
     }
 
     /// <summary>The file with this path, or the files in this folder.</summary>

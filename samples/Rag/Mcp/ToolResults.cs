@@ -51,7 +51,7 @@ internal static class ToolResults
         {
             s.Name, s.Folder, Files = s.Files.Count(f => f.Passages > 0), Passages = s.Files.Sum(f => f.Passages),
             SkippedFiles = s.Files.Count(f => f.SkippedBecause is not null),
-            Problems = s.Files.Where(f => f.SkippedBecause is not null).Take(ProblemsMax).Select(f => $"{f.Path}: {f.SkippedBecause}"),
+            Problems = s.Skipped.SelectMany(g => g.Paths.Select(path => $"{path}: {g.Reason}")).Take(ProblemsMax),
         }),
         Updates = scope.Updates.Select(u => new
         {

@@ -47,6 +47,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         {
             RedirectStandardInput = true, WorkingDirectory = dataFolder,
         };
+        DiskLimits.Apply(start.Environment);
         var server = new ServerProcess(Start(start));
         try
         {

@@ -24,7 +24,10 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
         {
             using var library = await screen.ProgressAsync(progress => new RestartRetry(_server).RunAsync(
                 again => DocumentLibrary.OpenAsync(
-                    new(options.Collection, Path.Combine(options.DataFolder, "dropped"), options.Refit, DataFolder: options.DataFolder),
+                    new(options.Collection, Path.Combine(options.DataFolder, "dropped"), options.Refit, DataFolder: options.DataFolder)
+                    {
+                        IsDiskFull = () => options.Address is null && DiskLimits.IsNearlyFull(options.DataFolder),
+                    },
                     _server.Client, backend.Outside, backend.Embedder, backend.Answerer, progress, again),
                 ct));
             if (!library.HasFullText)

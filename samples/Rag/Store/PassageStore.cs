@@ -32,6 +32,9 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
 
     public bool HasWords => hasWords;
 
+    /// <summary>Receives the source and the path of each hit. A withdrawn file is omitted even before its rows are deleted.</summary>
+    public Func<string, string, bool> IsServed { get; init; } = (_, _) => true;
+
     /// <summary>The fields that a collection of an earlier layout lacks.</summary>
     public IReadOnlyList<string> MissingFields { get; init; } = [];
 
@@ -82,7 +85,8 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             if (hidden.SetEquals(excluded))
             {
                 hits = searches is [_, _, TextAnnSearchRequest] ? await KeepKeywordRanksAsync(hits, words, filter, depth.Words, ct) : hits;
-                return [.. hits.Take(limit).Select(hit => hit with { Score = TensorPrimitives.Dot(hit.Vector.Span, vector.Span) })];
+                return [.. hits.Where(hit => IsServed(hit.Source, hit.Path)).Take(limit)
+                    .Select(hit => hit with { Score = TensorPrimitives.Dot(hit.Vector.Span, vector.Span) })];
             }
             excluded = hidden;
         }

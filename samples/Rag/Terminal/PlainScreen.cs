@@ -21,9 +21,9 @@ internal sealed class PlainScreen(TextWriter output, TextReader input) : IScreen
     public void Show(Source source)
     {
         output.WriteLine($"Source   {Wording.Of(source)}");
-        foreach (var file in source.Files.Where(f => f.SkippedBecause is not null))
+        foreach (var group in source.Skipped)
         {
-            output.WriteLine($"Skipped  {file.Path}: {file.SkippedBecause}");
+            output.WriteLine($"Skipped  {Wording.Of(group)}");
         }
     }
 

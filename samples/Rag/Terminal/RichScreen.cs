@@ -32,9 +32,9 @@ internal sealed class RichScreen(IAnsiConsole console) : IScreen
     public void Show(Source source)
     {
         console.MarkupLine($"[grey62]{(source.IsTicked ? "[green]✓[/]" : "·")} {Markup.Escape(Wording.Of(source))}[/]");
-        foreach (var file in source.Files.Where(f => f.SkippedBecause is not null))
+        foreach (var group in source.Skipped)
         {
-            console.MarkupLine($"    [yellow]skipped[/] [grey62]{Markup.Escape(file.Path)}: {Markup.Escape(file.SkippedBecause!)}[/]");
+            console.MarkupLine($"    [{(group.IsFailure ? "yellow" : "grey62")}]skipped[/] [grey62]{Markup.Escape(Wording.Of(group))}[/]");
         }
     }
 

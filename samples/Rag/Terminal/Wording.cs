@@ -35,6 +35,13 @@ internal static class Wording
             + $"{(source.IsTicked ? "" : ", not searched")}");
     }
 
+    public static string Of(SkippedGroup group)
+    {
+        var named = group.IsFailure ? 20 : 3;
+        var more = group.Paths.Length > named ? $" and {group.Paths.Length - named} more" : "";
+        return $"{string.Join(", ", group.Paths.Take(named))}{more}: {group.Reason}";
+    }
+
     public static string Percent(double share) =>
         share.ToString("P0", CultureInfo.InvariantCulture).Replace(" ", "", StringComparison.Ordinal);
 

@@ -67,7 +67,7 @@ public sealed class LibraryTests(LibraryServer server) : IClassFixture<LibrarySe
         var source = await library.AddFolderAsync(folder, null, default);
         Assert.Equal(
             [
-                ("binary.txt", "not text, despite its extension"), ("empty.txt", "empty"), ("good.txt", null),
+                (".hidden", "hidden"), ("binary.txt", "not text, despite its extension"), ("empty.txt", "empty"), ("good.txt", null),
                 ("photo.jpg", ".jpg files are not read"),
             ],
             source.Files.Select(f => (f.Path, f.SkippedBecause)));

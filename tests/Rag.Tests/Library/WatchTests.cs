@@ -4,7 +4,7 @@ using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
-public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
+public sealed partial class WatchTests(LibraryServer server) : IClassFixture<LibraryServer>, IAsyncLifetime, IDisposable
 {
     private const string Old = "The code is 1111.", New = "The code is 2222.";
 
@@ -13,6 +13,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     private readonly CancellationTokenSource _stop = new();
     private DocumentLibrary _library = null!;
     private Task _watching = Task.CompletedTask;
+    private bool _isDiskFull;
 
     private string Root => Path.Combine(server.FolderOf(_alias), "f");
 
@@ -38,11 +39,12 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     }
 
     [Theory]
-    [InlineData("")]
-    [InlineData("a.txt")]
-    public async Task Saving_by_rename_and_deleting_change_the_index(string source)
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("a.txt", false)]
+    public async Task Saving_by_rename_and_deleting_change_the_index(string source, bool isRecursive)
     {
-        await StartAsync(source);
+        await StartAsync(source, isRecursive ? folder => new(folder) : null);
         Write("a.txt.tmp", New);
         File.SetLastWriteTimeUtc(At("a.txt.tmp"), File.GetLastWriteTimeUtc(At("a.txt"))); // invisible to a rescan
         File.Move(At("a.txt.tmp"), At("a.txt"), overwrite: true);
@@ -91,19 +93,16 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     }
 
     [Fact]
-    public async Task Unparsable_file_keeps_its_version_and_is_reported_once_but_an_emptied_one_is_removed()
+    public async Task Unparsable_file_keeps_its_version_only_while_a_save_may_be_in_progress()
     {
         await StartAsync();
-        for (var i = 0; i < 2; i++)
-        {
-            await File.WriteAllBytesAsync(At("a.txt"), [.. Enumerable.Range(0, 999 + i).Select(b => (byte)(b * 37))]);
-            await PassAnotherEditAsync();
-        }
-        await UntilAsync(() => _library.Status.IsComplete);
-        Assert.Equal([$"{Root}: a.txt: not text, despite its extension; keeping the previous version"], _warnings);
+        Scramble("a.txt", modified: DateTime.UtcNow.AddHours(1));
+        await PassAnotherEditAsync();
         Assert.Equal(Old, await TextAsync("a.txt"));
-        Write("a.txt", "\n");
-        await UntilTextAsync("a.txt", null);
+        File.SetLastWriteTimeUtc(At("a.txt"), DateTime.UtcNow.AddMinutes(-1));
+        await UntilAsync(() => _library.Status.IsComplete);
+        Assert.Null(await TextAsync("a.txt"));
+        Assert.Equal([$"{Root}: a.txt: not text, despite its extension; the previous version is withdrawn"], _warnings);
     }
 
     [Fact]
@@ -136,7 +135,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         await UntilAsync(() => _library.Status.IsComplete);
         Assert.Equal(count + 1, await _library.CountPassagesAsync(default));
         Directory.Delete(At("checkout"), recursive: true);
-        await UntilAsync(() => Indexed.Count() == 1);
+        await UntilAsync(() => Indexed.Count() == 1 && _library.Status.IsComplete);
         Assert.Equal(1, await _library.CountPassagesAsync(default));
     }
 
@@ -227,7 +226,7 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
         await PassAnotherEditAsync();
         await _library.RefreshAsync(null, default);
         Assert.Equal(["a.txt", "other.txt"], Indexed);
-        Assert.Contains(new SourceFile("link.txt", 0, FolderScan.Link), _library.Sources[0].Files);
+        Assert.Contains(new SourceFile("link.txt", 0, SkippedFiles.Link), _library.Sources[0].Files);
         Write(".gitignore", "a.txt\n");
         await UntilAsync(() => Indexed.SequenceEqual(["other.txt", "private/a.md"]));
     }
@@ -280,7 +279,8 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     {
         File.SetLastWriteTimeUtc(At("a.txt"), DateTime.UnixEpoch);
         _library = await server.OpenAsync(
-            _alias, client: client, configure: o => o with { DataFolder = At("store"), CreateWatcher = create ?? o.CreateWatcher });
+            _alias, client: client,
+            configure: o => o with { DataFolder = At("store"), CreateWatcher = create, IsDiskFull = () => _isDiskFull });
         await _library.AddFolderAsync(At(source), null, default);
         _watching = _library.WatchAsync(_warnings.Enqueue, _stop.Token);
         await UntilAsync(() => _library.Status.IsComplete);
@@ -311,9 +311,13 @@ public sealed class WatchTests(LibraryServer server) : IClassFixture<LibraryServ
     {
         public bool IsDown { get; set; }
 
+        public bool IsReadOnly { get; set; }
+
         public int Failures { get; private set; }
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            IsDown ? throw new InvalidOperationException($"Failure {++Failures}") : base.SendAsync(request, cancellationToken);
+            IsDown || (IsReadOnly && request.RequestUri!.Segments[^1] is "Upsert" or "Delete")
+                ? throw new InvalidOperationException($"Failure {++Failures}")
+                : base.SendAsync(request, cancellationToken);
     }
 }

@@ -83,6 +83,6 @@ public sealed class SourceCodeTests
         File.WriteAllText(Path.Combine(folder.Path, "web/.gitignore"), "dist/\n!own.gen.py\n");
         var found = FolderScan.Find(folder.Path);
         folder.Delete();
-        Assert.Equal(read.Select(p => (p, (string?)null)), found.Select(f => (f.Path, f.SkippedBecause)));
+        Assert.Equal(read, found.Where(f => f.SkippedBecause is null).Select(f => f.Path));
     }
 }

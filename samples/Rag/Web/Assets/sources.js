@@ -49,13 +49,15 @@ export function mountSources({ open, notify }) {
     const element = el('li', { class: 'source' },
       el('div', { class: 'row' }, el('label', {}, tick, name), id !== 'documentation' && forget), folder, details, skippedDetails);
     const rendered = new Map();
-    let source, indexed, skipped;
+    let source, indexed;
 
     function fill() {
       render(files, indexed, file => el('li', {},
         el('button', { class: 'link', type: 'button', onclick: () => open({ source: id, path: file.path }) }, file.path),
         el('small', {}, count(file.passages))));
-      render(skippedFiles, skipped, file => el('li', {}, file.path, el('small', {}, file.skippedBecause, file.passages > 0 && '; the previous version is kept')));
+      render(skippedFiles, source.skipped, group => el('li', {},
+        el('strong', { class: group.isFailure ? 'bad' : '' }, `${group.reason} (${count(group.paths.length)})`),
+        el('small', {}, group.paths.join(', '))));
     }
 
     /** Skips a collapsed list, which may be very long, and an unchanged one, which may hold the focus. */
@@ -68,10 +70,11 @@ export function mountSources({ open, notify }) {
     }
 
     function update(value) {
-      const isNew = !source?.files.length && value.files.length > 0;
+      const isNew = !indexed?.length && value.files.some(file => file.passages > 0);
       source = value;
       indexed = source.files.filter(file => file.passages > 0);
-      skipped = source.files.filter(file => file.skippedBecause);
+      const skipped = source.skipped.flatMap(group => group.paths);
+      const failed = source.skipped.flatMap(group => group.isFailure ? group.paths : []);
       const passages = source.files.reduce((sum, file) => sum + file.passages, 0);
       name.textContent = source.name;
       folder.textContent = source.folder ?? '';
@@ -81,7 +84,7 @@ export function mountSources({ open, notify }) {
       sure(forget.classList.contains('sure'));
       summary.textContent = source.files.length > 0 ? `${plural(indexed.length, 'file')}, ${plural(passages, 'passage')}`
         : source.isTicked ? 'nothing read yet' : 'indexed when you tick it';
-      skippedSummary.textContent = `${plural(skipped.length, 'file')} skipped`;
+      skippedSummary.textContent = `${plural(skipped.length, 'file')} skipped${failed.length > 0 ? `, ${count(failed.length)} with errors` : ''}`;
       skippedDetails.hidden = skipped.length === 0;
       if (isNew) details.open = indexed.length <= OPEN_MAX;
       fill();
