@@ -31,16 +31,24 @@ internal sealed class SourceSetup(DocumentLibrary library, RagOptions options)
         }
         try
         {
-            await ReadAsync(library.Sources.IsEmpty ? ProjectDocumentation.Name : "changed files", library.RefreshAsync);
+            await ReadAsync(library.Sources.IsEmpty ? ProjectDocumentation.Name : "changed files", library.ReadSelectedAsync);
         }
         catch (MilvusException e) when (e.ErrorCode == DiskLimits.FullErrorCode)
         {
             screen.Error(e.Message); // The stored passages remain searchable, and the watchers retry.
         }
+        // A process that keeps running retries in the background.
+        await (options.Ask is null ? UserErrors.TryAsync(screen.Error, EmbedAsync) : EmbedAsync());
         foreach (var source in Listed)
         {
             screen.Show(source);
         }
+
+        Task EmbedAsync() => screen.ProgressAsync(async progress =>
+        {
+            await library.EmbedSelectedAsync(progress, ct);
+            return true;
+        });
 
         Task ReadAsync(string what, Func<IProgress<IndexingProgress>, CancellationToken, Task> read) =>
             screen.ProgressAsync(async progress =>

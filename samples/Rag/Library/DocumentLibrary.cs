@@ -111,10 +111,15 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
     public async Task RefreshAsync(IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         await ReadSelectedAsync(progress, ct);
-        await _vectors.CompleteAsync(null, progress, ct);
+        await EmbedSelectedAsync(progress, ct);
     }
 
-    private async Task ReadSelectedAsync(IProgress<IndexingProgress>? progress, CancellationToken ct)
+    /// <summary>The second half of a refresh: returns when every passage has its vector.</summary>
+    public Task EmbedSelectedAsync(IProgress<IndexingProgress>? progress, CancellationToken ct) =>
+        _vectors.CompleteAsync(_sources.Ticked.ToHashSet().Contains, progress, ct);
+
+    /// <summary>The first half of a refresh: returns when the files are searchable by keyword.</summary>
+    public async Task ReadSelectedAsync(IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
         using var _ = await _changing.EnterAsync(ct);
         if (_hasDocumentation && _sources.Find(ProjectDocumentation.Id) is null)
@@ -136,7 +141,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     /// <inheritdoc cref="SourceSync.WatchAsync"/>
     public Task WatchAsync(Action<string> warn, CancellationToken ct, bool onlyPinned = false) =>
-        Task.WhenAll(_sync.WatchAsync(warn, onlyPinned, ct), onlyPinned ? Task.CompletedTask : _vectors.FollowAsync(warn, ct));
+        Task.WhenAll(_sync.WatchAsync(warn, onlyPinned, ct), _vectors.FollowAsync(warn, onlyPinned, ct));
 
     /// <param name="folders">Absolute paths; empty for the saved selection.</param>
     public Scope ScopeOf(IReadOnlyList<string> folders) => new(folders, _sources, _sync, _indexer.Updates);
@@ -320,7 +325,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
             }
             source = _sources.All.First(s => s.Id == description.Id);
         }
-        await _vectors.CompleteAsync([source.Id], progress, ct);
+        await _vectors.CompleteAsync(id => id == source.Id, progress, ct);
         return source;
     }
 

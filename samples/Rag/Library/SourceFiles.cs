@@ -35,6 +35,9 @@ internal sealed class SourceFiles
 
     public ServedFiles Served { get; } = new();
 
+    /// <summary>A refresh has ended since the start, whatever its outcome.</summary>
+    public bool HasBeenRead { get; set; }
+
     public ref int Failures => ref _failures;
 
     public int Pending => _pending;

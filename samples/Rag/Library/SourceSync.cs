@@ -37,6 +37,8 @@ internal sealed class SourceSync(SourceList sources, Indexer indexer, MilvusColl
             var successor = ct.IsCancellationRequested && sources.Pinned.Contains(id) ? _watchers.GetValueOrDefault(id) : null;
             successor?.Retry("");
             files.IsRefreshed = !ct.IsCancellationRequested || successor is not null;
+            files.HasBeenRead = true;
+            sources.Changed.Pulse();
         }
     }
 

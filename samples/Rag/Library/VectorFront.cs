@@ -21,34 +21,33 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
     private readonly AsyncGate _turn = new();
     private int _failures;
 
-    /// <summary>Returns when the selected sources have all their vectors, and throws if a batch fails. Callers share the work.</summary>
-    /// <param name="only">Waits only for these sources.</param>
-    public async Task CompleteAsync(IReadOnlyCollection<string>? only, IProgress<IndexingProgress>? progress, CancellationToken ct)
+    /// <summary>Returns when the wanted sources have all their vectors, and throws if a batch fails. Callers share the work.</summary>
+    public async Task CompleteAsync(Func<string, bool> isWanted, IProgress<IndexingProgress>? progress, CancellationToken ct)
     {
-        var (start, pending, done) = (Stopwatch.GetTimestamp(), Pending(only), 0);
+        var (start, pending, done) = (Stopwatch.GetTimestamp(), Pending(isWanted), 0);
         if (pending > 0)
         {
             progress?.Report(IndexingProgress.Since(start, IndexingFront.Vectors, "", 0, pending));
         }
         while (pending > 0)
         {
-            var path = await StepAsync(only, ct);
-            var remaining = Pending(only);
+            var path = await StepAsync(isWanted, ct);
+            var remaining = Pending(isWanted);
             (done, pending) = (done + Math.Max(0, pending - remaining), remaining);
             progress?.Report(IndexingProgress.Since(start, IndexingFront.Vectors, path, done, done + pending));
         }
     }
 
     /// <summary>Embeds whatever becomes pending until canceled. Failures are retried with backoff, and repeats are not reported.</summary>
-    public async Task FollowAsync(Action<string> warn, CancellationToken ct)
+    public async Task FollowAsync(Action<string> warn, bool onlyPinned, CancellationToken ct)
     {
         var hasWarned = false;
         while (!ct.IsCancellationRequested)
         {
             try
             {
-                await UntilAsync(() => Pending(null) > 0, ct);
-                await CompleteAsync(null, null, ct);
+                await UntilAsync(() => Pending(IsWanted) > 0, ct);
+                await CompleteAsync(IsWanted, null, ct);
                 hasWarned = false;
             }
             catch (Exception) when (ct.IsCancellationRequested)
@@ -65,19 +64,22 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
                 // A new edit does not wait for the backoff, which may be due to another file.
                 using var backoff = CancellationTokenSource.CreateLinkedTokenSource(ct);
                 backoff.CancelAfter(RetryMs << Math.Min(_failures, RetryDoublingsMax));
-                var pending = Pending(null);
-                await UntilAsync(() => Pending(null) != pending, backoff.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                var pending = Pending(IsWanted);
+                await UntilAsync(() => Pending(IsWanted) != pending, backoff.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+
+        // Rows of an earlier run wait for the first refresh, so that the text of a file withdrawn since then is not sent to a model.
+        bool IsWanted(string id) => sources.FilesOf(id) is { HasBeenRead: true } && (!onlyPinned || sources.Pinned.Contains(id));
     }
 
-    private IEnumerable<(string Id, SourceFiles Files)> Selected(IReadOnlyCollection<string>? only) =>
+    private IEnumerable<(string Id, SourceFiles Files)> Selected(Func<string, bool> isWanted) =>
         from id in sources.Ticked.Union(sources.Pinned)
         let files = sources.FilesOf(id)
-        where files is not null && (only is null || only.Contains(id))
+        where files is not null && isWanted(id)
         select (id, files);
 
-    private int Pending(IReadOnlyCollection<string>? only) => Selected(only).Sum(s => s.Files.Vectors.Status.PendingVectors);
+    private int Pending(Func<string, bool> isWanted) => Selected(isWanted).Sum(s => s.Files.Vectors.Status.PendingVectors);
 
     private async Task UntilAsync(Func<bool> condition, CancellationToken ct)
     {
@@ -88,11 +90,11 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
     }
 
     /// <summary>Embeds the most urgent batch, and returns the path of its first file.</summary>
-    private async Task<string> StepAsync(IReadOnlyCollection<string>? only, CancellationToken ct)
+    private async Task<string> StepAsync(Func<string, bool> isWanted, CancellationToken ct)
     {
         using var turn = await _turn.EnterAsync(ct);
-        await UntilAsync(() => Selected(null).Sum(s => s.Files.Pending) <= UnreadFilesMax, ct);
-        var (source, files, batch) = Selected(only).Select(s => (s.Id, s.Files, Batch: s.Files.Vectors.Next(PassagesAtOnce)))
+        await UntilAsync(() => Selected(_ => true).Sum(s => s.Files.Pending) <= UnreadFilesMax, ct);
+        var (source, files, batch) = Selected(isWanted).Select(s => (s.Id, s.Files, Batch: s.Files.Vectors.Next(PassagesAtOnce)))
             .Where(s => s.Batch.Count > 0).OrderBy(s => s.Batch[0].Priority).FirstOrDefault();
         if (batch is null)
         {

@@ -46,6 +46,7 @@ internal sealed class ServerProcess : IAsyncDisposable
             ])
         {
             RedirectStandardInput = true, WorkingDirectory = dataFolder,
+            Environment = { ["DOTNET_TieredPGO"] = "0" }, // Instrumented code takes memory, and this server is mostly idle.
         };
         DiskLimits.Apply(start.Environment);
         var server = new ServerProcess(Start(start));

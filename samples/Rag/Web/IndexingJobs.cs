@@ -9,10 +9,7 @@ namespace MiniMilvus.Rag.Web;
 /// <param name="Name">What was dropped or chosen.</param>
 /// <param name="Progress">Null until its turn has come.</param>
 /// <param name="Error">Why it ended early; such a job stays until it is dismissed.</param>
-internal sealed record IndexingJob(int Id, string Doing, string Name, IndexingProgress? Progress, string? Error)
-{
-    public bool IsEmbedding() => Progress is { Front: IndexingFront.Vectors };
-}
+internal sealed record IndexingJob(int Id, string Doing, string Name, IndexingProgress? Progress, string? Error);
 
 /// <summary>
 /// Reads what the user adds, one job after the other, so that each goes at full speed; and behind it what nobody waits for.
@@ -39,7 +36,7 @@ internal sealed class IndexingJobs : IAsyncDisposable
         {
             lock (_lock)
             {
-                return _behind is { } behind && !_jobs[behind.Id].IsEmbedding();
+                return _behind is not null;
             }
         }
     }
@@ -47,7 +44,7 @@ internal sealed class IndexingJobs : IAsyncDisposable
     /// <summary>The jobs that read files, and the library's vector front as job 0.</summary>
     public List<IndexingJob> WithVectorFront(ILibrary library)
     {
-        var jobs = Jobs.Where(job => !job.IsEmbedding()).ToList();
+        var jobs = Jobs.ToList();
         if (library.Status is { PendingVectors: > 0 and var pending } status)
         {
             var total = Math.Max(pending, library.Sources.Where(s => s.IsTicked).Sum(s => s.Files.Sum(f => f.Passages)));
@@ -217,11 +214,12 @@ internal sealed class IndexingJobs : IAsyncDisposable
 
         void Report(IndexingProgress progress)
         {
-            Update(id, job => job with { Progress = progress });
             if (progress.Front == IndexingFront.Vectors)
             {
                 Stop(id); // The library adds the vectors in the background, so the next job need not wait for them.
+                return;
             }
+            Update(id, job => job with { Progress = progress });
         }
     }
 

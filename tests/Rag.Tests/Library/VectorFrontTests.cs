@@ -3,6 +3,7 @@ using Grpc.Core;
 using MiniMilvus.Client;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Store;
+using MiniMilvus.Rag.Terminal;
 
 namespace MiniMilvus.Rag.Tests.Library;
 
@@ -59,6 +60,19 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
         Assert.Equal(text is null ? [] : [(text, 7L)], rows.Select(r => (r.Content.Passage.Text, r.Modified)));
         var expected = await new PassageEmbedder(server.Model.As("one")).EmbedAsync(rows.ConvertAll(r => r.Content.Passage), default);
         Assert.Equal(expected.Select(p => p.Vector.ToArray()), rows.Select(r => r.Content.Vector.ToArray()));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("Where is the ant?")]
+    public async Task Failing_model_is_fatal_only_for_a_single_question(string? ask)
+    {
+        using var library = await server.OpenAsync(_alias);
+        var options = new RagOptions { DataFolder = "", Documents = [server.Write(_alias, ("f/a.txt", "An ant."))], Ask = ask };
+        OnNextEmbedding(() => throw new IOException("The endpoint is down."));
+        var error = await Record.ExceptionAsync(
+            () => new SourceSetup(library, options).PrepareAsync(new PlainScreen(TextWriter.Null, TextReader.Null), null, default));
+        Assert.Equal((ask is not null, 1), (error is IOException, library.Status.PendingVectors));
     }
 
     [Fact]
