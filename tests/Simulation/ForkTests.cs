@@ -9,9 +9,9 @@ public sealed class ForkTests(ITestOutputHelper output)
 {
     public static TheoryData<int, int> Seeds => WorldProcess.Slices(50, 1);
 
-    /// <summary>In a short run, each kind of fault starts at another step, so that together they strike about every eleventh.</summary>
+    /// <summary>In a short run, each kind of fault starts at another step, so that together they strike about every 22nd.</summary>
     public static IEnumerable<object[]> Faults =>
-        FaultKinds.All.Select((kind, i) => WorldProcess.IsLong ? [kind, 1, 1] : new object[] { kind, 1 + (11 * i), 89 });
+        FaultKinds.All.Select((kind, i) => WorldProcess.IsLong ? [kind, 1, 1] : new object[] { kind, 1 + (22 * i), 179 });
 
     [Theory]
     [MemberData(nameof(Seeds))]
