@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Installs tools, builds, runs the tests and prints one summary line.
 #   ./test.sh --quick [PROJECT…]
-#   ./test.sh [--install] [--require-all] [--analyzers] [--native] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
+#   ./test.sh [--install] [--require-all] [--analyzers] [--native|--composite] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
 #   PROJECT        a folder of tests/, such as Proxy.Tests, or just Proxy
 #   --quick        the engine's in-process tests, except those marked slow; needs only the .NET SDK
 #   --install      install missing tools, which CONTRIBUTING.md lists; implied when run as root
 #   --require-all  fail if a test is skipped because a tool is missing
 #   --analyzers    build with the analyzers and the formatting rules, as CI does
 #   --native       publish the native server and run the end-to-end tests against it
+#   --composite    the same with the composite server, which the image ships
 #   --long         add the long tests, and more seeds and rows (MINIMILVUS_LONG=1); takes hours
 #   --arm          also run the index tests on an emulated Arm processor, in a quarter of an hour; =ci: only the kernels
 #   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
@@ -18,7 +19,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 # The limits only end what hangs. They leave room for a machine that is three times as slow as a usual one.
-quick=0 projects='' install=0 require_all=0 analyzers=false native=0 mutations=0 arm=0 project_limit=2700 test_limit=10min
+quick=0 projects='' install=0 require_all=0 analyzers=false server='' mutations=0 arm=0 project_limit=2700 test_limit=10min
 [ "$(id -u)" = 0 ] && install=1
 # The longest projects start first.
 all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
@@ -32,13 +33,14 @@ for argument in "$@"; do
     --install) install=1 ;;
     --require-all) require_all=1 ;;
     --analyzers) analyzers=true ;;
-    --native) native=1 ;;
+    --native) server=Native ;;
+    --composite) server=Composite ;;
     --long) export MINIMILVUS_LONG=1; project_limit=28800 test_limit=90min ;;
     --mutations) mutations=all ;;
     --mutations=ci) mutations=ci ;;
     --arm) arm=all ;;
     --arm=ci) arm=ci ;;
-    -h | --help) sed -n '2,13s/^# \{0,1\}//p' test.sh; exit 0 ;;
+    -h | --help) sed -n '2,14s/^# \{0,1\}//p' test.sh; exit 0 ;;
     -*) usage_error "unknown option '$argument' (see --help)" ;;
     *)
       name=$(basename "$argument" .csproj)
@@ -61,7 +63,7 @@ export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 export DOTNET_GCgen0size=4000000
 # Test processes share the cores, so their idle threads spin as briefly as the server's.
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=10
-passed=0 failed=0 skipped=0 running=''
+passed=0 failed=0 skipped=0 running='' stage=''
 started=$SECONDS
 results=$(mktemp -d "${TMPDIR:-/tmp}/minimilvus-test.XXXXXX")
 # One compiler for all projects: starting one for each takes longer than their compiling.
@@ -72,8 +74,26 @@ trap 'stop_compiler; for job in $running; do pkill -P "${job%%:*}"; done; rm -rf
 
 step() { printf '\n== %s (at %d s)\n' "$1" $((SECONDS - started)); }
 list() { awk -v title="$1:" 'NR == 1 {print title} {print "  " $0}'; }
+# A stage's CPU time is that of the whole machine, because the compiler server is not a child process. Only Linux reports it.
+machine_cpu() { awk '{print int(($2 + $3 + $4 + $7 + $8) / 100); exit}' /proc/stat 2> /dev/null; }
+machine_idle() { awk '{print int($5 / 100); exit}' /proc/stat 2> /dev/null; }
+end_stage() {
+  [ -z "$stage" ] || echo "$stage $((SECONDS - stage_began))${stage_cpu:+/$(($(machine_cpu) - stage_cpu))}" >> "$results/stages"
+}
+begin_stage() { end_stage; stage=$1 stage_began=$SECONDS stage_cpu=$(machine_cpu); step "$1"; }
+list_times() {
+  local columns='{printf "%-34s%s", $0, NR % 4 ? "" : "\n"} END {if (NR % 4) print ""}'
+  awk "$columns" "$results/stages" | list 'Stages, wall/CPU seconds'
+  cat "$results"/*.time 2> /dev/null | sort -k2,2nr | awk '{print $1, $2 "/" $3 + $4}' | awk "$columns" | list 'Projects, wall/CPU seconds'
+  cat "$results"/*.trx 2> /dev/null |
+    LC_ALL=C sed -nE 's/.*<UnitTestResult .* testName="MiniMilvus\.([^"(]*).* duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/p' |
+    awk '{took[$1] += 3600 * $2 + 60 * $3 + $4} END {for (test in took) printf "%4d %s\n", took[test], substr(test, 1, 130)}' |
+    sort -nr | sed -n 1,10p | list 'Slowest tests, wall seconds'
+}
 finish() {
   printf '\n'
+  end_stage
+  list_times
   touch "$results/skips" "$results/failures"
   grep -v ': long test' "$results/skips" | list Skips
   list Failures < "$results/failures"
@@ -128,7 +148,7 @@ set_up_tools() {
   command -v chromium > /dev/null || missing+=(chromium) # about 100 MiB
   command -v ip > /dev/null || missing+=(iproute2)
   [ "${MINIMILVUS_LONG:-}" != 1 ] || command -v wine > /dev/null || missing+=(wine wine64)
-  [ "$native" = 0 ] || command -v clang > /dev/null || command -v gcc > /dev/null || missing+=(gcc libc6-dev)
+  [ "$server" != Native ] || command -v clang > /dev/null || command -v gcc > /dev/null || missing+=(gcc libc6-dev)
   [ "$arm" = 0 ] || command -v qemu-aarch64 > /dev/null || command -v qemu-aarch64-static > /dev/null || missing+=(qemu-user)
   [ "$arm" = 0 ] || [ -e /usr/aarch64-linux-gnu/lib/libstdc++.so.6 ] || missing+=(libc6-arm64-cross libstdc++6-arm64-cross)
   [ "$(id -u)" != 0 ] || command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs) # only root mounts
@@ -164,7 +184,7 @@ set_up_node_packages() {
     || { echo "npm ci failed:"; tail -5 "$results/npm.log"; }
 }
 
-step "Set up"
+begin_stage "Set up"
 set_up_dotnet
 if [ "$quick" = 0 ]; then
   set_up_tools; set_up_from_conda minio minio-server; set_up_from_conda actionlint actionlint; set_up_kubernetes; set_up_node_packages
@@ -172,10 +192,10 @@ fi > "$results/setup.log" 2>&1 &
 setup=$!
 
 # ---- build once, while the tools install ------------------------------------------------------------------------
-step "Build"
-solution=MiniMilvus.sln platforms='win-x64 osx-arm64'
+begin_stage "Build"
+solution=MiniMilvus.sln platforms='win-x64 osx-arm64' prebuilt=--prebuilt
 if [ "$projects" != "$all_projects" ]; then
-  solution=$selection platforms=''
+  solution=$selection platforms='' prebuilt=''
   mkdir -p obj
   printf '{"solution":{"path":"../MiniMilvus.sln","projects":[%s]}}\n' \
     "$(for name in $projects; do printf '"tests\\\\%s\\\\%s.csproj"\n' "$name" "$name"; done | paste -sd, -)" > "$selection"
@@ -192,18 +212,19 @@ else
   finish
 fi
 
-if [ "$native" = 1 ]; then
-  step "Native server"
-  dotnet publish src/Host -c Release -p:Native=true -o "$results/native" --nologo -v quiet || { fail "native server"; finish; }
-  export MINIMILVUS_NATIVE=$results/native/minimilvus
-  pass "native server"
+if [ -n "$server" ]; then
+  begin_stage "$server server"
+  dotnet publish src/Host -c Release -p:$server=true -o "$results/server" --nologo -v quiet || { fail "$server server"; finish; }
+  export MINIMILVUS_NATIVE=$results/server/minimilvus
+  pass "$server server"
 fi
 
 # ---- other platforms, without the analyzers ---------------------------------------------------------------------
 for rid in $platforms; do
-  step "Cross-build for $rid"
+  begin_stage "Cross-build for $rid"
   # Without the native launcher: its pack for a foreign platform is a download that not every feed has.
-  if dotnet build src/Host -c Release -p:ServerRuntime="$rid" -p:SelfContained=false -p:UseAppHost=false --nologo -v quiet > "$results/$rid.log" 2>&1; then
+  if dotnet build src/Host -c Release --no-dependencies -m:1 -p:ServerRuntime="$rid" -p:SelfContained=false -p:UseAppHost=false \
+    --nologo -v quiet > "$results/$rid.log" 2>&1; then
     pass "cross-build for $rid"
   else
     grep -E 'error' "$results/$rid.log" | sort -u | head -5
@@ -214,16 +235,12 @@ done
 # ---- every test project -----------------------------------------------------------------------------------------
 counter() { grep -o '<Counters [^>]*>' "$2" | grep -o " $1=\"[0-9]*\"" | grep -o '[0-9]*' | head -1; }
 
-run_tests() { # project; the others give way to the simulation, which is one thread and takes longest
-  local way=(nice -n 15 env DOTNET_TC_CallCountThreshold=0x1000) name=$1 limit='' # optimize only what runs very often: most processes live for seconds
+run_tests() { # project
+  local name=$1 limit=''
   command -v timeout > /dev/null && limit="timeout --kill-after=10 ${MINIMILVUS_TEST_TIMEOUT:-$project_limit}"
-  case "$1" in
-    *Simulation*) way=(env) ;;
-    *Index*) way=(nice -n 15) ;;
-  esac
-  "${way[@]}" $limit dotnet test "tests/$name/bin/Release/net10.0/MiniMilvus.$name.dll" --nologo ${filter:+--filter "$filter"} \
+  $nice $limit dotnet test "tests/$name/bin/Release/net10.0/MiniMilvus.$name.dll" --nologo ${filter:+--filter "$filter"} \
     --blame-hang-timeout "$test_limit" --blame-hang-dump-type none --results-directory "$results" \
-    --logger "trx;LogFileName=$name.trx" --logger "console;verbosity=normal" > "$results/$name.out" 2>&1
+    --logger "trx;LogFileName=$name.trx" --logger "console;verbosity=normal"
 }
 
 # CI may show only the end of the output, so the final list repeats the cause of a project's first five failures: four lines of the
@@ -274,51 +291,74 @@ report_tests() { # project, exit code
   return 0
 }
 
-collect() { # Reports finished projects until at most this many are running.
-  local job pid name begun status
-  while [ $(wc -w <<< "$running") -gt "$1" ]; do
+report_script() { # name, exit code; the script's last line is "N passed, N failed, N skipped"
+  local log=$results/$1.out good bad left
+  cat "$log"
+  if read -r good bad left < <(tail -1 "$log" | sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p'); then
+    passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left))
+    sed -n "s/^FAILED: /$1: /p" "$log" >> "$results/failures"
+    [ "$left" = 0 ] || sed -n "s/^needs /$1: &/p" "$log" >> "$results/skips"
+    if [ "$2" != 0 ] && [ "$bad" = 0 ]; then fail "$1: exit code $2"; fi
+  else
+    fail "$1: no result (exit code $2)"
+  fi
+}
+
+run_job() { # a folder of tests/
+  local TIMEFORMAT="$1 %0R %0U %0S" nice='nice -n 5'
+  export DOTNET_TC_CallCountThreshold=0x1000 # Most processes live for seconds, so the JIT optimizes only the hottest code.
+  case "$1" in
+    # It computes for minutes on one thread, which would get too small a share of the cores at equal priority.
+    Simulation) nice=''; export DOTNET_TC_CallCountThreshold=0x400 DOTNET_TC_CallCountingDelayMs=0 DOTNET_gcConcurrent=0 ;;
+    Index.Tests) DOTNET_TC_CallCountThreshold=0x400 ;;
+  esac
+  time case "$1" in
+    Arm) $nice timeout --kill-after=30 7200 tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;
+    Mutations) $nice timeout --kill-after=30 18000 tests/Mutations/run.sh $prebuilt $([ "$mutations" = ci ] && echo --ci) ;;
+    *) run_tests "$1" ;;
+  esac > "$results/$1.out" 2>&1
+}
+
+collect() { # Reports finished jobs until at most $1 are running, or at most $2 after half a core has been idle for six seconds.
+  local job pid name begun status allowed=$1 since=$SECONDS idle=$(machine_idle)
+  while [ $(wc -w <<< "$running") -gt "$allowed" ]; do
     sleep 0.3
+    if [ -n "$idle" ] && [ $((SECONDS - since)) -ge 6 ]; then
+      if [ $((2 * ($(machine_idle) - idle))) -ge $((SECONDS - since)) ]; then allowed=$2; else allowed=$1; fi
+      since=$SECONDS idle=$(machine_idle)
+    fi
     for job in $running; do
       IFS=: read -r pid name begun <<< "$job"
       kill -0 "$pid" 2> /dev/null && continue
       wait "$pid"
       status=$?
       step "$name, $((SECONDS - begun)) s"
-      report_tests "$name" "$status"
+      case "$name" in
+        Arm | Mutations) report_script "$name" "$status" ;;
+        *) report_tests "$name" "$status" ;;
+      esac
       running=${running/ $job/}
     done
   done
 }
-# Three projects keep two cores busy, because many tests wait.
-for name in $projects; do
-  collect 2
-  run_tests "$name" &
-  running+=" $!:$name:$SECONDS"
-done
-collect 0
-
-# ---- another processor ------------------------------------------------------------------------------------------
-count_last() { # name, log, exit code: a script's own last line "N passed, N failed, N skipped"
-  local good bad left
-  if read -r good bad left < <(tail -1 "$2" | sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p'); then
-    passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left))
-    sed -n "s/^FAILED: /$1: /p" "$2" >> "$results/failures"
-    if [ "$3" != 0 ] && [ "$bad" = 0 ]; then fail "$1: exit code $3"; fi
-  else
-    fail "$1: no result (exit code $3)"
-  fi
+start_jobs() { # how many may run at once, how many if cores are idle, names
+  local name
+  for name in "${@:3}"; do
+    collect $(($1 - 1)) $(($2 - 1))
+    run_job "$name" 2> "$results/$name.time" &
+    running+=" $!:$name:$SECONDS"
+  done
 }
-if [ "$arm" != 0 ]; then
-  step "The index on Arm"
-  timeout --kill-after=30 3600 tests/Arm/run.sh $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) 2>&1 | tee "$results/arm.log"
-  count_last Arm "$results/arm.log" "${PIPESTATUS[0]}"
-fi
 
-# ---- the tests themselves ---------------------------------------------------------------------------------------
-if [ "$mutations" != 0 ]; then
-  step "Mutations"
-  timeout --kill-after=30 18000 tests/Mutations/run.sh $([ "$mutations" = ci ] && echo --ci) 2>&1 | tee "$results/mutations.log"
-  count_last Mutations "$results/mutations.log" "${PIPESTATUS[0]}"
+begin_stage "Tests"
+scripts=$([ "$mutations" = 0 ] || echo Mutations; [ "$arm" = 0 ] || echo Arm)
+# Many tests wait, so it takes three or four jobs to keep two cores busy.
+if [ -n "$prebuilt" ]; then
+  start_jobs 3 4 $(sed -n 1,3p <<< "$projects") $scripts $(sed 1,3d <<< "$projects")
+else
+  start_jobs 3 4 $projects
+  start_jobs 1 1 $scripts # They build what they need, which could replace the files of a running test.
 fi
+collect 0 0
 finish
 }

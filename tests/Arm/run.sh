@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the index's tests on an Arm processor that QEMU emulates: tests/Arm/run.sh [CLASS...]. All of them take a quarter of an hour.
+# Runs the index's tests on an Arm processor that QEMU emulates: all of them take a quarter of an hour.
+#   tests/Arm/run.sh [--prebuilt] [CLASS...]    --prebuilt: the Release build of the solution is up to date
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 libraries=/usr/aarch64-linux-gnu
@@ -9,7 +10,9 @@ if ! emulator=$(command -v qemu-aarch64-static || command -v qemu-aarch64) || [ 
   exit 0
 fi
 
-dotnet build Arm.csproj -c Release -p:Arm=true -p:RunAnalyzers=false --nologo -v quiet
+dependencies=''
+if [ "${1:-}" = --prebuilt ]; then dependencies=--no-dependencies; shift; fi
+dotnet build Arm.csproj -c Release -m:1 $dependencies -p:Arm=true -p:RunAnalyzers=false --nologo -v quiet
 # Code that .NET writes through a second view of its memory is not seen by the emulator, which goes on with the old.
 export QEMU_LD_PREFIX=$libraries DOTNET_EnableWriteXorExecute=0
 exec "$emulator" bin/Release/net10.0/linux-arm64/MiniMilvus.Index.Tests "$@"

@@ -2,6 +2,7 @@
 # Breaks the code on purpose, one patch at a time, and requires that the tests named in the patch see it.
 #   tests/Mutations/run.sh [--ci] [NAME…]    all of tests/Mutations/*.patch, or those named; --ci: those with '# ci: yes'
 # Builds the tree, then patches a copy of it. Ends with one line "N passed, N failed, N skipped".
+#   --prebuilt                   as the first argument: the Release build of the solution is up to date
 #   MINIMILVUS_MUTATION_TIMEOUT  seconds for one build or one test run (600)
 set -uo pipefail
 # In braces: bash reads all of it before it runs any of it, so an edit during a run changes nothing.
@@ -43,7 +44,8 @@ finish() {
 # ---- the patches' headers ---------------------------------------------------------------------------------------
 header() { sed -n "/^diff --git/q; s/^# $1: *//p" "$here/$2.patch"; }
 
-names=() all=1
+names=() all=1 prebuilt=0
+if [ "${1:-}" = --prebuilt ]; then prebuilt=1; shift; fi
 for argument in "$@"; do
   all=0
   name=$(basename -- "$argument" .patch)
@@ -80,9 +82,9 @@ mkdir -p "$tree"
   (cd "$root" && while IFS= read -r -d '' file; do [ -e "$file" ] && printf '%s\0' "$file"; done < "$work/files" |
     tar --null --no-recursion -T - -cf -) | tar -xf - -C "$tree" || { fail "copy of the tree"; finish; }
 
-# A patch may cause warnings, for example by leaving code unused.
+# A patch may cause warnings, for example by leaving code unused. A second MSBuild node would only cost its startup.
 build() {
-  bounded dotnet build "$tree/$1" -c Release --nologo -v quiet \
+  bounded dotnet build "$tree/$1" -c Release -m:1 --nologo -v quiet \
     -p:BuildReadyToRun=false -p:TreatWarningsAsErrors=false -p:WarningLevel=0 "${@:2}" > "$work/build.log" 2>&1
 }
 
@@ -118,7 +120,8 @@ run_tests() {
   : > "$work/outcomes"
   : > "$work/messages"
   [ -f "$dll" ] || { echo "$project: no test assembly" > "$work/test.log"; return; }
-  bounded dotnet test "$dll" --nologo --filter "$filter" --results-directory "$work/results" --logger 'trx;LogFileName=run.trx' > "$work/test.log" 2>&1
+  bounded dotnet test "$dll" --nologo --filter "$filter" --results-directory "$work/results" --logger 'trx;LogFileName=run.trx' \
+    -- xUnit.PreEnumerateTheories=false > "$work/test.log" 2>&1
   grep -o '<UnitTestResult [^>]*>' "$work/results/run.trx" 2> /dev/null |
     sed -E 's/.* testName="([^"(]*)[^"]*".* outcome="([^"]*)".*/\2 \1/' > "$work/outcomes"
   awk '/<UnitTestResult /{name=$0; sub(/.* testName="/,"",name); sub(/[("].*/,"",name); n=split(name,parts,"."); name=parts[n]}
@@ -138,8 +141,10 @@ solution_filter "$root" > "$work/root.slnf"
 solution_filter "$tree" > "$work/tree.slnf"
 # The original is usually built already, so copying its outputs is much faster than compiling the copy.
 build_baseline() {
-  bounded dotnet build "$work/root.slnf" -c Release -p:ShouldUnsetParentConfigurationAndPlatform=false --nologo -v quiet &&
-    (cd "$root" && cp -a --parents src/*/obj/Release $(printf '%s/bin/Release ' $projects) src/*/bin/Release/net10.0/[Mm]ini*.dll "$tree") &&
+  [ "$prebuilt" = 1 ] ||
+    bounded dotnet build "$work/root.slnf" -c Release -p:ShouldUnsetParentConfigurationAndPlatform=false --nologo -v quiet || return
+  (cd "$root" &&
+    cp -a --parents src/*/obj/Release/net10.0/ref $(printf '%s/bin/Release ' $projects) src/*/bin/Release/net10.0/[Mm]ini*.dll "$tree") &&
     bounded dotnet restore "$work/tree.slnf" --nologo -v quiet
 }
 if ! limit=$((3 * limit)) build_baseline > "$work/build.log" 2>&1; then
