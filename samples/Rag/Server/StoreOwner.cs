@@ -18,7 +18,7 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
     /// <param name="onSelected">Receives the page's address once this process's options have been applied.</param>
     public async Task RunAsync(Action<Uri?> onSelected, TaskCompletionSource indexed, CancellationToken ct)
     {
-        // Not sooner: until here both cores are busy, and from here on one mostly waits for the server.
+        // Opening the library mostly waits for the server, which leaves a core for the warm-up.
         var warming = options.Ask is null ? Task.CompletedTask : Task.Run(backend.Answerer.WarmUp, ct);
         try
         {

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using MiniMilvus.Host.Security;
 
 namespace MiniMilvus.Host.Http;
 
@@ -23,6 +24,11 @@ internal sealed class WaitingPort(HostOptions options) : IAsyncDisposable
         }
 
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        if (options.Security.OwnerOnly)
+        {
+            builder.WebHost.ConfigureKestrel(OwnerOnlyPorts.Use);
+        }
+
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Parse(options.Listen), options.HttpPort));
         _app = builder.Build();
         _app.Run(context =>
