@@ -13,7 +13,8 @@ internal sealed record ScopedRequest<T>(IReadOnlyList<string> Folders, T Request
 internal sealed record Joined(int Process, Uri? Page, List<string> Lines, List<string> Errors);
 
 /// <summary>The owner's side of <see cref="SharedStore"/>: JSON over loopback, below a secret path that is new for each owner.</summary>
-internal sealed class OwnerApi(ServerConnection server, DocumentLibrary library, bool isOwnerOnly, CancellationToken stop) : IAsyncDisposable
+internal sealed class OwnerApi(ServerConnection server, DocumentLibrary library, bool isOwnerOnly, CancellationToken stop)
+    : IAsyncDisposable
 {
     private readonly string _secret = Guid.NewGuid().ToString("N");
     private readonly WebApplication _app = PageServer.Build(port: 0, isOwnerOnly, services => services.ConfigureHttpJsonOptions(

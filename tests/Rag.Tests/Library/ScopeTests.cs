@@ -10,7 +10,7 @@ public sealed class ScopeTests(LibraryServer server) : IClassFixture<LibraryServ
     [Fact]
     public async Task Named_folder_excludes_its_parent_dropped_files_and_typed_sentences()
     {
-        var (parent, work) = (server.Write(_alias, ("all/a.md", "A red boat.")), server.Write(_alias, ("all/work/a.md", "A blue boat.")));
+        var (parent, work) = (server.Write(_alias, ("all/a.md", "A red boat.")), server.Write(_alias, ("all/job/a.md", "A blue boat.")));
         using var library = await server.OpenAsync(_alias);
         await library.AddFolderAsync(parent, null, default);
         await library.TickAsync((await library.AddFolderAsync(work, null, default)).Id, false, default);
