@@ -67,15 +67,15 @@ internal sealed record RagOptions
         };
         var eval = new Option<bool>("--eval")
         {
-            Description = "Run the evaluation questions against the evaluation documents and print how many were answered correctly.",
+            Description = "Print the answer accuracy on the repository's evaluation collections. Run it in a checkout.",
         };
         var calibrate = new Option<bool>("--calibrate")
         {
-            Description = "Fit and print the weights, on the included calibration collections and half of the articles of --eval-folder.",
+            Description = "Fit and print the weights, on a checkout's calibration collections and half of the articles of --eval-folder.",
         };
         var evalFolder = new Option<string?>("--eval-folder")
         {
-            Description = "Evaluate on this folder instead of the included collections. It, or each of its subfolders, has docs/ and "
+            Description = "Evaluate on this folder instead of a checkout's collections. It, or each of its subfolders, has docs/ and "
                 + "questions.tsv with the columns question, kind (answer, near or off), answer and article. "
                 + "A BEIR set (corpus.jsonl, queries.jsonl, qrels/test.tsv) is scored by nDCG@10.",
         };

@@ -18,7 +18,9 @@ internal sealed class EvaluationCommand(RagOptions options, IScreen screen)
             screen.Info(await screen.ProgressAsync(progress => beir.RunAsync(new BeirSet(set), progress, ct)));
             return 0;
         }
-        var included = EvaluationCollection.LoadAll(EvaluationCollection.DefaultRoot);
+        var included = options.Calibrate || options.EvaluationFolder is null
+            ? EvaluationCollection.LoadAll(EvaluationCollection.DefaultRoot)
+            : [];
         var given = options.EvaluationFolder is { } folder ? QuestionFolder.LoadAll(folder) : null;
         var collections = options.Calibrate
             ? [.. included.Concat(given ?? []).Where(c => c.Use == EvaluationCollection.Calibration)]

@@ -61,8 +61,8 @@ internal sealed record EvaluationCollection(string Name, string Folder, string U
         starts.SelectMany(Ancestors).Select(f => Path.Combine(f, "samples", "Rag", "Evaluation", "collections"))
             .FirstOrDefault(Directory.Exists)
         ?? throw MiniMilvusException.Invalid(
-            "The evaluation collections are not installed with the tool. Run this command in a checkout of the MiniMilvus repository, "
-            + "or evaluate your own questions with --eval-folder FOLDER.");
+            "The collections for --eval and --calibrate are not installed with the tool. Run this command in a checkout of the "
+            + "MiniMilvus repository. To measure your own questions, pass --eval-folder FOLDER without --calibrate.");
 
     /// <summary>The questions are stored beside their folder, so that they are not indexed with the documents.</summary>
     public static IReadOnlyList<EvaluationCollection> LoadAll(string root) =>
