@@ -17,9 +17,9 @@ public static class DocumentReader
     private static readonly FrozenSet<string> NeverDocuments = (
         ".jpg .jpeg .png .gif .webp .heic .avif .bmp .tif .tiff .ico .psd .cr2 .nef .arw .dng .mp3 .m4a .flac .ogg .wav .mp4 .mov .mkv"
         + " .avi .webm .zip .gz .tgz .bz2 .xz .zst .7z .rar .tar .jar .iso .dmg .exe .dll .so .dylib .o .class .pyc .ttf .otf .woff .woff2"
-        + " .pem .key .tmp .swp .part .crdownload").Split(' ').ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+        + " .tmp .swp .part .crdownload").Split(' ').ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Whether a file is worth opening. False for media, archives, executables, keys and temporary files.</summary>
+    /// <summary>Whether a file is worth opening. False for media, archives, executables and temporary files.</summary>
     public static bool Knows(string name) => !NeverDocuments.Contains(Path.GetExtension(name));
 
     /// <summary>Whether the start of a file shows that it is neither text nor a document, so that the rest need not be read.</summary>

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
+using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
+using MiniMilvus.Rag.Tests.Support;
 
 namespace MiniMilvus.Rag.Tests.Reading;
 
@@ -78,6 +80,15 @@ public sealed class VerbatimTests
         Assert.Equal(("See this", "See this\nquillfeather !-- zorbal --"), (note.CleanText, note.KeywordText()));
         var table = Cut("a.csv", "Name;Price\n" + string.Concat(Enumerable.Range(0, 30).Select(i => $"n{i};{i}\n")));
         Assert.Contains("Price", table[^1].KeywordText(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Passage_without_clean_text_has_terms_and_needs_no_embedding()
+    {
+        using var model = new WordsEmbedder(8);
+        var row = new PassageEmbedder(model.As("words")).Reuse("a.min.js", Cut("a.min.js", "var kiwi=1"), []).Single();
+        Assert.Contains("kiwi", row.Terms, StringComparison.Ordinal);
+        Assert.True(row.HasVector);
     }
 
     [Fact]
