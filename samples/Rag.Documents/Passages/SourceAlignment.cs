@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using MiniMilvus.Rag.Reading;
 
@@ -15,6 +16,8 @@ internal static class SourceAlignment
 
     private const int PhraseCharsMax = 48;
     private const int SearchCharsMax = 256 * 1024;
+
+    private static readonly SearchValues<char> WordSeparators = SearchValues.Create(" \t,;>\"");
 
     public static ImmutableArray<Passage> Apply(DocumentView document, IReadOnlyList<Passage> clean, string title)
     {
@@ -125,7 +128,7 @@ internal static class SourceAlignment
     private static int BreakBefore(string text, int at, int min)
     {
         var range = text.AsSpan(min, at - min);
-        var last = range.LastIndexOf('\n') is >= 0 and var lineEnd ? lineEnd : range.LastIndexOfAny(" \t,;>\"");
+        var last = range.LastIndexOf('\n') is >= 0 and var lineEnd ? lineEnd : range.LastIndexOfAny(WordSeparators);
         return last >= 0 ? min + last + 1 : at < text.Length && char.IsLowSurrogate(text[at]) ? at - 1 : at;
     }
 }
