@@ -57,7 +57,8 @@ public sealed class CarryOverTests(LibraryServer server) : IClassFixture<Library
         using (var first = await server.OpenAsync(_alias, client: older))
         {
             Assert.False(first.HasFullText);
-            await first.AddFolderAsync(folder, null, default);
+            await first.RefreshAsync(await first.ListFolderAsync(folder, default), null, default);
+            Assert.Equal(0, first.Status.PendingVectors);
             await first.AddNoteAsync("The paddle hangs behind the zorblatt.", default);
         }
         Directory.Delete(folder, recursive: true);

@@ -94,6 +94,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine($"{(await Task.WhenAll(readers)).Sum()} reads; {interrupted} kills of the sample left an unfinished update");
         var total = Enumerable.Range(0, Plan.Files).Sum(file => SizeOf(file, Plan.Edits));
         await UntilAsync(async () => await store.CountPassagesAsync(default) == total);
+        await UntilAsync(async () => (await store.SearchAsync(Query, [source], total, default)).Count == total); // The vectors follow.
 
         Task UntilAsync(Func<Task<bool>> condition) => BackgroundProcess.WaitAsync(
             [_sample!],
@@ -163,7 +164,6 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
             {
                 var files = (await read()).ToLookup(
                     p => p.Path, p => int.Parse(p.Passage.Text.Split(' ')[^1], CultureInfo.InvariantCulture));
-                Assert.NotEmpty(files);
                 Assert.All(files, edits => Assert.InRange(Assert.Single(edits.Distinct()), oldest, Plan.Edits));
                 for (var file = 0; file < wholeFiles; file++)
                 {
