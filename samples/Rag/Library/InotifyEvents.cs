@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using static MiniMilvus.Storage.Disk.NativeMethods.Inotify;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -148,32 +149,6 @@ internal sealed class InotifyEvents : IFolderEvents
     }
 
     private static IOException LastError() => new($"inotify: {Marshal.GetLastPInvokeErrorMessage()}");
-
-    [DllImport("libc", EntryPoint = "inotify_init1", SetLastError = true)]
-    private static extern int Initialize(int flags);
-
-    [DllImport("libc", EntryPoint = "inotify_add_watch", SetLastError = true)]
-    private static extern int AddWatch(int inotify, byte[] path, uint mask);
-
-    [DllImport("libc", EntryPoint = "inotify_rm_watch")]
-    private static extern int RemoveWatch(int inotify, int watch);
-
-    [DllImport("libc", EntryPoint = "eventfd", SetLastError = true)]
-    private static extern int EventDescriptor(uint value, int flags);
-
-    [DllImport("libc", EntryPoint = "eventfd_write")]
-    private static extern int Signal(int descriptor, ulong value);
-
-    [DllImport("libc", EntryPoint = "poll", SetLastError = true)]
-    private static extern int Poll([In, Out] PollEntry[] entries, nuint count, int timeoutMs);
-
-    [DllImport("libc", EntryPoint = "read", SetLastError = true)]
-    private static extern nint Read(int descriptor, [Out] byte[] buffer, nint count);
-
-    [DllImport("libc", EntryPoint = "close")]
-    private static extern int Close(int descriptor);
-
-    private readonly record struct PollEntry(int Descriptor, short Events, short Occurred);
 
     private readonly record struct EventHeader(int Watch, uint Mask, uint Cookie, int NameBytes);
 }

@@ -329,4 +329,34 @@ internal static partial class NativeMethods
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags);
+
+    /// <summary>File change notifications on Linux, and the calls that wait for them.</summary>
+    public static partial class Inotify
+    {
+        [LibraryImport("libc", EntryPoint = "inotify_init1", SetLastError = true)]
+        public static partial int Initialize(int flags);
+
+        [LibraryImport("libc", EntryPoint = "inotify_add_watch", SetLastError = true)]
+        public static partial int AddWatch(int inotify, [In] byte[] path, uint mask);
+
+        [LibraryImport("libc", EntryPoint = "inotify_rm_watch")]
+        public static partial int RemoveWatch(int inotify, int watch);
+
+        [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
+        public static partial int EventDescriptor(uint value, int flags);
+
+        [LibraryImport("libc", EntryPoint = "eventfd_write")]
+        public static partial int Signal(int descriptor, ulong value);
+
+        [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
+        public static partial int Poll([In, Out] PollEntry[] entries, nuint count, int timeoutMs);
+
+        [LibraryImport("libc", EntryPoint = "read", SetLastError = true)]
+        public static partial nint Read(int descriptor, [Out] byte[] buffer, nint count);
+
+        [LibraryImport("libc", EntryPoint = "close")]
+        public static partial int Close(int descriptor);
+
+        public readonly record struct PollEntry(int Descriptor, short Events, short Occurred);
+    }
 }
