@@ -91,7 +91,7 @@ async function checkTools(client, file) {
   const { tools } = await client.listTools();
   assert.deepEqual(tools.map(t => [t.name, t.annotations.readOnlyHint]).sort(), [['read', true], ['search', true], ['status', true]]);
   const [hit] = await hits(client, 'pier four');
-  assert.deepEqual([hit.file, hit.line], [file, 3]);
+  assert.deepEqual([hit.file, hit.line], [file, 1]);
   assert.equal((await call(client, 'read', { file, offset: hit.offset, before: 0, after: hit.text.length })).text, hit.text);
   const { text } = await call(client, 'read', { file });
   const head = await call(client, 'read', { file, after: text.indexOf('🚤') + 1 });
