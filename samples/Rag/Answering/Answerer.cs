@@ -50,15 +50,21 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
 
     /// <summary>The best passages by the database's hybrid search alone. Their order does not depend on the limit.</summary>
     public async Task<IReadOnlyList<StoredPassage>> SearchAsync(
-        string query, PassageStore store, IEnumerable<string> sources, int limit, CancellationToken ct)
+        string query, PassageStore store, IEnumerable<string> sources, int limit, CancellationToken ct, string? condition = null)
+    {
+        CheckSearch(query, limit);
+        var vector = await embedder.EmbedAsync(query, ct);
+        return await store.FuseAsync(
+            vector, Question.SearchTextOf(query), sources, (SearchLimitMax, SearchLimitMax), limit, ct, condition: condition);
+    }
+
+    public static void CheckSearch(string query, int limit)
     {
         CheckLength(query);
         if (string.IsNullOrWhiteSpace(query) || limit is < 1 or > SearchLimitMax)
         {
             throw MiniMilvusException.Invalid($"A search needs a query that is not blank and a limit from 1 to {SearchLimitMax}.");
         }
-        var vector = await embedder.EmbedAsync(query, ct);
-        return await store.FuseAsync(vector, Question.SearchTextOf(query), sources, (SearchLimitMax, SearchLimitMax), limit, ct);
     }
 
     /// <summary>Loads the cross-encoder ahead of a question that is certain to come.</summary>

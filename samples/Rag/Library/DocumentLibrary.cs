@@ -234,8 +234,12 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         WhenLoadedAsync(() => _answerer.AnswerAsync(question, byMeaning ? _byMeaning : _store, _sources.Ticked, ct), ct);
 
     /// <summary>The best passages in a scope, best first.</summary>
-    public Task<IReadOnlyList<StoredPassage>> SearchAsync(Scope scope, string query, int limit, CancellationToken ct) =>
-        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, scope.SearchedIds, limit, ct), ct);
+    public Task<IReadOnlyList<StoredPassage>> SearchAsync(
+        Scope scope, string query, int limit, CancellationToken ct, string? condition = null) =>
+        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, scope.SearchedIds, limit, ct, condition), ct);
+
+    public Task<T> QueryFilesAsync<T>(Func<FileQueries, Task<T>> query, CancellationToken ct) =>
+        WhenLoadedAsync(() => query(new FileQueries(_store)), ct);
 
     private async Task<T> WhenLoadedAsync<T>(Func<Task<T>> read, CancellationToken ct)
     {

@@ -86,9 +86,10 @@ internal sealed class StoreOwner(RagOptions options, IScreen screen, SharedStore
         var api = new OwnerApi(_server, library, parts.IsOwnerOnly, ct);
         api.Map<string>("ask", async (scope, question) => await library.AskAsync(question, scope, ct));
         api.Map<string>("note", async (_, sentence) => await library.AddNoteAsync(sentence, ct));
-        api.Map<ToolResults.Search>("search", (scope, search) => ToolResults.SearchAsync(library, scope, search, ct));
-        api.Map<ToolResults.Read>("read", (scope, read) => ToolResults.ReadAsync(library, scope, read, ct));
-        api.Map<string>("status", (scope, _) => Task.FromResult(ToolResults.Status(scope, _server.State.ProcessId)));
+        api.Map<SearchTool>("search", (scope, search) => search.RunAsync(library, scope, ct));
+        api.Map<ReadTool>("read", (scope, read) => read.RunAsync(library, scope, ct));
+        api.Map<ListTool>("list", (scope, list) => list.RunAsync(library, scope, ct));
+        api.Map<string>("status", (scope, _) => Task.FromResult(StatusTool.Run(scope, _server.State.ProcessId)));
         api.Map<string>("refresh", async (scope, _) =>
         {
             if (scope.IsSelection)

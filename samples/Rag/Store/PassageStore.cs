@@ -57,9 +57,9 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
     /// <param name="depth">The number of hits that each search contributes; 0 omits that search.</param>
     public async Task<IReadOnlyList<StoredPassage>> FuseAsync(
         ReadOnlyMemory<float> vector, string words, IEnumerable<string> sources, (int Vector, int Words) depth, int limit,
-        CancellationToken ct, ConsistencyLevel level = ConsistencyLevel.Strong)
+        CancellationToken ct, ConsistencyLevel level = ConsistencyLevel.Strong, string? condition = null)
     {
-        var among = In(PassageSchema.Source, sources);
+        var among = In(PassageSchema.Source, sources) + (condition is null ? "" : $" and ({condition})");
         var excluded = new HashSet<string>();
         while (true)
         {
@@ -240,7 +240,7 @@ internal sealed partial class PassageStore(MilvusCollection collection, bool has
             : rows;
     }
 
-    private IAsyncEnumerable<IReadOnlyList<FieldData>> ScanAsync(string filter, string[] fields, int pageRows, CancellationToken ct) =>
+    public IAsyncEnumerable<IReadOnlyList<FieldData>> ScanAsync(string filter, string[] fields, int pageRows, CancellationToken ct) =>
         collection.QueryWithIteratorAsync(
             filter, pageRows, new() { OutputFields = [.. fields], ConsistencyLevel = ConsistencyLevel.Strong }, ct);
 

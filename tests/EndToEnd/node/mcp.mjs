@@ -89,7 +89,8 @@ async function killOwner(agents) {
 
 async function checkTools(client, file) {
   const { tools } = await client.listTools();
-  assert.deepEqual(tools.map(t => [t.name, t.annotations.readOnlyHint]).sort(), [['read', true], ['search', true], ['status', true]]);
+  assert.deepEqual(tools.map(t => [t.name, t.annotations.readOnlyHint]).sort(), ['list', 'read', 'search', 'status'].map(n => [n, true]));
+  assert.deepEqual((await call(client, 'list', { path: 'b*.md' })).files.map(f => f.file), [file]);
   const [hit] = await hits(client, 'pier four');
   assert.deepEqual([hit.file, hit.line], [file, 1]);
   assert.equal((await call(client, 'read', { file, offset: hit.offset, before: 0, after: hit.text.length })).text, hit.text);
@@ -101,7 +102,8 @@ async function checkTools(client, file) {
   for (const [name, args, message] of [
     ...unindexed.map(name => ['read', { file: `${process.cwd()}/${name}` }, /not an indexed file/]),
     ['read', { file, offset: -1 }, /offset must be/], ['read', { file, after: 2 ** 31 - 1 }, /before and after/],
-    ['search', { query: ' ' }, /not blank/], ['search', { query: 'boat', limit: 0 }, /limit/], ['search', {}, /search/],
+    ['search', { query: ' ' }, /not blank/], ['search', { query: 'boat', limit: 0 }, /limit/], ['search', {}, /query is required/],
+    ['search', { query: 'boat', folder: 'x' }, /no argument "folder".*path\?: string/], ['list', { limit: 'all' }, /type integer/],
   ]) {
     const result = await client.callTool({ name, arguments: args });
     assert.ok(result.isError, JSON.stringify(args));
@@ -152,6 +154,7 @@ const scenarios = {
     }
     await assert.rejects(connect(new StreamableHTTPClientTransport(new URL(`${page}/mcp?document=cats`))), /documents=PATH/);
     await checkOrigins();
+    assert.ok((await agents[0].listTools()).tools.every(t => t.description.includes(path.dirname(boat))));
     await checkAccounts();
 
     write('dog.md', 'The dog sleeps in the barn.\n');
