@@ -38,9 +38,20 @@ public sealed class ToolTests(LibraryServer server) : IClassFixture<LibraryServe
         Assert.Throws<MiniMilvusException>(() => new FileFilter(ModifiedAfter: "last week").ToExpression(scope));
 
         static FileFilter Having(string json) => new(Properties: JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(json));
+    }
 
-        static string Names(object result, string list) => string.Join(' ', Json(result).GetProperty(list).EnumerateArray()
-            .Select(f => Path.GetFileName(f.GetProperty("file").GetString())).Distinct().Order(StringComparer.Ordinal));
+    [Fact]
+    public async Task Withdrawn_file_is_neither_listed_nor_matched_before_its_rows_are_deleted()
+    {
+        var folder = server.Write(_alias, ("n/a.md", "A boat."), ("n/secret.md", "A boat."));
+        (await OpenAsync(folder)).Dispose();
+        server.Write(_alias, ("n/.gitignore", "secret.md"));
+        using var library = await OpenAsync();
+        var scope = library.ScopeOf([folder]);
+
+        Assert.Equal(2, await library.CountPassagesAsync(default));
+        Assert.Equal("a.md", Names(await new ListTool(new(), false, 10, 0).RunAsync(library, scope, default), "files"));
+        Assert.Equal("a.md", Names(await new SearchTool("boat", 10, true, new()).RunAsync(library, scope, default), "passages"));
     }
 
     [Fact]
@@ -71,6 +82,9 @@ public sealed class ToolTests(LibraryServer server) : IClassFixture<LibraryServe
             Json(await new SearchTool(query, 1, false, new()).RunAsync(library, library.ScopeOf([]), default))
                 .GetProperty("passages")[0].GetProperty("score").GetDouble();
     }
+
+    private static string Names(object result, string list) => string.Join(' ', Json(result).GetProperty(list).EnumerateArray()
+        .Select(f => Path.GetFileName(f.GetProperty("file").GetString())).Distinct().Order(StringComparer.Ordinal));
 
     private static JsonElement Json(object result) => JsonSerializer.SerializeToElement(result, JsonSerializerOptions.Web);
 

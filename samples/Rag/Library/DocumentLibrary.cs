@@ -62,7 +62,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
         _answerer = answerer;
         _sources = new SourceList(_store, embedder.Dimension);
         _indexer = new Indexer(_store, _embedder, _sources, Scan, options.IsDiskFull);
-        _vectors = new VectorFront(_store, _embedder, _sources, _indexer.Updates.OnEmbedded);
+        _vectors = new VectorFront(_store, _embedder, _sources, options.IsDiskFull, _indexer.Updates.OnEmbedded);
         _sync = new SourceSync(_sources, _indexer, _collection, options);
         _dropped = new DroppedFolder(options.DroppedFolder);
         _hasDocumentation = options.HasDocumentation && Directory.Exists(ProjectDocumentation.Folder);

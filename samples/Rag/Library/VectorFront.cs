@@ -10,7 +10,8 @@ namespace MiniMilvus.Rag.Library;
 /// write lock, and only those that still have the embedded text are written. A replaced or removed version therefore cannot return.
 /// </summary>
 /// <param name="completed">Called with the source when a file has all its vectors.</param>
-internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, SourceList sources, Action<string, PendingFile> completed)
+internal sealed class VectorFront(
+    PassageStore store, PassageEmbedder embedder, SourceList sources, Func<bool> isDiskFull, Action<string, PendingFile> completed)
 {
     private const int PassagesAtOnce = 64;
 
@@ -122,6 +123,10 @@ internal sealed class VectorFront(PassageStore store, PassageEmbedder embedder, 
 
     private async Task EmbedAsync(string source, SourceFiles files, List<string> paths, CancellationToken ct)
     {
+        if (isDiskFull())
+        {
+            throw new IOException(SkippedFiles.DiskFull); // The remaining space is reserved for deletes.
+        }
         var passages = (await store.PendingAsync(source, paths, PassagesAtOnce, ct)).Select(row => row.Content.Passage);
         var vectors = (await embedder.EmbedAsync([.. passages.DistinctBy(PassageEmbedder.TextOf)], ct))
             .ToDictionary(p => PassageEmbedder.TextOf(p.Passage), p => p.Vector);

@@ -76,6 +76,19 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
     }
 
     [Fact]
+    public async Task Embedding_pauses_on_a_nearly_full_disk()
+    {
+        var (isFull, folder) = (false, server.Write(_alias, ("f/a.md", Chapters("ant")), ("f/b.md", Chapters("bee"))));
+        using var library = await server.OpenAsync(_alias, configure: o => o with { IsDiskFull = () => isFull });
+        OnNextEmbedding(() => Task.FromResult(isFull = true));
+        await Assert.ThrowsAsync<IOException>(() => library.AddFolderAsync(folder, null, default));
+        Assert.EndsWith(SkippedFiles.DiskFull, library.Status.VectorProblem, StringComparison.Ordinal);
+        isFull = false;
+        await library.RefreshAsync(null, default);
+        Assert.True(library.Status.IsComplete);
+    }
+
+    [Fact]
     public async Task Vectors_whose_acknowledgement_was_lost_are_not_embedded_again()
     {
         using var network = new Interceptor();
