@@ -102,8 +102,13 @@ public sealed record HostOptions : IValidatableObject
     /// <summary>Where the log and the segments lie: the same for all roles.</summary>
     public StorageType StorageType { get; init; } = StorageType.Local;
 
-    /// <summary>Where the coordinator keeps the metadata.</summary>
-    public MetaType MetaType { get; init; } = MetaType.Embedded;
+    /// <summary>
+    /// Where the coordinator keeps the metadata. If it is not set, existing metadata is found in the folder or the bucket, and a new
+    /// standalone server with remote storage uses the bucket.
+    /// </summary>
+    public MetaType MetaType { get => ChosenMetaType ?? MetaType.Embedded; init => ChosenMetaType = value; }
+
+    internal MetaType? ChosenMetaType { get; private init; }
 
     public MinioOptions Minio { get; init; } = new();
     public EtcdSettings Etcd { get; init; } = new();
@@ -140,6 +145,11 @@ public sealed record HostOptions : IValidatableObject
             {
                 yield return new("an IP address of this machine, such as 127.0.0.1", [key]);
             }
+        }
+
+        if (MetaType == MetaType.Bucket && StorageType != StorageType.Remote)
+        {
+            yield return new("Embedded or Etcd, because StorageType is not Remote", [nameof(MetaType)]);
         }
 
         if (AlternateRoleSecret.Length > 0 && RoleSecret.Length == 0)

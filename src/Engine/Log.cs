@@ -80,6 +80,13 @@ internal static partial class Log
     [LoggerMessage(1063, LogLevel.Information, "waiting {Seconds} s for the previous server's lease on the bucket to expire ({Holder})")]
     public static partial void WaitingForBucket(ILogger logger, double seconds, string holder);
 
+    [LoggerMessage(1064, LogLevel.Information, "creating a new database in bucket '{Bucket}' with root path '{RootPath}'")]
+    public static partial void NewBucketDeployment(ILogger logger, string bucket, string rootPath);
+
+    [LoggerMessage(1065, LogLevel.Warning,
+        "{Store} has no conditional puts, so the metadata stays in {Folder}; without that folder, the data is lost")]
+    public static partial void MetadataStaysLocal(ILogger logger, string store, string folder);
+
     [LoggerMessage(1068, LogLevel.Debug, "cleanup postponed: {Reason}")]
     public static partial void CleanupPostponed(ILogger logger, string reason);
 

@@ -75,15 +75,15 @@ public sealed class Deployment : IDisposable
         DeploymentOptions options, IProcessConnections connections, TextWriter notes, TimeProvider time, CancellationToken ct)
     {
         var folder = FindFolder(options.DataFolder, isRequired: options.Bucket is null);
-        var metadata = new MetadataView(options, connections, folder, notes, time);
+        var s3 = options.Bucket is { } bucket ? await S3ObjectStore.OpenAsync(bucket with { CreatesBucket = false }, time, ct) : null;
         try
         {
-            var s3 = options.Bucket is { } bucket ? await S3ObjectStore.OpenAsync(bucket with { CreatesBucket = false }, time, ct) : null;
+            var metadata = new MetadataView(options, connections, folder, s3, notes, time);
             return new Deployment(options, folder, s3, metadata, connections, time);
         }
         catch
         {
-            metadata.Dispose();
+            s3?.Dispose();
             throw;
         }
     }

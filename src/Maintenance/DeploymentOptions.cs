@@ -17,6 +17,9 @@ public sealed record DeploymentOptions
     /// <summary>Holds the metadata; null where the coordinator does.</summary>
     public EtcdOptions? Etcd { get; init; }
 
+    /// <summary>Whether the bucket or the folder holds the metadata, if there is no etcd. Null searches both.</summary>
+    internal bool? IsMetadataInBucket { get; init; }
+
     /// <summary>HOST:PORT of a coordinator that serves its metadata; empty where its data folder is read.</summary>
     public string CoordinatorAddress { get; init; } = "";
 

@@ -6,12 +6,13 @@ using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Maintenance;
 
 /// <summary>
-/// The metadata of a deployment as verbs read it that own nothing: an etcd, a running coordinator, or the files of a folder whose owner may
-/// be at work. What keeps it from being read is said once and asked no further.
+/// Reads a deployment's metadata without owning it: from etcd, a running coordinator, a folder or the bucket. The first failure is reported
+/// once, and ends further reads.
 /// </summary>
 public sealed class MetadataView : IDisposable
 {
@@ -21,7 +22,9 @@ public sealed class MetadataView : IDisposable
     private readonly Func<CancellationToken, ValueTask<MetaRange?>> _read;
     private EtcdMetaStore? _etcd;
 
-    internal MetadataView(DeploymentOptions options, IProcessConnections connections, IDisk? folder, TextWriter notes, TimeProvider time)
+    internal MetadataView(
+        DeploymentOptions options, IProcessConnections connections, IDisk? folder, IObjectStore? bucket, TextWriter notes,
+        TimeProvider time)
     {
         (_notes, _time) = (notes, time);
         if (options.Etcd is not null)
@@ -39,13 +42,15 @@ public sealed class MetadataView : IDisposable
         else
         {
             var path = Path.Combine(Path.GetFullPath(options.DataFolder), "meta");
-            (Place, _read) =
-                ($"folder {path}", ct => folder is null ? new ValueTask<MetaRange?>() : EmbeddedMetaReader.ReadAsync(folder, "meta", ct));
+            (Place, _read) = ($"folder {path}", ct => ReadFolderOrBucketAsync(options, folder, bucket, ct));
         }
     }
 
     /// <summary>For messages.</summary>
-    public string Place { get; }
+    public string Place { get; private set; }
+
+    /// <summary>Set by a read that looks for the metadata in the bucket.</summary>
+    internal BucketJournal? Journal { get; private set; }
 
     /// <summary>What is damaged; null when it was read.</summary>
     public string? Damage { get; private set; }
@@ -116,6 +121,22 @@ public sealed class MetadataView : IDisposable
     }
 
     public void Dispose() => _etcd?.Dispose();
+
+    private async ValueTask<MetaRange?> ReadFolderOrBucketAsync(
+        DeploymentOptions options, IDisk? folder, IObjectStore? bucket, CancellationToken ct)
+    {
+        if (bucket is null || !(options.IsMetadataInBucket ?? !await MetadataPlace.IsInFolderAsync(options.DataFolder, ct)))
+        {
+            return folder is null ? null : await EmbeddedMetaReader.ReadAsync(folder, "meta", ct);
+        }
+
+        var searched = options.IsMetadataInBucket is null ? $"{Place} or " : "";
+        Place = options.Bucket!.Name;
+        Journal ??= new BucketJournal(bucket, BucketJournal.ServerPrefix, _time);
+        var all = await Journal.RangeAsync("", ct);
+        Place = Journal.Number > 0 ? Place : searched + Place;
+        return Journal.Number > 0 ? all : null;
+    }
 
     private async ValueTask<MetaRange?> ReadEtcdAsync(EtcdOptions options, CancellationToken ct)
     {

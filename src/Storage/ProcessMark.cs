@@ -44,6 +44,9 @@ public static class ProcessMark
         && (s_table is null ? !OperatingSystem.IsLinux() && host == Host() : life.StartsWith(s_table, StringComparison.Ordinal))
         && IsAlive(mark);
 
+    internal static string Describe(string mark) =>
+        mark.Split(Separator) is [var host, var id, _] ? $"process {id} on {host}" : "unknown process";
+
     /// <summary>Null when there is no such process.</summary>
     private static string? Life(int process)
     {

@@ -42,7 +42,7 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         return keys.Where(key => !used.Contains(ObjectPaths.ManifestOf(ObjectPaths.IndexFileOf(key))));
     }
 
-    /// <summary>Returns null if the cache is diskless. The data folder is never created just for the cache.</summary>
+    /// <summary>Returns null if the cache is diskless. Only a coordinator without etcd creates a missing data folder.</summary>
     public RealDisk? OpenDisk()
     {
         if (options.Cache.DiskBytesMax == 0)
@@ -51,7 +51,7 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         }
 
         var isDefault = options.Cache.Folder.Length == 0;
-        if (isDefault && !Directory.Exists(options.DataFolder))
+        if (isDefault && (options.MetaType == MetaType.Etcd || !options.Has(Roles.Coordinator)) && !Directory.Exists(options.DataFolder))
         {
             Log.NoCacheFolder(logger, options.DataFolder);
             return null;

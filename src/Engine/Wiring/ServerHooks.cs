@@ -38,6 +38,9 @@ internal sealed record ServerHooks
     /// <summary>Runs while a node stands by. The server sets it, because the warm-up needs ports.</summary>
     public Func<HostOptions, TimeProvider, ILogger, CancellationToken, Task>? WarmUpStandby { get; init; }
 
+    /// <summary>Whether the start waits, instead of failing, while another server owns the metadata in the bucket.</summary>
+    public bool WaitsForBucket { get; init; }
+
     /// <summary>Called when a coordinator begins to wait as a standby.</summary>
     public Action StandingBy { get; init; } = () => { };
 

@@ -30,6 +30,9 @@ internal sealed class Stores(
     /// <summary>Containers share names and process ids, so something of its own comes with them.</summary>
     private static readonly string Self =
         $"{Environment.MachineName}/{Environment.ProcessId}/{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+    private RealDisk? _disk = options.StorageType == StorageType.Local ? new RealDisk(Path.GetFullPath(options.DataFolder)) : null;
+    private IObjectStore? _bucket;
+    private IObjectStore? _objects;
     private StoreCapabilities? _probed;
     private bool _hasStoodBy;
 
@@ -39,10 +42,9 @@ internal sealed class Stores(
     /// <summary>The data folder; null if this process keeps nothing on a local disk.</summary>
     public IDisk? Disk => _disk;
 
-    private readonly RealDisk? _disk = options.StorageType == StorageType.Local
-        || (options.MetaType == MetaType.Embedded && options.Has(Roles.Coordinator))
-        ? new RealDisk(Path.GetFullPath(options.DataFolder))
-        : null;
+    private string Place => options.StorageType == StorageType.Local
+        ? $"folder {Path.GetFullPath(options.DataFolder)}"
+        : $"bucket '{options.Minio.BucketName}' with root path '{options.Minio.RootPath}'";
 
     /// <summary>
     /// The coordinator's own store, whose ownership this process takes; the other roles reach it through <paramref name="remote"/>.
@@ -54,10 +56,17 @@ internal sealed class Stores(
             return remote();
         }
 
+        if (await BucketMetadata.IsPossibleAsync(options, ct) && await OpenBucketMetaAsync(ct) is { } inBucket)
+        {
+            Ownership = resources.Add(inBucket);
+            return inBucket;
+        }
+
         if (options.MetaType == MetaType.Embedded)
         {
+            _disk ??= new RealDisk(Path.GetFullPath(options.DataFolder));
             await TakeAsync(async () => Ownership = await OwnAsync("meta", ct), WhenUnlockedAsync, ct);
-            var embedded = await EmbeddedMetaStore.OpenAsync(_disk!, "meta", time, new() { JournalReserveBytes = 4 << 20 }, ct);
+            var embedded = await EmbeddedMetaStore.OpenAsync(_disk, "meta", time, new() { JournalReserveBytes = 4 << 20 }, ct);
             resources.Add(embedded);
             _ = ForwardFailureAsync(embedded);
             return embedded;
@@ -71,6 +80,16 @@ internal sealed class Stores(
             token => candidate.WhenVacantAsync(etcd, token),
             ct);
         return new OwnedMetaStore(etcd, lease.Claim);
+    }
+
+    private async Task<BucketMetaStore?> OpenBucketMetaAsync(CancellationToken ct)
+    {
+        var objects = options.StorageType == StorageType.Remote
+            ? await ConnectAsync(mayCreate: true, ct)
+            : throw MiniMilvusException.Invalid("MetaType Bucket requires StorageType Remote");
+        var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, time);
+        return await new BucketMetadata(options, hooks, time, failed, logger).OpenAsync(
+            journal, () => FindMetadataProblemAsync(journal, objects, ct), async () => _probed = await ProbeAsync(_bucket!, ct), ct);
     }
 
     /// <summary>Makes this process the owner of the metadata, which a standby waits for.</summary>
@@ -112,26 +131,23 @@ internal sealed class Stores(
 
     public async Task<IObjectStore> OpenObjectsAsync(IMetaStore meta, CancellationToken ct)
     {
-        var bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(meta, ct);
-        var store = hooks.Objects(bucket is null
-            ? await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct)
-            : resources.Add(new CountingObjectStore(bucket, tariff: options.Tariff)));
+        // An existing deployment already has its bucket, so a missing one is a mistyped name.
+        var store = _objects ?? await ConnectAsync(
+            mayCreate: options.StorageType == StorageType.Remote && await DeploymentMark.FindIdAsync(meta, ct) is null, ct);
         if (options.Roles == Roles.Proxy)
         {
             return store; // which reads and writes none
         }
 
-        var place = options.StorageType == StorageType.Local
-            ? $"folder {Path.GetFullPath(options.DataFolder)}"
-            : $"bucket '{options.Minio.BucketName}' with root path '{options.Minio.RootPath}'";
         // A standby takes over metadata that was just in use, so checking the marks is enough, and keeps the failover short.
-        if (options.Has(Roles.Coordinator) && !_hasStoodBy)
+        if (options.Has(Roles.Coordinator) && !_hasStoodBy && meta is not BucketMetaStore
+            && await FindMetadataProblemAsync(meta, store, ct) is { } problem)
         {
-            await RequireCurrentMetadataAsync(meta, store, place, ct);
+            throw OutdatedMetadata.Error(problem);
         }
 
-        _probed = bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(bucket, ct) : null;
-        await DeploymentMark.RequireAsync(meta, store, place, RandomNumberGenerator.GetHexString(32, lowercase: true), LacksLogsAsync, ct);
+        _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(_bucket, ct) : null;
+        await DeploymentMark.RequireAsync(meta, store, Place, RandomNumberGenerator.GetHexString(32, lowercase: true), LacksLogsAsync, ct);
         return store;
 
         async ValueTask<bool> LacksLogsAsync(CancellationToken token) =>
@@ -144,7 +160,7 @@ internal sealed class Stores(
     public async Task<IMetaStore> MarkProgressAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
     {
         BucketLease? lease = null;
-        if (options is { StorageType: StorageType.Remote, MetaType: MetaType.Embedded })
+        if (options.StorageType == StorageType.Remote && meta is EmbeddedMetaStore)
         {
             Ownership = lease = resources.Add(new BucketLease(
                 RetryingObjectStore.ForReaders(objects, time), Ownership!, ProcessMark.Self, ProcessMark.IsAlive, time, failed)
@@ -158,24 +174,27 @@ internal sealed class Stores(
         return resources.Add(await MarkedMetaStore.OpenAsync(meta, objects, owner, lease, time, failed, ct));
     }
 
-    private async Task RequireCurrentMetadataAsync(IMetaStore meta, IObjectStore objects, string place, CancellationToken ct)
+    private Task<string?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
     {
         var folder = options.StorageType == StorageType.Local ? new ReadOnlyDisk(_disk!) : null;
         var logs = folder is null ? new LogInspector(objects, ReadAsync, options.Woodpecker, time) : new LogInspector(folder, ReadAsync);
-        if (await new MetadataAge(place, objects, folder, logs, ReadAsync).FindProblemAsync(ct) is { } problem)
-        {
-            throw OutdatedMetadata.Error(problem);
-        }
+        return new MetadataAge(Place, objects, folder, logs, ReadAsync).FindProblemAsync(ct);
 
         async ValueTask<MetaRange?> ReadAsync(CancellationToken token) => await meta.RangeAsync("", token);
     }
 
-    /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>
-    private async Task<IObjectStore> OpenBucketAsync(IMetaStore meta, CancellationToken ct)
+    private async Task<IObjectStore> ConnectAsync(bool mayCreate, CancellationToken ct)
     {
-        // An existing deployment already has its bucket, so a missing one is a mistyped name.
-        var minio = options.Minio with { CreateBucket = options.Minio.CreateBucket && await DeploymentMark.FindIdAsync(meta, ct) is null };
-        var client = S3Of(minio);
+        _bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(mayCreate, ct);
+        return _objects = hooks.Objects(_bucket is null
+            ? await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct)
+            : resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)));
+    }
+
+    /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>
+    private async Task<IObjectStore> OpenBucketAsync(bool mayCreate, CancellationToken ct)
+    {
+        var client = S3Of(options.Minio with { CreateBucket = options.Minio.CreateBucket && mayCreate });
         if (options.Has(Roles.QueryNode))
         {
             // Cache misses must not take the connections that the log needs.

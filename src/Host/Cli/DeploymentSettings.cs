@@ -12,6 +12,7 @@ internal static class DeploymentSettings
         DataFolder = options.DataFolder,
         Bucket = options.StorageType == StorageType.Remote ? Stores.S3Of(options.Minio) : null,
         Etcd = options.MetaType == MetaType.Etcd ? options.Etcd : null,
+        IsMetadataInBucket = options.ChosenMetaType is { } chosen ? chosen == MetaType.Bucket : null,
         CoordinatorAddress = options.CoordinatorAddress,
         Woodpecker = options.Woodpecker,
         SessionTimeToLive = options.Etcd.SessionTimeToLive,

@@ -47,6 +47,7 @@ internal static class RunVerb
         var hooks = new ServerHooks
         {
             StandingBy = () => waiting.State = "standby",
+            WaitsForBucket = true,
             BeforeListening = waiting.DisposeAsync,
             Candidate = Candidate.OfProcess(options, TimeProvider.System),
         };

@@ -65,7 +65,7 @@ internal sealed class BucketLease(
         if (previous.Owner.Length > 0 && await ProgressMark.ListAsync(objects, ct) is [.., var newest]
             && (newest.Owner != previous.Owner || (previous.Process.Length > 0 && isAlive(previous.Process))))
         {
-            Waiting?.Invoke(NameOf(previous.Process));
+            Waiting?.Invoke(ProcessMark.Describe(previous.Process));
             for (var waited = TimeSpan.Zero; waited < TakeoverDelay; waited += s_renewalInterval)
             {
                 await Task.Delay(s_renewalInterval, time, ct);
@@ -104,8 +104,6 @@ internal sealed class BucketLease(
                 s_renewalInterval, CancellationToken.None);
         }
     }
-
-    private static string NameOf(string mark) => mark.Split('/') is [var host, var id, _] ? $"process {id} on {host}" : "unknown process";
 
     private async Task RunAsync(ProgressMark own, CancellationToken ct)
     {
@@ -155,7 +153,8 @@ internal sealed class BucketLease(
     {
         if (await ReadClaimAsync(ct) is var claim && claim.Owner != _owner)
         {
-            throw MiniMilvusException.Invalid($"a server with a copy of this metadata is using the bucket ({NameOf(claim.Process)}). "
+            throw MiniMilvusException.Invalid(
+                $"a server with a copy of this metadata is using the bucket ({ProcessMark.Describe(claim.Process)}). "
                 + "Only one of them can serve: keep that one, or give this one its own copy of the bucket");
         }
     }

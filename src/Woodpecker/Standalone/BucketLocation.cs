@@ -8,6 +8,7 @@ using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
+using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Metadata;
 using MiniMilvus.Woodpecker.Objects;
 
@@ -18,6 +19,7 @@ internal sealed class BucketLocation(S3Options bucket, TimeProvider time) : ILog
 {
     private readonly string _writerId = RandomNumberGenerator.GetHexString(16, lowercase: true);
     private S3ObjectStore? _store;
+    private BucketMetaStore? _meta;
 
     public static S3Options Parse(string location)
     {
@@ -52,10 +54,11 @@ internal sealed class BucketLocation(S3Options bucket, TimeProvider time) : ILog
     public async Task<WoodpeckerEngine> OpenAsync(string log, WoodpeckerOptions options, CancellationToken ct)
     {
         var store = await ConnectAsync(log, ct);
-        var meta = MetaOf(store, log, options);
+        var (journal, metadata, backend) = View(store, log, options);
+        await StaleLogMetadata.RejectAsync(log, metadata, backend, ct); // The takeover would reuse the numbers of missing objects (D2).
 
         // The full probe runs once, before the log is created. The short one notices a log that was copied to an unsuitable store.
-        var isNew = await meta.GetAsync(LogKeys.Log(log), ct) is null;
+        var isNew = journal.Number == 0;
         var probe = new ConditionalPutProbe(store, new Random(RandomNumberGenerator.GetInt32(int.MaxValue)), time);
         if (!bucket.Profile.HasIfMatch || (isNew && (await probe.RunAsync(ct)).RequireSafe().NeedsLock)
             || !await EnforcesConditionsAsync(RetryingObjectStore.ForReaders(store, time), ct))
@@ -64,14 +67,19 @@ internal sealed class BucketLocation(S3Options bucket, TimeProvider time) : ILog
                 $"{bucket.Name} does not enforce both If-None-Match and If-Match on puts; use ObjectWoodpecker with etcd instead");
         }
 
-        return new ObjectWoodpecker(store, meta, options, time, NoStations.Instance, _writerId);
+        await (isNew ? LegacyOf(store, log).RetireAsync(ct) : Task.CompletedTask);
+        WoodpeckerEngine? engine = null;
+        var owner = new BucketOwner(ProcessMark.Self, _writerId)
+        {
+            HasLease = false, PollInterval = options.ForeignPollIntervalMax, Failed = failure => engine?.AbandonWriter(log, failure),
+        };
+        _meta = await BucketMetaStore.OpenAsync(journal, owner, time, ct);
+        return engine = new ObjectWoodpecker(store, _meta, options, time, NoStations.Instance, _writerId);
     }
 
     public async Task<ReadOnlyLog> OpenReadOnlyAsync(string log, WoodpeckerOptions options, CancellationToken ct)
     {
-        var store = new ReadOnlyObjectStore(await ConnectAsync(log, ct));
-        var metadata = new LogMetadata(MetaOf(store, log, options), options, time, _writerId);
-        var backend = new ObjectBackend(store, metadata, options, time, ObjectFence.ConditionalPut);
+        var (_, metadata, backend) = View(new ReadOnlyObjectStore(await ConnectAsync(log, ct)), log, options);
         return new ReadOnlyLog(log, backend, metadata, ConfirmAsync, options, time);
 
         // Consecutive blocks are committed: they are durable, and a new writer can put its footer only after them. That holds while the
@@ -85,14 +93,20 @@ internal sealed class BucketLocation(S3Options bucket, TimeProvider time) : ILog
             };
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
+        await (_meta?.DisposeAsync() ?? default);
         _store?.Dispose();
-        return default;
     }
 
-    private ObjectMetaStore MetaOf(IObjectStore store, string log, WoodpeckerOptions options) =>
-        new(store, $"log-meta/{log}", options.ForeignPollIntervalMax, time);
+    private LegacyMetaObject LegacyOf(IObjectStore store, string log) => new(RetryingObjectStore.ForReaders(store, time), log);
+
+    private (BucketJournal, LogMetadata, ObjectBackend) View(IObjectStore store, string log, WoodpeckerOptions options)
+    {
+        var journal = new BucketJournal(store, $"log-journal/{log}/", time) { Initial = LegacyOf(store, log).ReadAsync };
+        var metadata = new LogMetadata(journal, options, time, _writerId);
+        return (journal, metadata, new ObjectBackend(store, metadata, options, time, ObjectFence.ConditionalPut));
+    }
 
     private async ValueTask<S3ObjectStore> ConnectAsync(string log, CancellationToken ct)
     {

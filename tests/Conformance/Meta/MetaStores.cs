@@ -1,6 +1,7 @@
 using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Conformance.Meta;
 
@@ -29,6 +30,25 @@ public sealed class MemoryMetaStoreTests : MetaStoreConformance
             await PutAsync("filler", $"{i}");
         }
     }
+}
+
+public sealed class BucketMetaStoreTests : MetaStoreConformance
+{
+    private readonly ManualTime _time = new();
+
+    protected override async ValueTask<IMetaStore> OpenAsync() => await BucketMetaStore.OpenAsync(
+        new BucketJournal(new MemoryObjectStore(), BucketJournal.ServerPrefix, _time), new BucketOwner("host/1/a", "a"), _time, Soon);
+
+    protected override ValueTask CloseAsync() => ((BucketMetaStore)Store).DisposeAsync();
+
+    protected override ValueTask PassAsync(TimeSpan time)
+    {
+        _time.Advance(time);
+        return default;
+    }
+
+    protected override async ValueTask CompactAsync(long revision) =>
+        await Task.WhenAll(Enumerable.Range(0, 10_000).Select(async i => await PutAsync("filler", $"{i}")));
 }
 
 public sealed class EmbeddedMetaStoreTests : MetaStoreConformance

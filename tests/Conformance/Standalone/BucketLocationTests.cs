@@ -1,10 +1,6 @@
 using MiniMilvus.Conformance.S3;
 using MiniMilvus.Conformance.Support;
-using MiniMilvus.Conformance.Woodpecker;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Storage.Meta;
-using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Standalone;
@@ -67,20 +63,5 @@ public sealed class BucketLocationTests
 
         void Fail(params string[] methods) =>
             Array.ForEach(methods, method => server.Faults.Enqueue(new S3Fault(method) { Status = 503, Code = "SlowDown" }));
-    }
-
-    [Fact]
-    public async Task Metadata_object_loses_no_concurrent_transaction_when_puts_fail_or_lose_their_replies()
-    {
-        var objects = new DisorderlyObjects(new MemoryObjectStore(), seed: 1, lostReplies: 0.2, failures: 0.2);
-        var retry = new Retry(TimeProvider.System, TimeSpan.Zero, TimeSpan.Zero);
-        await Task.WhenAll(Enumerable.Range(0, 30).Select(i => retry.RunAsync("put", ct => Open().TransactAsync(
-            [MetaCompare.IsAbsent($"k{i}")], [new MetaOperation.Put($"k{i}", new byte[1])], ct), default).AsTask()));
-
-        var all = await Open().RangeAsync("", default);
-        Assert.Equal((30, 31L), (all.Entries.Length, all.Revision));
-        Assert.True(objects is { Lost: > 0, Failed: > 0 });
-
-        ObjectMetaStore Open() => new(objects, "meta", TimeSpan.FromSeconds(1), TimeProvider.System);
     }
 }

@@ -96,6 +96,29 @@ public sealed class MinioLogTests(MinioBucket bucket) : DurableLogConformance, I
     }
 
     [Fact]
+    public async Task Metadata_object_of_release_0_4_becomes_a_journal_and_that_release_is_shut_out()
+    {
+        await using (var first = await OpenAsync())
+        {
+            await first.AppendAsync(Entry(1));
+        }
+
+        var journal = new BucketJournal(_store, "log-journal/orders/", TimeProvider.System);
+        await journal.CatchUpAsync(default);
+        await DeleteMetadataAsync();
+        await _store.PutAsync("log-meta/orders", new(journal.Read(s => MetaSnapshotFormat.Encode(0, s))), PutCondition.Always, default);
+        await using var reader = await OpenReaderAsync();
+        Assert.Equal([1], await NumbersAsync(reader.ReplayAsync()));
+
+        await using var second = await OpenAsync();
+        await second.AppendAsync(Entry(2));
+        Assert.Equal(2, second.Term.Value);
+        Assert.Equal([1, 2], await NumbersAsync(reader.ReplayAsync()));
+        var retired = await _store.GetAsync("log-meta/orders", default);
+        Expect.Kind(ErrorKind.Corrupted, () => MetaSnapshotFormat.Decode(0, retired.Span, "as release 0.4 reads it"));
+    }
+
+    [Fact]
     public async Task Reader_ignores_blocks_that_a_takeover_discards()
     {
         await using var first = await OpenAsync();
@@ -137,9 +160,23 @@ public sealed class MinioLogTests(MinioBucket bucket) : DurableLogConformance, I
 
     protected override async Task<Func<Task>> BackUpMetadataAsync()
     {
-        var bytes = await _store.GetAsync("log-meta/orders", default);
-        return async () => await _store.PutAsync("log-meta/orders", new(bytes), PutCondition.Always, default);
+        var copies = await _store.ListAsync("log-", default)
+            .Select(async (info, ct) => (info.Key, await _store.GetAsync(info.Key, ct))).ToListAsync();
+        return async () =>
+        {
+            await DeleteMetadataAsync();
+            foreach (var (key, bytes) in copies)
+            {
+                await _store.PutAsync(key, new(bytes), PutCondition.Always, default);
+            }
+        };
     }
 
-    protected override async Task DeleteMetadataAsync() => await _store.DeleteAsync("log-meta/orders", default);
+    protected override async Task DeleteMetadataAsync()
+    {
+        foreach (var info in await _store.ListAsync("log-", default).ToListAsync())
+        {
+            await _store.DeleteAsync(info.Key, default);
+        }
+    }
 }

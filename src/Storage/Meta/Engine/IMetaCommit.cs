@@ -1,14 +1,10 @@
 namespace MiniMilvus.Storage.Meta;
 
-/// <summary>
-/// Makes records durable in the order they come; what <see cref="MemoryMetaStore"/> and <see cref="EmbeddedMetaStore"/> differ in.
-/// </summary>
+/// <summary>Makes the records of a <see cref="MetaEngine"/> durable in order: in a folder, in a bucket, or not at all.</summary>
 internal interface IMetaCommit
 {
-    /// <summary>
-    /// Throws Unavailable (DiskFull) while no further change may find room; asked under the engine's lock, before it is made.
-    /// </summary>
-    /// <param name="isGrowth">It adds keys. What changes or deletes those that are there may make room, and is refused later.</param>
+    /// <summary>Throws Unavailable while no change can be stored. Called under the engine's lock, before the change is made.</summary>
+    /// <param name="isGrowth">Whether the change adds keys. Other changes may free space, so they are rejected later.</param>
     void RequireRoom(bool isGrowth);
 
     /// <summary>

@@ -1,0 +1,91 @@
+using System.Security.Cryptography;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Maintenance;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Progress;
+using MiniMilvus.Storage.S3;
+
+namespace MiniMilvus.Host.Wiring;
+
+/// <summary>Decides whether a coordinator keeps its metadata in the bucket, and makes it the owner (decision 30).</summary>
+internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, TimeProvider time, Action<Exception> failed, ILogger logger)
+{
+    private const string Advice = "Nothing was changed; see \"Old or lost metadata\" in docs/operating/troubleshooting.md";
+
+    public static async Task<bool> IsPossibleAsync(HostOptions options, CancellationToken ct) => options.ChosenMetaType == MetaType.Bucket
+        || (options is { StorageType: StorageType.Remote, ChosenMetaType: null }
+            && !await MetadataPlace.IsInFolderAsync(options.DataFolder, ct));
+
+    /// <summary>Returns null if the metadata belongs in the folder.</summary>
+    /// <param name="findProblem">Compares the journal with the data (D2).</param>
+    public async Task<BucketMetaStore?> OpenAsync(
+        BucketJournal journal, Func<Task<string?>> findProblem, Func<Task<StoreCapabilities>> probe, CancellationToken ct)
+    {
+        var isRequired = await ExistsAsync(journal, ct) || options.ChosenMetaType == MetaType.Bucket;
+
+        // A log on log stores must accept writes while the bucket is unreachable.
+        if (!isRequired && ((options.Roles & Roles.All) != Roles.All || options.Woodpecker.IsReplicated))
+        {
+            return null;
+        }
+
+        // Only the data can show that the newest objects are missing. The takeover would reuse their numbers, so it comes afterwards.
+        if (await findProblem() is { } problem)
+        {
+            throw journal.Number == 0 ? OutdatedMetadata.Error(problem)
+                : MiniMilvusException.Corrupted($"{journal.Objects.NameOf(journal.Number + 1)} is missing, or {problem}. {Advice}");
+        }
+
+        if (await probe() is { NeedsLock: true, Store: var store })
+        {
+            if (isRequired)
+            {
+                throw MiniMilvusException.Invalid(ErrorReason.NotSupported,
+                    $"{store} has no conditional puts, so it cannot hold the metadata; use --metaType etcd or --metaType embedded");
+            }
+
+            Log.MetadataStaysLocal(logger, store, options.DataFolder);
+            return null;
+        }
+
+        if (journal.Number == 0)
+        {
+            Log.NewBucketDeployment(logger, options.Minio.BucketName, options.Minio.RootPath);
+        }
+
+        var owner = new BucketOwner(ProcessMark.Self, RandomNumberGenerator.GetHexString(16, lowercase: true))
+        {
+            IsAlive = ProcessMark.IsAlive,
+            Waiting = holder => Log.WaitingForBucket(logger, BucketOwner.TakeoverDelay.TotalSeconds, holder),
+            FoundAlive = StandBy,
+            Failed = failure => failed(MiniMilvusException.Unavailable(failure.Message, failure)),
+        };
+        return await BucketMetaStore.OpenAsync(journal, owner, time, ct);
+    }
+
+    private async Task<bool> ExistsAsync(BucketJournal journal, CancellationToken ct)
+    {
+        try
+        {
+            return await MetadataPlace.IsInBucketAsync(journal, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+        {
+            throw MiniMilvusException.Corrupted($"{options.DataPlace}: {e.Message}. {Advice}", e);
+        }
+    }
+
+    private void StandBy(string holder)
+    {
+        var inUse = $"{options.DataPlace} is in use by {holder}";
+        if (!hooks.WaitsForBucket && !options.Coordinator.EnableActiveStandby)
+        {
+            throw MiniMilvusException.Conflict(
+                ErrorReason.Unspecified, $"{inUse}; stop it, or set Coordinator:EnableActiveStandby to wait until it stops");
+        }
+
+        hooks.StandingBy();
+        Log.StandingBy(logger, inUse);
+    }
+}
