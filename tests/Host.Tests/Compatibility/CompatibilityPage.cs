@@ -18,7 +18,8 @@ internal static class CompatibilityPage
             page.AppendJoin("", scope.Select(rule => Row(Code(rule.Names), Name(rule.Treatment), rule.Note)));
         }
 
-        foreach (var treatment in CompatibilityTable.Fields.GroupBy(rule => rule.Treatment).OrderByDescending(group => group.Key))
+        var notable = CompatibilityTable.Fields.Where(rule => rule.Treatment != Treatment.Applied || rule.Note.Length > 0);
+        foreach (var treatment in notable.GroupBy(rule => rule.Treatment).OrderByDescending(group => group.Key))
         {
             page.AppendJoin("", "\n## Request fields: ", Name(treatment.Key), "\n\n| message | field | note |\n|---|---|---|\n");
             page.AppendJoin("", treatment.Select(rule => Row(Messages(rule), Code(rule.Names), rule.Note)));
