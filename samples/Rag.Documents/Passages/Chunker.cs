@@ -56,9 +56,10 @@ public static partial class Chunker
             }
         }
         Close(document.CleanText.Length);
-        return document.IsVerbatim || document.Text != document.CleanText
+        var aligned = document.IsVerbatim || document.Text != document.CleanText
             ? SourceAlignment.Apply(document, passages, NameOf(path))
             : passages.ToImmutable();
+        return [.. aligned.Select(p => p with { Warning = document.Warning, Columns = document.Columns })];
 
         bool HasText() => units.Exists(u => u.Kind != TextBlockKind.Heading);
 

@@ -31,6 +31,12 @@ public sealed record Passage(
     /// <summary>The 1-based line on which <see cref="Text"/> starts, counting LF as grep does. Null unless the text is verbatim.</summary>
     public int? Line { get; init; }
 
+    /// <inheritdoc cref="DocumentView.Warning"/>
+    public string? Warning { get; init; }
+
+    /// <inheritdoc cref="DocumentView.Columns"/>
+    public IReadOnlyList<string>? Columns { get; init; }
+
     /// <summary>For a keyword index: the clean text, and the words that cleaning changed or removed, such as link targets.</summary>
     public string KeywordText() => Text == CleanText ? Text
         : $"{CleanText}\n{string.Join(' ', Words(Text).Except(Words(CleanText), StringComparer.Ordinal))}";

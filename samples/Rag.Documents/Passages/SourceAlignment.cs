@@ -30,6 +30,7 @@ internal static class SourceAlignment
             Add(passage, starts[i + 1]);
             AddMarkup(starts[i + 1], passage.Heading, passage.Start + passage.Text.Length);
         }
+        AddMarkup(text.Length, title, document.CleanText.Length);
         return passages.ToImmutable();
 
         void AddMarkup(int end, string heading, int cleanStart)
@@ -52,7 +53,7 @@ internal static class SourceAlignment
         }
     }
 
-    /// <returns>The source offset of each passage, followed by the length of the source.</returns>
+    /// <returns>The source offset of each passage, followed by the end of the last one.</returns>
     private static int[] Boundaries(DocumentView document, IReadOnlyList<Passage> clean)
     {
         Anchor[] anchors = [.. document.Anchors, new(document.CleanText.Length, document.Text.Length)];
@@ -67,7 +68,7 @@ internal static class SourceAlignment
             starts[i] = i == 0 && known.Source <= Chunker.CharsMax ? 0
                 : IncludeMarkup(document.Text, known.Source, previous: i == 0 ? 0 : starts[i - 1]);
         }
-        starts[^1] = document.Text.Length;
+        starts[^1] = anchors.First(a => a.Clean == document.CleanText.Length).Source;
         return starts;
     }
 

@@ -21,6 +21,8 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
 
     public bool IsEmpty => _blocks.Count == 0;
 
+    public string? Warning { get; set; } = source?.Warning;
+
     /// <summary>Sets the source offset of the next block, which defaults to the start of its line. Null has no effect.</summary>
     public void StartAt(int? offset) => _origin = offset ?? _origin;
 
@@ -66,6 +68,7 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
     /// <summary>Adds an embedded document, without its line and page numbers.</summary>
     public void Append(DocumentView inner, int levelsDown)
     {
+        Warning ??= inner.Warning;
         foreach (var block in inner.Blocks)
         {
             var level = block.Kind == TextBlockKind.Heading ? Math.Min(block.Level + levelsDown, 6) : block.Level;
@@ -86,7 +89,7 @@ internal sealed class DocumentBuilder(string name, SourceText? source = null)
         var clean = _text.ToString();
         return new(_title ?? Path.GetFileName(name), source?.Verbatim ?? clean, _blocks.ToImmutable())
         {
-            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors],
+            CleanText = clean, IsVerbatim = source is not null, Anchors = [.. _anchors], Warning = Warning,
         };
     }
 }

@@ -6,7 +6,7 @@ namespace MiniMilvus.Rag.Reading;
 public static class DocumentReader
 {
     /// <summary>Part of every file's hash, so that incrementing it makes existing stores read their files again.</summary>
-    public const int Version = 11;
+    public const int Version = 12;
 
     public const long BytesMax = 100 * 1024 * 1024;
     public const string WithoutText = "without text";
@@ -69,14 +69,14 @@ public static class DocumentReader
             ".HTML" or ".HTM" or ".XHTML" => HtmlReader.Read(name, bytes, isXhtml: extension == ".XHTML"),
             ".CSV" or ".TSV" or ".TAB" => TableReader.Read(name, Decode()),
             ".MD" or ".MARKDOWN" or ".MDOWN" or ".MDX" or ".QMD" or ".RMD" => MarkdownReader.Read(name, Decode()),
-            ".IPYNB" => NotebookReader.TryRead(name, Decode().Verbatim) ?? SourceCodeReader.Read(name, Decode()),
+            ".IPYNB" => NotebookReader.TryRead(name, Decode()) ?? SourceCodeReader.Read(name, Decode()),
             ".TXT" or ".TEXT" or ".LOG" or ".RST" or ".ADOC" or ".ASC" or ".ORG" or ".TEX" => PlainTextReader.Read(name, Decode()),
             _ when TextDecoder.StartsAsBinary(bytes) => throw new UnreadableFileException(Binary),
             "" => PlainTextReader.Read(name, Decode()),
             _ => SourceCodeReader.Read(name, Decode()),
         };
 
-        SourceText Decode() => new(TextDecoder.DecodeVerbatim(bytes));
+        SourceText Decode() => TextDecoder.DecodeVerbatim(bytes);
     }
 
     private static string FirstLine(string message) =>

@@ -17,7 +17,13 @@ public sealed record DocumentView(string Title, string Text, ImmutableArray<Text
     public IReadOnlyDictionary<string, ImmutableArray<string>> Properties { get; init; } =
         ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 
-    /// <summary>Ascending in both offsets.</summary>
+    /// <summary>Why the text may differ from what the author wrote, or null.</summary>
+    public string? Warning { get; init; }
+
+    /// <summary>The column names of a CSV or TSV file, if it has a header.</summary>
+    public IReadOnlyList<string>? Columns { get; init; }
+
+    /// <summary>Ascending in both offsets. Source text after an anchor at the end of the clean text gets its own passages.</summary>
     internal ImmutableArray<Anchor> Anchors { get; init; } = [];
 }
 

@@ -13,11 +13,11 @@ internal static partial class HtmlReader
     {
         var start = Encoding.Latin1.GetString(bytes.AsSpan(0, Math.Min(bytes.Length, 2048)));
         var declared = DeclaredEncoding().Match(start) is { Success: true } match ? match.Groups[1].Value : null;
-        var text = TextDecoder.DecodeVerbatim(bytes, declared);
+        var source = TextDecoder.DecodeVerbatim(bytes, declared);
         // An HTML parser reads <title/> or <script/> as a start tag. A comment of equal length preserves all offsets.
-        var html = isXhtml ? EmptyElement().Replace(text, tag => "<?".PadRight(tag.Length - 1) + ">") : text;
+        var html = isXhtml ? EmptyElement().Replace(source.Verbatim, tag => "<?".PadRight(tag.Length - 1) + ">") : source.Verbatim;
         var page = new HtmlParser(new HtmlParserOptions { IsKeepingSourceReferences = true }).ParseDocument(html);
-        var document = new DocumentBuilder(name, new SourceText(text));
+        var document = new DocumentBuilder(name, source);
         document.SetTitle(page.Title);
         if (page.Body is { } body)
         {

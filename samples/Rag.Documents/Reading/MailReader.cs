@@ -1,13 +1,15 @@
 using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
+using System.Text.Unicode;
 using MimeKit;
 
 namespace MiniMilvus.Rag.Reading;
 
-/// <summary>Saved mails (.eml): subject, who wrote to whom and when, the text, and the documents that are attached.</summary>
-internal static class MailReader
+/// <summary>Reads email (.eml): subject, addresses, date, body and attached documents, followed by the raw headers.</summary>
+internal static partial class MailReader
 {
-    /// <summary>Of mails inside mails.</summary>
+    /// <summary>The nesting limit for attached messages.</summary>
     private const int DepthMax = 8;
 
     static MailReader() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
@@ -21,12 +23,12 @@ internal static class MailReader
             // Old Macs end lines with a carriage return alone.
             var lines = bytes.Contains((byte)'\n') ? bytes : Array.ConvertAll(bytes, b => b == '\r' ? (byte)'\n' : b);
             using var mail = MimeMessage.Load(new MemoryStream(lines));
-            return Read(name, mail, depth);
+            return AppendSource(Read(name, mail, depth), lines);
         }
         catch (FormatException)
         {
             // It does not begin with headers: an editor saved it.
-            return PlainTextReader.Read(name, new SourceText(TextDecoder.DecodeVerbatim(bytes)));
+            return PlainTextReader.Read(name, TextDecoder.DecodeVerbatim(bytes));
         }
     }
 
@@ -44,6 +46,20 @@ internal static class MailReader
         document.Add(TextBlockKind.TableRow, string.Join("; ", headers.Where(h => h.Value.Length > 0).Select(h => $"{h.Name}: {h.Value}")));
         AddPart(document, mail.Body, depth);
         return document.Build();
+    }
+
+    /// <summary>Makes the lines that decoding dropped or changed searchable. They are not clean text, so no model reads them.</summary>
+    private static DocumentView AppendSource(DocumentView mail, byte[] bytes)
+    {
+        var (clean, source) = (mail.CleanText, (Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1).GetString(bytes));
+        var shown = clean.Split('\n').ToHashSet();
+        var rest = source.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
+            .Where(line => !shown.Contains(line) && !Base64OrBinary().IsMatch(line));
+        return mail with
+        {
+            Text = $"{clean}\n\n[Raw headers and other source lines]\n{string.Join('\n', rest)}",
+            Anchors = [.. mail.Blocks.Select(b => b.Start).Append(clean.Length).Select(at => new Anchor(at, at))],
+        };
     }
 
     private static string Names(InternetAddressList list) =>
@@ -67,10 +83,12 @@ internal static class MailReader
                 Attach(document, "a mail", () => Read("", inner, depth + 1));
                 break;
             case TextPart { FileName: null, IsHtml: true } page:
-                HtmlReader.AddTo(document, TextOf(page), TextBlockKind.Paragraph, line: null);
+                var html = TextOf(page);
+                document.Warning ??= html.Warning;
+                HtmlReader.AddTo(document, html.Normalized, TextBlockKind.Paragraph, line: null);
                 break;
             case TextPart { FileName: null, IsPlain: true } text:
-                document.Append(PlainTextReader.Read("", new SourceText(TextOf(text))), levelsDown: 1);
+                document.Append(PlainTextReader.Read("", TextOf(text)), levelsDown: 1);
                 break;
             case MimePart { ContentType.MediaSubtype: "pkcs7-mime" or "pgp-encrypted" }:
                 throw new UnreadableFileException("an encrypted mail");
@@ -101,9 +119,9 @@ internal static class MailReader
     }
 
     /// <summary>Mails name a wrong encoding as often as pages do; but those of ISO 2022 cannot be told from ASCII by their bytes.</summary>
-    private static string TextOf(TextPart part) => part.ContentType.Charset?.Contains("2022", StringComparison.Ordinal) == true
-        ? part.Text.ReplaceLineEndings("\n")
-        : TextDecoder.Decode(BytesOf(part), part.ContentType.Charset);
+    private static SourceText TextOf(TextPart part) => part.ContentType.Charset?.Contains("2022", StringComparison.Ordinal) == true
+        ? new(part.Text)
+        : TextDecoder.DecodeVerbatim(BytesOf(part), part.ContentType.Charset);
 
     private static byte[] BytesOf(MimePart part)
     {
@@ -111,4 +129,7 @@ internal static class MailReader
         part.Content?.DecodeTo(bytes);
         return bytes.ToArray();
     }
+
+    [GeneratedRegex(@"^[A-Za-z0-9+/=]{60,}$|[\x00-\x06]")]
+    private static partial Regex Base64OrBinary();
 }

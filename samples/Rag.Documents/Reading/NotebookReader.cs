@@ -6,13 +6,13 @@ namespace MiniMilvus.Rag.Reading;
 internal static class NotebookReader
 {
     /// <returns>Null unless the text is a notebook of format 4.</returns>
-    public static DocumentView? TryRead(string name, string text)
+    public static DocumentView? TryRead(string name, SourceText source)
     {
         try
         {
-            using var json = JsonDocument.Parse(text);
+            using var json = JsonDocument.Parse(source.Verbatim);
             var parts = json.RootElement.GetProperty("cells").EnumerateArray().SelectMany(Parts).Where(part => part.Length > 0);
-            var document = MarkdownReader.Read(name, new SourceText(string.Join("\n\n", parts)));
+            var document = MarkdownReader.Read(name, new SourceText(string.Join("\n\n", parts)) { Warning = source.Warning });
             return document with { IsVerbatim = false, Blocks = [.. document.Blocks.Select(b => b with { Line = null })] };
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)

@@ -16,6 +16,9 @@ internal sealed class SourceText
 
     public string Verbatim { get; }
 
+    /// <inheritdoc cref="DocumentView.Warning"/>
+    public string? Warning { get; init; }
+
     /// <summary>The input for parsers: the same lines, separated by LF and without terminal escape sequences.</summary>
     public string Normalized => field ??= TextDecoder.Normalize(Verbatim);
 

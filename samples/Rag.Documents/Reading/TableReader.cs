@@ -5,13 +5,17 @@ namespace MiniMilvus.Rag.Reading;
 /// <summary>Comma-, semicolon- and tab-separated tables, as spreadsheets and shops export them.</summary>
 internal static class TableReader
 {
+    /// <summary>Every passage repeats the column names, so a longer header ends with an ellipsis.</summary>
+    private const int HeaderCharsMax = 4_000;
+
     private static readonly char[] Separators = [';', '\t', ',', '|'];
 
     public static DocumentView Read(string name, SourceText source)
     {
         var document = new DocumentBuilder(name, source);
-        TableRows.AddTo(document, Rows(source), TableShape.Export);
-        return document.Build();
+        var (header, chars) = (TableRows.AddTo(document, Rows(source), TableShape.Export), 0);
+        var fitting = header.TakeWhile(column => (chars += column.Length + 1) <= HeaderCharsMax).ToArray();
+        return document.Build() with { Columns = header.Length == 0 ? null : fitting.Length < header.Length ? [.. fitting, "…"] : header };
     }
 
     private static List<TableRow> Rows(SourceText source)

@@ -12,7 +12,8 @@ internal static partial class TableRows
     private const int RowCharsMax = 540;
     private const int RowNameCharsMax = 120;
 
-    public static void AddTo(DocumentBuilder document, IReadOnlyList<TableRow> rows, TableShape shape = TableShape.Unknown)
+    /// <returns>The column names; empty if the table has no header.</returns>
+    public static string[] AddTo(DocumentBuilder document, IReadOnlyList<TableRow> rows, TableShape shape = TableShape.Unknown)
     {
         var filled = rows.Where(r => r.Filled > 0).ToList();
         // In a sparse spreadsheet most rows may have a single cell.
@@ -27,12 +28,12 @@ internal static partial class TableRows
         var whole = filled[first..];
         if (whole.Count == 0)
         {
-            return;
+            return [];
         }
         if (shape == TableShape.NamedRows || (usual == 2 && IsLabelled(whole, shape)))
         {
             whole.ForEach(r => AddRow(document, [r.Cells.FirstOrDefault(c => !string.IsNullOrWhiteSpace(c)) ?? ""], r, skip: 1));
-            return;
+            return [];
         }
         var header = whole.Count > 1 && (shape == TableShape.NamedColumns || IsHeader(whole[0], whole[1..], shape))
             ? whole[0].Cells.Select(c => TidyText.Clean(c).Replace('\n', ' ')).ToArray()
@@ -52,6 +53,7 @@ internal static partial class TableRows
                 AddRow(document, header, row);
             }
         }
+        return header;
     }
 
     /// <summary>A long row becomes several, each of which begins with the row's first cell.</summary>

@@ -11,6 +11,7 @@ namespace MiniMilvus.Rag.Reading;
 internal static partial class TextDecoder
 {
     private const string NotText = "not text, despite its extension";
+    private const string InvalidBytes = "some bytes could not be decoded and appear as U+FFFD";
     private const int HeadBytes = 8192;
     private const int StrayControls = 3;
     private const int Latin1 = 28591;
@@ -20,14 +21,19 @@ internal static partial class TextDecoder
     static TextDecoder() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 
     /// <param name="declared">The encoding that the file declares, if any.</param>
-    public static string Decode(byte[] bytes, string? declared = null) => Normalize(DecodeVerbatim(bytes, declared));
+    public static string Decode(byte[] bytes, string? declared = null) => DecodeVerbatim(bytes, declared).Normalized;
 
     /// <summary>Like <see cref="Decode"/>, but removes only the byte-order mark.</summary>
-    public static string DecodeVerbatim(byte[] bytes, string? declared = null)
+    public static SourceText DecodeVerbatim(byte[] bytes, string? declared = null)
     {
-        var text = StartsAsBinary(bytes) ? null
-            : DecodeMarked(bytes) ?? DecodeWide(bytes) ?? DecodeUtf8(bytes) ?? DecodeDeclared(bytes, declared) ?? DecodeLegacy(bytes);
-        return text is null || IsBinary(text) ? throw new UnreadableFileException(NotText) : text;
+        if (StartsAsBinary(bytes))
+        {
+            throw new UnreadableFileException(NotText);
+        }
+        var text = DecodeMarked(bytes) ?? DecodeWide(bytes) ?? DecodeUtf8(bytes) ?? DecodeDeclared(bytes, declared);
+        var source = text is null ? DecodeLegacy(bytes)
+            : new(text) { Warning = text.Contains('\uFFFD', StringComparison.Ordinal) && !Utf8.IsValid(bytes) ? InvalidBytes : null };
+        return IsBinary(source.Verbatim) ? throw new UnreadableFileException(NotText) : source;
     }
 
     /// <summary>Removes terminal escape sequences and converts line endings to LF. As in editors, a form feed ends no line.</summary>
@@ -121,11 +127,16 @@ internal static partial class TextDecoder
         }
     }
 
-    // In text that is almost all ASCII, a replacement character marks each doubtful byte.
-    private static string DecodeLegacy(byte[] bytes) => LegacyEncoding.Detect(bytes)?.GetString(bytes)
-        ?? (bytes.Count(b => b >= 0x80) * 100L < bytes.Length
-            ? Encoding.UTF8.GetString(bytes)
-            : throw new UnreadableFileException("unknown text encoding: save it as UTF-8"));
+    // Every guess is reported, because a wrong code page can yield plausible words: Lithuanian "Eglė" reads as "Eglë".
+    private static SourceText DecodeLegacy(byte[] bytes) => LegacyEncoding.Detect(bytes) switch
+    {
+        { } guess => new(guess.GetString(bytes))
+        {
+            Warning = $"the encoding was guessed ({guess.WebName}), so non-ASCII characters may be wrong: save it as UTF-8",
+        },
+        _ when bytes.Count(b => b >= 0x80) * 100L < bytes.Length => new(Encoding.UTF8.GetString(bytes)) { Warning = InvalidBytes },
+        _ => throw new UnreadableFileException("unknown text encoding: save it as UTF-8"),
+    };
 
     // Bell through carriage return and escape occur in terminal logs, and 1C to 1F separate fields.
     private static bool IsBinary(string text)

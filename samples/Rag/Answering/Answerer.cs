@@ -22,6 +22,9 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     /// <summary>Sentences whose score is within this distance of the best are quoted too.</summary>
     private const double LeadMax = 2.5;
 
+    /// <summary>An endpoint's retries can outlast an assistant's call.</summary>
+    private static readonly TimeSpan QueryEmbeddingTimeout = TimeSpan.FromSeconds(10);
+
     private readonly Ranker _ranker = new(embedder, crossEncoder);
 
     /// <returns>The answer, and all sentences that were considered, best first.</returns>
@@ -49,13 +52,27 @@ internal sealed class Answerer(Embedder embedder, CrossEncoder? crossEncoder, in
     }
 
     /// <summary>The best passages by the database's hybrid search alone. Their order does not depend on the limit.</summary>
+    /// <param name="onKeywordsOnly">Allows a keyword search if the endpoint cannot embed the query, and receives the reason.</param>
     public async Task<IReadOnlyList<StoredPassage>> SearchAsync(
-        string query, PassageStore store, IEnumerable<string> sources, int limit, CancellationToken ct, string? condition = null)
+        string query, PassageStore store, IEnumerable<string> sources, int limit, CancellationToken ct, string? condition = null,
+        Action<string>? onKeywordsOnly = null)
     {
         CheckSearch(query, limit);
-        var vector = await embedder.EmbedAsync(query, ct);
+        var mayFallBack = onKeywordsOnly is not null && store.HasWords && !embedder.IsBuiltIn;
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        deadline.CancelAfter(mayFallBack ? QueryEmbeddingTimeout : Timeout.InfiniteTimeSpan);
+        (ReadOnlyMemory<float> Vector, int Depth) nearest;
+        try
+        {
+            nearest = (await embedder.EmbedAsync(query, deadline.Token), SearchLimitMax);
+        }
+        catch (Exception e) when (mayFallBack && !ct.IsCancellationRequested)
+        {
+            onKeywordsOnly!(deadline.IsCancellationRequested ? $"no result within {QueryEmbeddingTimeout.TotalSeconds} s." : e.Message);
+            nearest = (new float[embedder.Dimension], 0);
+        }
         return await store.FuseAsync(
-            vector, Question.SearchTextOf(query), sources, (SearchLimitMax, SearchLimitMax), limit, ct, condition: condition);
+            nearest.Vector, Question.SearchTextOf(query), sources, (nearest.Depth, SearchLimitMax), limit, ct, condition: condition);
     }
 
     public static void CheckSearch(string query, int limit)

@@ -9,7 +9,7 @@ namespace MiniMilvus.Rag.Library;
 
 /// <summary>
 /// Migrates a collection to another model or layout. It works from the stored rows, so the files need not exist, and it resumes after a
-/// crash. Of the first layout only the typed sentences are copied; its documents are read again from their folders.
+/// crash. A collection with layout 1 keeps only its typed sentences; its documents are read again from their folders.
 /// </summary>
 internal static class CarryOver
 {

@@ -235,8 +235,8 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
 
     /// <summary>The best passages in a scope, best first.</summary>
     public Task<IReadOnlyList<StoredPassage>> SearchAsync(
-        Scope scope, string query, int limit, CancellationToken ct, string? condition = null) =>
-        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, scope.SearchedIds, limit, ct, condition), ct);
+        Scope scope, string query, int limit, CancellationToken ct, string? condition = null, Action<string>? onKeywordsOnly = null) =>
+        WhenLoadedAsync(() => _answerer.SearchAsync(query, _store, scope.SearchedIds, limit, ct, condition, onKeywordsOnly), ct);
 
     public Task<T> QueryFilesAsync<T>(Func<FileQueries, Task<T>> query, CancellationToken ct) =>
         WhenLoadedAsync(() => query(new FileQueries(_store)), ct);
@@ -285,6 +285,7 @@ internal sealed class DocumentLibrary : ILibrary, IDisposable
             Path.GetFileName(path), string.Concat(passages.Select(p => p.Text)), [.. passages.SelectMany(p => p.Blocks)])
         {
             CleanText = string.Concat(passages.Select(p => p.CleanText)), IsVerbatim = passages[0].Line is not null,
+            Warning = passages[0].Warning,
         };
     }
 

@@ -18,8 +18,9 @@ internal sealed record FileContent(string Name, byte[] Bytes, FileStamp? Stamp, 
     /// <summary>Why no version of the file belongs in the index, or null.</summary>
     public string? Exclusion { get; } = Bytes.AsSpan().Trim(" \t\r\n"u8).IsEmpty ? SkippedFiles.Empty : Secrets.Find(Name, Bytes);
 
-    /// <summary>Whether a stored version was read from these bytes, by the current readers or the previous ones.</summary>
-    public bool IsStoredAs(string? hash) => hash is not null && (hash == Hash || hash == HashOf(DocumentReader.Version - 1, Bytes));
+    /// <summary>Whether a stored version was read from these bytes, by the current readers or earlier ones.</summary>
+    public bool IsStoredAs(string? hash) => hash is { Length: > 0 }
+        && (hash == Hash || Enumerable.Range(0, DocumentReader.Version).Reverse().Any(version => hash == HashOf((byte)version, Bytes)));
 
     /// <summary>Reads only the start of a large binary file.</summary>
     public static FileContent Read(FoundFile found)

@@ -59,7 +59,7 @@ internal sealed record Source(string Id, string Name, string? Folder, bool IsTic
 }
 
 /// <param name="SkippedBecause">Why the file was not read, or null. If it has passages, they are from its previous version.</param>
-internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause);
+internal sealed record SourceFile(string Path, int Passages, string? SkippedBecause, string? Warning = null);
 
 /// <param name="IsComplete">Every selected source has been scanned, no change is waiting, and every passage has its vector.</param>
 /// <param name="PendingFiles">Files whose current text is not searchable yet.</param>

@@ -117,6 +117,8 @@ internal sealed class Indexer(
         changed.RemoveAll(f => f.SkippedBecause is not null);
         gone.ForEach(f => run.Files.Served.Invalidate(f.Path));
         skipped.ForEach(f => run.Files.Served.Invalidate(f.Path));
+        // A bulk run may take minutes to reach a file. The wait for a busy file has its own limit.
+        changed.FindAll(f => !run.IsEdit && run.Files[f.Path].BusySince is null).ForEach(f => run.Files.Served.Invalidate(f.Path));
         // A file that may have been renamed is removed last, so that its vectors can be reused.
         var lengths = changed.Select(f => f.Stamp.Length).ToHashSet();
         var isLast = gone.ToLookup(f => f.Stamp is not { } stamp || lengths.Contains(stamp.Length), f => (f, (FoundFile?)null));
@@ -194,6 +196,7 @@ internal sealed class Indexer(
             known = known with { Modified = content.Modified };
             return Keep(content.Stamp);
         }
+        run.Files.Served.Expire(known.Path);
         if (known.Hash is not null && isDiskFull())
         {
             return content.IsStoredAs(known.Hash) ? Keep(stamp: null) : Skip(SkippedFiles.DiskFull);
@@ -205,7 +208,10 @@ internal sealed class Indexer(
             var previous = origin.Hash is null ? [] : await store.PassagesAsync(run.Source, origin.Path, ct);
             var passages = Chunker.Cut(known.Path, document, previous: previous.Select(p => p.Passage));
             return new(
-                new(known.Path, content.Hash, passages.Length, null, content.Stamp) { Modified = content.Modified },
+                new(known.Path, content.Hash, passages.Length, null, content.Stamp)
+                {
+                    Modified = content.Modified, Warning = document.Warning,
+                },
                 passages, previous, PassageRow.EncodeProperties(document.Properties));
         }
         catch (UnreadableFileException e)
@@ -297,7 +303,6 @@ internal sealed class Indexer(
         // Details such as byte counts would give each file a reason of its own.
         var cause = UserErrors.MessageOf(error).Split(": expected ")[0];
         var problem = wanted.Hash is null ? $"withdrawn, but not yet deleted from the store: {cause}" : $"could not be stored: {cause}";
-        run.Files.Served.Expire(known.Path, WriterTimeout);
         run.Files.Set(known with { Problem = problem, Stamp = null, FailedAt = Stopwatch.GetTimestamp() });
     }
 

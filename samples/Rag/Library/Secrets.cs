@@ -14,9 +14,10 @@ internal static partial class Secrets
     /// <returns>The reason not to index this content, or null.</returns>
     public static string? Find(string name, byte[] bytes)
     {
-        var text = Encoding.Latin1.GetString(bytes, 0, Math.Min(bytes.Length, BytesSearched));
+        var raw = Encoding.Latin1.GetString(bytes, 0, Math.Min(bytes.Length, BytesSearched));
+        var text = raw.Replace("\0", "", StringComparison.Ordinal); // Windows PowerShell redirects output as UTF-16.
         return PrivateKey().IsMatch(text) ? SkippedFiles.PrivateKey
-            : Ciphertext().IsMatch(text) ? SkippedFiles.Encrypted
+            : Ciphertext().IsMatch(raw) ? SkippedFiles.Encrypted
             : SettingsName().IsMatch(name) && AccessToken().IsMatch(text) ? SkippedFiles.Credentials
             : null;
     }

@@ -5,10 +5,12 @@ namespace MiniMilvus.Rag.Library;
 /// <summary>
 /// Decides whether the stored passages of a file may be returned. The store lags behind the disk after a start, behind a bulk load and
 /// while writes fail, and a withdrawal must not wait for it. A file that the indexer has not confirmed is checked on its first hit.
+/// Any change may be an encryption that is not recognized, so an outdated version is served only for a grace period.
 /// </summary>
 internal sealed class ServedFiles
 {
     private const long Never = long.MinValue, Always = long.MaxValue;
+    private const long GraceMs = 10_000;
 
     private readonly ConcurrentDictionary<string, long> _until = new();
 
@@ -19,8 +21,8 @@ internal sealed class ServedFiles
     /// <summary>Has a confirmed file checked again on its next hit.</summary>
     public void Invalidate(string path) => _until.TryRemove(new(path, Always));
 
-    public void Expire(string path, TimeSpan after) =>
-        _until.AddOrUpdate(path, Never, (_, until) => Math.Min(until, Environment.TickCount64 + (long)after.TotalMilliseconds));
+    /// <summary>Starts the grace period of a confirmed file whose content has changed.</summary>
+    public void Expire(string path) => _until.TryUpdate(path, Environment.TickCount64 + GraceMs, Always);
 
     public void Forget(string path) => _until.TryRemove(path, out _);
 
@@ -31,22 +33,26 @@ internal sealed class ServedFiles
 
     /// <param name="scan">Scans the file's path.</param>
     public bool Allows(IndexedFile file, Func<IReadOnlyList<FoundFile>> scan) =>
-        _until.GetOrAdd(file.Path, _ => IsIndexable(file, scan()) ? Always : Never) > Environment.TickCount64;
+        _until.GetOrAdd(file.Path, _ => DeadlineOf(file, scan())) > Environment.TickCount64;
 
-    private static bool IsIndexable(IndexedFile file, IReadOnlyList<FoundFile> scanned)
+    private static long DeadlineOf(IndexedFile file, IReadOnlyList<FoundFile> scanned)
     {
         if (scanned.FirstOrDefault(f => f.Path == file.Path) is not { SkippedBecause: null } found)
         {
-            return scanned is [{ SkippedBecause: SkippedFiles.Unreachable }];
+            return scanned is [{ SkippedBecause: SkippedFiles.Unreachable }] ? Always : Never;
         }
         try
         {
-            return found.Stamp == file.Stamp || (FileContent.Read(found) is { Exclusion: null } content
-                && (content.IsStoredAs(file.Hash) || !FileContent.IsRejected(file.Path, content.Bytes)));
+            var ageMs = (long)(DateTime.UtcNow - found.Stamp.Modified).Duration().TotalMilliseconds;
+            return found.Stamp == file.Stamp ? Always
+                : FileContent.Read(found) is not { Exclusion: null } content ? Never
+                : content.IsStoredAs(file.Hash) ? Always
+                : ageMs >= GraceMs || FileContent.IsRejected(file.Path, content.Bytes) ? Never
+                : Environment.TickCount64 + GraceMs - ageMs;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false; // The indexer reports the reason when it reaches the file.
+            return Never; // The indexer reports the reason when it reaches the file.
         }
     }
 }

@@ -11,6 +11,9 @@ internal sealed record IndexedFile(
 {
     /// <summary>The stored modification time, in Unix seconds.</summary>
     public long Modified { get; init; }
+
+    /// <summary>The reader's warning about the stored version.</summary>
+    public string? Warning { get; init; }
 }
 
 /// <summary>The indexing state of one source. Looking up or changing a file takes logarithmic time.</summary>
@@ -54,7 +57,7 @@ internal sealed class SourceFiles
     public ImmutableArray<SourceFile> All()
     {
         using var scope = _lock.EnterScope();
-        return _all ??= [.. _byPath.Select(f => new SourceFile(f.Path, Served.IsWithdrawn(f.Path) ? 0 : f.Passages, f.Problem))
+        return _all ??= [.. _byPath.Select(f => new SourceFile(f.Path, Served.IsWithdrawn(f.Path) ? 0 : f.Passages, f.Problem, f.Warning))
             .Where(f => f.Passages > 0 || f.SkippedBecause is not null)];
     }
 

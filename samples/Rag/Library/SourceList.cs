@@ -53,6 +53,11 @@ internal sealed class SourceList(PassageStore store, int dimension)
             }
             _sources[description.Id] = (description, files);
         }
+        await foreach (var head in new FileQueries(store).WithWarningAsync(ct))
+        {
+            var files = FilesOf(head.Source);
+            files?.Set(files[head.Path] with { Warning = head.Passage.Warning });
+        }
     }
 
     /// <summary>The stored or a new description of an existing file or folder.</summary>

@@ -1,8 +1,10 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Rag.Library;
+using MiniMilvus.Rag.Reading;
 using MiniMilvus.Rag.Store;
 
 namespace MiniMilvus.Rag.Mcp;
@@ -22,7 +24,35 @@ internal sealed record FileFilter(
     public bool IsEmpty() => $"{Path}{ModifiedAfter}{ModifiedBefore}".Length == 0 && Properties is not { Count: > 0 };
 
     /// <summary>Never selects a row outside the scope.</summary>
-    public string ToExpression(Scope scope)
+    public async Task<string> ToExpressionAsync(Scope scope, FileQueries queries, CancellationToken ct)
+    {
+        var files = PathAndDateConditions(scope);
+        var wanted = (Properties ?? [])
+            .SelectMany(p => ValuesOf(p.Key, p.Value), (p, value) => (Key: p.Key.ToLowerInvariant(), Value: value)).ToList();
+        if (wanted.Count == 0)
+        {
+            return files;
+        }
+        List<string> alternatives = [string.Join(" and ", wanted.Select(p => Has(p.Key, p.Value)))];
+        // A property that was too large for its column is compared here, and a matching file is selected by its path.
+        var isOmitted = wanted.Select(p => p.Key).Append(PassageRow.AnyKey).Select(key => Has(PassageRow.OmittedKeys, key));
+        foreach (var file in await queries.ListAsync($"{files} and ({string.Join(" or ", isOmitted)})", ct))
+        {
+            if (await queries.TextAsync(file, ct) is { Length: > 0 } text
+                && PassageRow.LowerCase(DocumentReader.Read(".md", Encoding.UTF8.GetBytes(text)).Properties) is var all
+                && wanted.TrueForAll(p => all[p.Key].Contains(p.Value)))
+            {
+                alternatives.Add(
+                    $"{PassageSchema.Source} == {Filter.Quote(file.Source)} and {PassageSchema.Path} == {Filter.Quote(file.Path)}");
+            }
+        }
+        return $"{files} and ({string.Join(" or ", alternatives)})";
+
+        static string Has(string key, string value) =>
+            $"json_contains({PassageSchema.Properties}[{Filter.Quote(key)}], {Filter.Quote(value)})";
+    }
+
+    private string PathAndDateConditions(Scope scope)
     {
         var sources = scope.Sources.Select(s => $"({PassageSchema.Source} == {Filter.Quote(s.Id)}{PathCondition(s)})");
         List<string> conditions = [$"({string.Join(" or ", sources.DefaultIfEmpty($"{PassageSchema.Ordinal} < 0"))})"];
@@ -34,8 +64,6 @@ internal sealed record FileFilter(
         {
             conditions.Add($"{PassageSchema.Modified} < {SecondsOf("modifiedBefore", ModifiedBefore)}");
         }
-        conditions.AddRange((Properties ?? []).SelectMany(p => ValuesOf(p.Key, p.Value), (p, value) =>
-            $"json_contains({PassageSchema.Properties}[{Filter.Quote(p.Key.ToLowerInvariant())}], {Filter.Quote(value)})"));
         return string.Join(" and ", conditions);
     }
 

@@ -17,7 +17,7 @@ internal sealed record ListTool(FileFilter Filter, bool NewestFirst, int Limit, 
     private async Task<object> ListAsync(FileQueries queries, Scope scope, CancellationToken ct)
     {
         var (status, sources) = (scope.Status, scope.Sources);
-        var all = await queries.ListAsync(Filter.ToExpression(scope), ct);
+        var all = await queries.ListAsync(await Filter.ToExpressionAsync(scope, queries, ct), ct);
         // Checking a withdrawal can read the file, so only the returned page is checked.
         var files = all.OrderBy(f => NewestFirst ? -f.Modified : 0).ThenBy(f => $"{f.Source}/{f.Path}", StringComparer.Ordinal)
             .Skip(Offset).Take(Limit).Where(queries.IsServed).Select(f => new

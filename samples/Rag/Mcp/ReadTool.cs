@@ -39,7 +39,7 @@ internal sealed record ReadTool(string File, int Offset, int Before, int After, 
         return new
         {
             File = file.Name, Offset = start, NextOffset = end < text.Length ? end : (int?)null,
-            Line = document.IsVerbatim ? LineAt(text, start) : (int?)null, Text = text[start..end],
+            Line = document.IsVerbatim ? LineAt(text, start) : (int?)null, Text = text[start..end], document.Warning,
         };
     }
 

@@ -10,25 +10,36 @@ internal sealed record SearchTool(string Query, int Limit, bool Exact, FileFilte
 {
     private const int ContextCharsMax = 300;
 
-    private sealed record Hit(string? File, int? Line, int? Page, string Heading, int Offset, string Text, double Score);
+    private sealed record Hit(
+        string? File, int? Line, int? Page, string Heading, int Offset, string Text, double Score, IReadOnlyList<string>? Columns,
+        string? Warning);
 
     public async Task<object> RunAsync(DocumentLibrary library, Scope scope, CancellationToken ct)
     {
         Answerer.CheckSearch(Query, Limit);
         // Read first: the search may miss a file that is finished meanwhile.
-        var (status, sources, filter) = (scope.Status, scope.Sources, Filter.ToExpression(scope));
+        var (status, sources) = (scope.Status, scope.Sources);
+        var filter = await library.QueryFilesAsync(files => Filter.ToExpressionAsync(scope, files, ct), ct);
+        string? warning = null;
         var hits = Exact
             ? await library.QueryFilesAsync(
                 files => files.ContainingAsync(Query, filter, ct).SelectMany(MatchingLines).Take(Limit + 1).ToListAsync(ct).AsTask(), ct)
-            : [.. (await library.SearchAsync(scope, Query, Limit, ct, Filter.IsEmpty() ? null : filter)).Select(Ranked)];
+            : [.. (await library.SearchAsync(scope, Query, Limit, ct, Filter.IsEmpty() ? null : filter, OnKeywordsOnly)).Select(Ranked)];
         var hint = hits.Count > Limit ? "There are more matches. Raise limit, or narrow the search with path."
             : hits.Count == 0 && !Filter.IsEmpty() ? "Nothing matches with these filters. list shows the paths, dates and properties."
             : null;
-        return new { Passages = hits.Take(Limit), hint, IndexingComplete = status.IsComplete, status.PendingFiles, status.PendingVectors };
+        return new
+        {
+            Passages = hits.Take(Limit), hint, warning, IndexingComplete = status.IsComplete, status.PendingFiles, status.PendingVectors,
+        };
+
+        void OnKeywordsOnly(string reason) =>
+            warning = $"Searched by keyword only, so scores are at most 0.5. The query could not be embedded: {reason}";
 
         Hit Ranked(StoredPassage hit) => new(
             FileNames.Of(sources, hit.Source, hit.Path), hit.Passage.Line ?? hit.Passage.Units.FirstOrDefault().Line,
-            hit.Passage.Units.FirstOrDefault().Page, hit.Passage.Heading, hit.Passage.Start, hit.Passage.Text, ScoreOf(hit));
+            hit.Passage.Units.FirstOrDefault().Page, hit.Passage.Heading, hit.Passage.Start, hit.Passage.Text, ScoreOf(hit),
+            hit.Passage.Columns, hit.Passage.Warning);
 
         IEnumerable<Hit> MatchingLines(IReadOnlyList<StoredPassage> file)
         {
@@ -42,7 +53,8 @@ internal sealed record SearchTool(string Query, int Limit, bool Exact, FileFilte
                 var unit = passage.Units.LastOrDefault(u => passage.Start + u.Start <= at, passage.Units.FirstOrDefault());
                 var line = passage.Line is null ? unit.Line : ReadTool.LineAt(text, start);
                 yield return new(
-                    FileNames.Of(sources, file[0].Source, file[0].Path), line, unit.Page, passage.Heading, start, text[start..end], 1);
+                    FileNames.Of(sources, file[0].Source, file[0].Path), line, unit.Page, passage.Heading, start, text[start..end], 1,
+                    passage.Columns, passage.Warning);
             }
         }
     }

@@ -19,6 +19,8 @@ internal static class StatusTool
                 s.Name, s.Folder, Files = s.Files.Count(f => f.Passages > 0), Passages = s.Files.Sum(f => f.Passages),
                 SkippedFiles = s.Files.Count(f => f.SkippedBecause is not null),
                 NotIndexed = s.Skipped.Select(g => new { g.Reason, g.IsFailure, Count = g.Paths.Length, Paths = g.Paths.Take(PathsMax) }),
+                Warnings = s.Files.Where(f => f is { Warning: not null, Passages: > 0 }).GroupBy(f => f.Warning, f => f.Path)
+                    .Select(paths => new { Reason = paths.Key, Count = paths.Count(), Paths = paths.Take(PathsMax) }),
                 Problems = s.Skipped.SelectMany(g => g.Paths.Select(path => $"{path}: {g.Reason}")).Take(PathsMax),
             }),
             Updates = scope.Updates.Select(u => new

@@ -8,10 +8,10 @@ namespace MiniMilvus.Rag.Store;
 /// <param name="Properties">The front matter as JSON.</param>
 internal sealed record ListedFile(string Source, string Path, long Modified, string Properties);
 
-/// <summary>Finds whole files. Each method takes a filter that selects all rows of a file or none.</summary>
+/// <summary>Finds whole files. A filter must select all rows of a file or none.</summary>
 internal sealed class FileQueries(PassageStore store)
 {
-    private const int PageRows = 4_000;
+    private const int PageRows = 4_000, PassageRows = 1_000;
 
     /// <summary>Reads the head rows, which only current versions have.</summary>
     public async Task<List<ListedFile>> ListAsync(string filter, CancellationToken ct)
@@ -23,6 +23,14 @@ internal sealed class FileQueries(PassageStore store)
                 page.Column<string>(PassageSchema.Properties).Data[i])))
             .ToListAsync(ct);
     }
+
+    /// <summary>The first passage of each file that was read with a warning.</summary>
+    public IAsyncEnumerable<StoredPassage> WithWarningAsync(CancellationToken ct) =>
+        store.ScanAsync($"{PassageSchema.Ordinal} == 0 and {PassageLayout.HasWarning}", PassageSchema.PassageFields, PassageRows, ct)
+            .SelectMany(PassageRow.ReadPassages);
+
+    public async Task<string> TextAsync(ListedFile file, CancellationToken ct) =>
+        string.Concat((await store.PassagesAsync(file.Source, file.Path, ct)).Select(p => p.Passage.Text));
 
     public bool IsServed(ListedFile file) => store.IsServed(file.Source, file.Path);
 

@@ -1,5 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using MiniMilvus.Client;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;
 
@@ -8,14 +10,22 @@ namespace MiniMilvus.Rag.Store;
 /// <summary>The JSON in the column <see cref="PassageSchema.Blocks"/>. Earlier versions stored only the array of blocks.</summary>
 /// <param name="Blocks">Kind, start, length, level, page and line of each block; 0 means no page or line.</param>
 /// <param name="CleanText">Null if it equals the passage's text.</param>
-internal sealed record PassageLayout(int[][] Blocks, int CleanStart, string? CleanText, int? Line)
+internal sealed record PassageLayout(
+    int[][] Blocks, int CleanStart, string? CleanText, int? Line, string? Warning = null, IReadOnlyList<string>? Columns = null)
 {
-    private static readonly JsonSerializerOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>A filter. The clean text cannot match it, because its quotes are escaped.</summary>
+    public static readonly string HasWarning = $"{PassageSchema.Blocks} like {Filter.Quote($"%\"{nameof(Warning)}\":%")}";
+
+    private static readonly JsonSerializerOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    };
 
     public static string Encode(Passage passage) => JsonSerializer.Serialize(
         new PassageLayout(
             [.. passage.Blocks.Select(b => new[] { (int)b.Kind, b.Start, b.Length, b.Level, b.Page ?? 0, b.Line ?? 0 })],
-            passage.CleanStart, passage.CleanText == passage.Text ? null : passage.CleanText, passage.Line),
+            passage.CleanStart, passage.CleanText == passage.Text ? null : passage.CleanText, passage.Line, passage.Warning,
+            passage.Columns),
         Options);
 
     /// <summary>Completes a passage that was read from the other columns.</summary>
@@ -29,6 +39,7 @@ internal sealed record PassageLayout(int[][] Blocks, int CleanStart, string? Cle
             Blocks = [.. layout.Blocks
                 .Select(b => new TextBlock((TextBlockKind)b[0], b[1], b[2], b[3], b[4] == 0 ? null : b[4], b[5] == 0 ? null : b[5]))],
             CleanStart = layout.CleanStart, CleanText = layout.CleanText ?? passage.Text, Line = layout.Line,
+            Warning = layout.Warning, Columns = layout.Columns,
         };
     }
 }

@@ -12,14 +12,34 @@ internal sealed record PassageRow(
 {
     public const string NoProperties = "{}";
 
-    /// <summary>A JSON value has a size limit, so the largest properties may be omitted. They remain searchable as text.</summary>
+    /// <summary>The property that lists the keys that did not fit. Its capital letter distinguishes it from a file's own keys.</summary>
+    public const string OmittedKeys = "Omitted";
+
+    /// <summary>Replaces that list if it is too long itself.</summary>
+    public const string AnyKey = "*";
+
+    private const int OmittedBytesMax = 1_000;
+
+    public static ILookup<string, string> LowerCase(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> properties) =>
+        properties.SelectMany(p => p.Value, (p, value) => (p.Key, Value: value))
+            .ToLookup(p => p.Key.ToLowerInvariant(), p => p.Value.ToLowerInvariant());
+
+    /// <summary>A JSON value has a size limit, so the largest properties may be omitted. A filter then reads them from the text.</summary>
     public static string EncodeProperties(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> properties)
     {
-        var members = properties.GroupBy(p => p.Key.ToLowerInvariant(), p => p.Value.Select(value => value.ToLowerInvariant()))
-            .Select(p => $"{JsonSerializer.Serialize(p.Key)}:{JsonSerializer.Serialize(p.SelectMany(values => values))}");
-        var bytes = NoProperties.Length;
-        var fitting = members.OrderBy(m => m.Length).TakeWhile(m => (bytes += m.Length + 1) <= PassageSchema.TextBytesMax);
+        var values = LowerCase(properties);
+        var members = properties.Select(p => p.Key.ToLowerInvariant()).Distinct()
+            .Select(key => (Key: key, Json: Member(key, values[key]))).OrderBy(m => m.Json.Length).ToList();
+        var bytes = NoProperties.Length + OmittedBytesMax;
+        var fitting = members.Select(m => m.Json).TakeWhile(m => (bytes += m.Length + 1) <= PassageSchema.TextBytesMax).ToList();
+        if (fitting.Count < members.Count)
+        {
+            var omitted = Member(OmittedKeys, members.Skip(fitting.Count).Select(m => m.Key));
+            fitting.Add(omitted.Length <= OmittedBytesMax ? omitted : Member(OmittedKeys, [AnyKey]));
+        }
         return $"{{{string.Join(',', fitting)}}}";
+
+        static string Member(string key, IEnumerable<string> items) => $"{JsonSerializer.Serialize(key)}:{JsonSerializer.Serialize(items)}";
     }
 
     public static List<FieldData> ToColumns(IReadOnlyList<PassageRow> rows, bool hasWords)

@@ -34,7 +34,7 @@ internal static class PeerAccount
     internal static string? FindUser(IEnumerable<string> rows, IPEndPoint client, IPEndPoint server)
     {
         var (plain, mapped) = (Ends(address => address), Ends(address => address.MapToIPv6()));
-        // A socket that its process has closed has inode 0, and may be listed as root's whoever opened it.
+        // A closed socket has inode 0, and the kernel may list root instead of its real owner.
         return rows.Where(row => row.Contains(plain, StringComparison.Ordinal) || row.Contains(mapped, StringComparison.Ordinal))
             .Select(row => row.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Select(columns => (User: columns[7], Inode: columns[9])).FirstOrDefault(socket => socket.Inode != "0").User;

@@ -147,7 +147,7 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
 
     [Fact]
     public void Properties_are_merged_in_lower_case_and_fit_their_column() => Assert.Equal(
-        """{"tags":["tax","home"]}""",
+        """{"tags":["tax","home"],"Omitted":["cover"]}""",
         PassageRow.EncodeProperties(new Dictionary<string, ImmutableArray<string>>
         {
             ["cover"] = [new string('é', 40_000)], ["Tags"] = ["Tax"], ["tags"] = ["home"],

@@ -72,6 +72,22 @@ public sealed partial class WatchTests
     }
 
     [Fact]
+    public async Task Change_found_by_a_rescan_withdraws_the_old_version_before_the_new_one_is_stored()
+    {
+        using var network = new Network();
+        using var channel = server.Channel(network);
+        using var client = new MilvusClient(channel);
+        _library = await server.OpenAsync(_alias, client: client);
+        await _library.AddFolderAsync(Root, null, default);
+        Write("a.txt", New);
+        File.SetLastWriteTimeUtc(At("a.txt"), DateTime.UnixEpoch);
+        network.IsDown = true;
+        await Assert.ThrowsAnyAsync<Exception>(() => _library.RefreshAsync(null, default));
+        network.IsDown = false;
+        Assert.Empty(await FoundAsync(_library));
+    }
+
+    [Fact]
     public async Task Nearly_full_disk_takes_deletes_and_postpones_new_text()
     {
         Write("deleted.txt", Old);

@@ -38,14 +38,14 @@ public sealed class MailTests
     [InlineData("us-ascii", "Tür zu.", "Tür zu.")]
     [InlineData("no-such", "Tür zu.", "Tür zu.")]
     public void The_text_is_read_whatever_encoding_is_named(string charset, string written, string read) =>
-        Assert.Equal(read, Read($"Content-Type: text/plain; charset={charset}\n\n{written}").Text);
+        Assert.Equal(read, Read($"Content-Type: text/plain; charset={charset}\n\n{written}").CleanText);
 
     [Fact]
-    public void A_text_without_headers_is_read_as_it_is() => Assert.Equal("The gate is shut.", Read("The gate is shut.").Text);
+    public void A_text_without_headers_is_read_as_it_is() => Assert.Equal("The gate is shut.", Read("The gate is shut.").CleanText);
 
     [Fact]
     public void Lines_may_end_with_a_carriage_return_alone() =>
-        Assert.Equal("Gate\nIt sticks.", DocumentReader.Read("a.eml", "Subject: Gate\r\rIt sticks.\r"u8.ToArray()).Text);
+        Assert.Equal("Gate\nIt sticks.", DocumentReader.Read("a.eml", "Subject: Gate\r\rIt sticks.\r"u8.ToArray()).CleanText);
 
     [Fact]
     public void Of_two_forms_of_the_text_one_is_read()
@@ -53,7 +53,7 @@ public sealed class MailTests
         var mail = Read(Parts(
             "alternative", "Content-Type: text/plain\n\nThe gate is *shut*.",
             "Content-Type: text/html\n\n<p>The gate is <b>shut</b>.</p>"));
-        Assert.Equal("The gate is shut.", mail.Text);
+        Assert.Equal("The gate is shut.", mail.CleanText);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class MailTests
             ],
             Blocks(mail));
         Assert.EndsWith(
-            DocumentReader.Read("a.pdf", Samples.Pdf()).Text, Read(Parts("mixed", Attached("a.pdf", Samples.Pdf()))).Text,
+            DocumentReader.Read("a.pdf", Samples.Pdf()).CleanText, Read(Parts("mixed", Attached("a.pdf", Samples.Pdf()))).CleanText,
             StringComparison.Ordinal);
     }
 
@@ -82,7 +82,7 @@ public sealed class MailTests
         {
             text = Attached("inner.eml", Encoding.UTF8.GetBytes(text));
         }
-        Assert.EndsWith("not read: inner.eml (inside more than 8 other mails).", Read(text).Text, StringComparison.Ordinal);
+        Assert.EndsWith("not read: inner.eml (inside more than 8 other mails).", Read(text).CleanText, StringComparison.Ordinal);
     }
 
     [Theory]

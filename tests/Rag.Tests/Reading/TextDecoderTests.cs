@@ -70,6 +70,16 @@ public sealed class TextDecoderTests
         Assert.Equal(ascii + '\uFFFD', TextDecoder.Decode([.. Encoding.ASCII.GetBytes(ascii), 0x81]));
     }
 
+    [Theory]
+    [InlineData("a.md", "", true)]
+    [InlineData("a.py", "# ", true)]
+    [InlineData("a.html", "<p>", true)]
+    [InlineData("a.html", "<meta charset=windows-1257>", false)]
+    [InlineData("a.eml", "Subject: a\n\n", true)]
+    [InlineData("a.eml", "Content-Type: text/html\n\n", true)]
+    public void Undeclared_code_page_gives_a_warning(string name, string start, bool hasWarning) =>
+        Assert.Equal(hasWarning, DocumentReader.Read(name, Samples.In("windows-1257", $"{start}Eglė")).Warning is not null);
+
     /// <summary>A line of another file was pasted in, or a letter was cut in two.</summary>
     [Fact]
     public void A_stray_byte_does_not_make_a_text_another_encoding() =>
