@@ -31,7 +31,8 @@ internal sealed class ModelSession : IDisposable
         _places = weights.Of("embeddings.position_embeddings.weight").ToArray();
         _kinds = kinds ?? weights.Of("embeddings.token_type_embeddings.weight").ToArray();
         LoadRuntime();
-        using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1 };
+        // A memory pattern is cached for each input shape, and there are hundreds of shapes.
+        using var options = new SessionOptions { IntraOpNumThreads = 1, InterOpNumThreads = 1, EnableMemoryPattern = false };
         _session = new InferenceSession(new BertLayers(weights, isQuantized, isFirstAlone).Write(), options);
     }
 
@@ -40,6 +41,10 @@ internal sealed class ModelSession : IDisposable
     {
         var model = load();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        if (OperatingSystem.IsLinux())
+        {
+            _ = TrimNativeHeap(padding: 0); // glibc keeps the copies that ONNX Runtime has freed.
+        }
         return model;
     }
 
@@ -99,7 +104,10 @@ internal sealed class ModelSession : IDisposable
     [DllImport("libc", EntryPoint = "setenv", BestFitMapping = false)]
     private static extern int SetNativeVariable(string name, string value, int overwrite);
 
-    /// <summary>A piece begins as the sum of what it is, where it stands, and of which kind.</summary>
+    [DllImport("libc", EntryPoint = "malloc_trim")]
+    private static extern int TrimNativeHeap(nuint padding);
+
+    /// <summary>A token's initial state is the sum of its word, position and type embeddings.</summary>
     private void LookUp(IReadOnlyList<int> text, int[]? kinds, Span<float> states)
     {
         for (var i = 0; i < text.Count; i++)

@@ -46,7 +46,12 @@ internal sealed class ServerProcess : IAsyncDisposable
             ])
         {
             RedirectStandardInput = true, WorkingDirectory = dataFolder,
-            Environment = { ["DOTNET_TieredPGO"] = "0" }, // Instrumented code takes memory, and this server is mostly idle.
+            // This server is mostly idle, so memory matters more than peak throughput. The runtime's values are hexadecimal.
+            Environment =
+            {
+                ["DOTNET_TieredPGO"] = "0", ["DOTNET_TC_CallCountThreshold"] = "1000", ["DOTNET_GCgen0size"] = "400000",
+                ["MALLOC_ARENA_MAX"] = "1", ["MALLOC_MMAP_THRESHOLD_"] = "131072",
+            },
         };
         DiskLimits.Apply(start.Environment);
         var server = new ServerProcess(Start(start));
