@@ -16,14 +16,40 @@ internal static partial class MailReader
 
     public static DocumentView Read(string name, byte[] bytes) => Read(name, bytes, depth: 0);
 
+    /// <summary>The attached text files, including those of attached messages.</summary>
+    public static List<(string Name, byte[] Bytes)> TextAttachments(byte[] bytes, int depth = 0)
+    {
+        List<(string, byte[])> files = [];
+        try
+        {
+            using var mail = Load(bytes);
+            using var parts = new MimeIterator(mail);
+            while (depth <= DepthMax && parts.MoveNext())
+            {
+                if (parts.Current is MimePart { FileName: { } name } file && BytesOf(file) is var content)
+                {
+                    files.AddRange(DocumentReader.IsMail(name) ? TextAttachments(content, depth + 1)
+                        : TextDecoder.StartsAsBinary(content) ? [] : [(name, content)]);
+                }
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Read meets the same error and handles it.
+        }
+        return files;
+    }
+
+    // Old Macs end lines with a carriage return alone.
+    private static MimeMessage Load(byte[] bytes) => MimeMessage.Load(
+        new MemoryStream(bytes.Contains((byte)'\n') ? bytes : Array.ConvertAll(bytes, b => b == '\r' ? (byte)'\n' : b)));
+
     private static DocumentView Read(string name, byte[] bytes, int depth)
     {
         try
         {
-            // Old Macs end lines with a carriage return alone.
-            var lines = bytes.Contains((byte)'\n') ? bytes : Array.ConvertAll(bytes, b => b == '\r' ? (byte)'\n' : b);
-            using var mail = MimeMessage.Load(new MemoryStream(lines));
-            return AppendSource(Read(name, mail, depth), lines);
+            using var mail = Load(bytes);
+            return AppendSource(Read(name, mail, depth), bytes);
         }
         catch (FormatException)
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using MiniMilvus.Rag.Reading;
 
 namespace MiniMilvus.Rag.Library;
 
@@ -19,7 +20,11 @@ internal static partial class Secrets
         return PrivateKey().IsMatch(text) ? SkippedFiles.PrivateKey
             : Ciphertext().IsMatch(raw) ? SkippedFiles.Encrypted
             : SettingsName().IsMatch(name) && AccessToken().IsMatch(text) ? SkippedFiles.Credentials
+            : DocumentReader.IsMail(name) && MailReader.TextAttachments(bytes).Exists(IsSecret) ? SkippedFiles.AttachedCredentials
             : null;
+
+        static bool IsSecret((string Name, byte[] Bytes) file) =>
+            IsCredentialsName(file.Name) || Find(file.Name, file.Bytes) is SkippedFiles.PrivateKey or SkippedFiles.Credentials;
     }
 
     [GeneratedRegex(

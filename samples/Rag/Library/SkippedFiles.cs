@@ -15,7 +15,7 @@ internal static class SkippedFiles
     public const string Credentials = "a credentials file", PrivateKey = "contains a private key", Empty = "empty";
     public const string Encrypted = "encrypted", Denied = "no permission to read", Locked = "cannot be opened";
     public const string Unreachable = "a folder that cannot be opened", TooMany = "too many files to scan";
-    public const string DiskFull = "the store's disk is nearly full";
+    public const string DiskFull = "the store's disk is nearly full", AttachedCredentials = "has credentials attached";
 
     /// <summary>Failures come first, and small groups before large ones, so that a shortened list keeps the rare reasons.</summary>
     public static ImmutableArray<SkippedGroup> Group(Source source) =>
@@ -30,5 +30,6 @@ internal static class SkippedFiles
 
     /// <summary>An unlisted reason counts as a failure.</summary>
     public static bool IsFailure(string reason) => !IsByPath(reason) && !reason.EndsWith("files are not read", StringComparison.Ordinal)
-        && reason is not (Link or Credentials or PrivateKey or Empty or DocumentReader.WithoutText or DocumentReader.Binary);
+        && reason is not (Link or Credentials or AttachedCredentials or PrivateKey or Empty or DocumentReader.WithoutText
+            or DocumentReader.Binary);
 }

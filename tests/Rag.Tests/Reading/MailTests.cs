@@ -91,6 +91,19 @@ public sealed class MailTests
     public void What_cannot_be_read_says_why(string text, string reason) =>
         Assert.StartsWith(reason, Assert.Throws<UnreadableFileException>(() => Read(text)).Message, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("prod.env", "TOKEN=1", true)]
+    [InlineData("id_rsa", "-----BEGIN RSA PRIVATE KEY-----\nbm90IGEga2V5", true)]
+    [InlineData("slides.key", "PK\u0003\u0004\u0001\u0002\u0001", false)]
+    [InlineData("notes.txt", "No dogs.", false)]
+    public void Attached_credentials_exclude_the_email(string name, string content, bool isExcluded)
+    {
+        var mail = Parts("mixed", Attached(name, Encoding.UTF8.GetBytes(content)));
+        Assert.All(
+            [mail, $"Content-Type: message/rfc822\n\n{mail}", Attached("inner.eml", Encoding.UTF8.GetBytes(mail))],
+            text => Assert.Equal(isExcluded, Secrets.Find("a.eml", Encoding.UTF8.GetBytes(text)) is not null));
+    }
+
     private static string Parts(string kind, params string[] parts) =>
         $"Content-Type: multipart/{kind}; boundary=cut\n\n{string.Concat(parts.Select(p => $"--cut\n{p}\n"))}--cut--\n";
 
