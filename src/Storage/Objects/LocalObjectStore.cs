@@ -112,6 +112,8 @@ public sealed class LocalObjectStore : IObjectStore
     /// </summary>
     public async ValueTask<FileView> ViewAsync(string key, CancellationToken ct)
     {
+        // A handoff and an index build open a new file at the same time. The second must wait to find the mapping of the first.
+        using var turn = await _gates.EnterAsync(key, ct);
         await using var file = await OpenAsync(key, ct) ?? throw ObjectKeys.NotFound(key);
         var buffer = ArrayPool<byte>.Shared.Rent(ViewChunkBytes);
         var shared = _views.TryShare(key);

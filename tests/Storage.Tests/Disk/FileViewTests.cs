@@ -53,6 +53,18 @@ public sealed class FileViewTests : IDisposable
     }
 
     [Fact]
+    public async Task Concurrent_views_share_one_mapping()
+    {
+        var store = await OpenAsync();
+        for (var round = 0; round < 20; round++)
+        {
+            var views = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(() => store.ViewAsync("a", default).AsTask())));
+            Assert.All(views, view => Assert.True(view.Bytes.Span == views[0].Bytes.Span));
+            Array.ForEach(views, view => view.Dispose());
+        }
+    }
+
+    [Fact]
     public async Task Bytes_that_are_pinned_stay_mapped_although_the_view_is_gone_and_unpinned_ones_cannot_be_reached()
     {
         var view = await (await OpenAsync()).ViewAsync("a", default);
