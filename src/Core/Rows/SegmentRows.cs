@@ -17,15 +17,17 @@ internal sealed record RowBlock(RowBatch Rows, int FirstRow)
 /// messages  [a][b][c d e f g h i][j][k]
 /// blocks    [a  b][c d][e f g h][i j k _ _ _ _ _]
 /// </code>
-/// A row never moves or changes, so readers need no lock. Dense vectors are in native memory, and must not be read after disposal.
+/// A row never moves or changes, so readers need no lock. Dense and sparse vectors are in native memory, which disposal frees.
 /// </summary>
 internal sealed class SegmentRows : IDisposable
 {
+    public const int ChunkBytesMax = 4 << 20;
+
     /// <summary>The first block is small, because a node may have thousands of nearly empty segments.</summary>
     private const int FirstBlockRows = 64, FirstChunkBytes = 16 << 10;
 
     /// <summary>The row limit keeps scalar columns out of the large object heap.</summary>
-    private const int BlockRowsMax = 4096, ChunkBytesMax = 4 << 20;
+    private const int BlockRowsMax = 4096;
 
     private readonly Lock _gate = new();
     private readonly List<IDisposable> _chunks = [];

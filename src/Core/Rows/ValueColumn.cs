@@ -108,6 +108,9 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
     /// <summary>Copies values so that they no longer reference the message that they were decoded from.</summary>
     private protected virtual void Copy(ReadOnlySpan<T> from, Span<T> to) => LongCopy.Copy(from, to);
 
+    /// <summary>Copies a value if it references native or mapped memory, because a result outlives its segments (Q4).</summary>
+    private protected virtual T Detach(T value) => value;
+
     /// <summary>A column of this type.</summary>
     private protected abstract Column New(FieldId field, int width, ReadOnlyMemory<T> values, bool[]? valid);
 
@@ -171,7 +174,7 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
             var values = ((ValueColumn<T>)from).Values.Span;
             if (_width == 1)
             {
-                _values[row] = values[fromRow];
+                _values[row] = _type.Detach(values[fromRow]);
             }
             else
             {

@@ -39,22 +39,22 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
 
     /// <summary>Whether the column is used in place instead of being decoded to the heap.</summary>
-    public static bool IsMappable(SegmentFile file) => ColumnTypes.KeptAs(file.Type) == DataType.FloatVector;
+    public static bool IsMappable(SegmentFile file) => ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector;
 
     /// <summary>The files of the keys, the ticks and the wanted fields.</summary>
     public static List<SegmentFile> ColumnsOf(SegmentManifest manifest, Func<FieldId, bool> wanted) =>
         [.. manifest.Files.Where(f => f.Field == manifest.PrimaryKey || f.Field == FieldId.Timestamp || wanted(f.Field))];
 
     /// <summary>
-    /// Estimates the heap memory of these columns, excluding the mappable ones. With a local store, the estimate is the size of the files.
+    /// Estimates the heap memory of these columns, excluding the mappable files. With a local store, a decoded column counts as its file.
     /// </summary>
-    public long HeapBytes(IEnumerable<SegmentFile> files, long rows) => IsLocal
-        ? files.Where(f => !IsMappable(f)).Sum(f => f.Bytes)
-        : (IndexBytesPerRow * rows) + files.Where(f => !IsMappable(f)).Sum(f => f.Type switch
+    public long HeapBytes(IEnumerable<SegmentFile> files, long rows) => (IsLocal ? 0 : IndexBytesPerRow * rows) + files.Sum(
+        f => f.Type switch
         {
-            DataType.VarChar => (2 * f.Bytes) + (24 * rows), // UTF-16 characters, and one string object per row.
-            DataType.Json or DataType.SparseFloatVector or DataType.BinaryVector => f.Bytes + (16 * rows),
-            _ => f.Bytes,
+            DataType.SparseFloatVector => 16 * rows, // One slice of the file per row.
+            DataType.VarChar when !IsLocal => (2 * f.Bytes) + (24 * rows), // UTF-16 characters, and one string object per row.
+            DataType.Json or DataType.BinaryVector when !IsLocal => f.Bytes + (16 * rows),
+            _ => IsMappable(f) ? 0 : f.Bytes,
         });
 
     /// <summary>Runs a read, and repeats it from the bucket if the cached files fail verification.</summary>
