@@ -31,7 +31,7 @@ using MiniMilvus.Storage.Objects;
 //   snapshots [rows] [--dimension N]
 //   search [rows] --before OTHER/minimilvus.dll [--dimension N]
 //   memory [load|limit|window [rows]] [--before OTHER/minimilvus.dll]
-//   bucket [cold|first|warm|restart|segments|limit|idle …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
+//   bucket [cold|first|warm|restart|segments|limit|idle|writer …] [--rows N] [--memory MiB] [--limit-rows N] [--collections N] [--ef N]
 //          [--vectors FILE.fbin --queries FILE.fbin]
 //   folder TEXTS
 //   subscribe [latency|catch-up|writers]

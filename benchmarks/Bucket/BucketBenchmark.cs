@@ -11,7 +11,7 @@ internal static class BucketBenchmark
 {
     /// <summary>The vectors alone then take just over ten times the memory limit.</summary>
     private const int LimitRowsPerMiB = 3_500;
-    private static readonly string[] s_parts = ["cold", "first", "warm", "restart", "segments", "limit", "idle"];
+    private static readonly string[] s_parts = ["cold", "first", "warm", "restart", "segments", "limit", "idle", "writer"];
 
     /// <param name="parts">All if empty.</param>
     /// <param name="option">The value of a numeric option, if given.</param>
@@ -55,6 +55,11 @@ internal static class BucketBenchmark
         {
             await using var remote = new Deployment("idle", proxy, minio.Options);
             await new IdleBenchmark(report, remote, await WorkloadAsync(1_000)).RunAsync(option("--collections") ?? 1_000);
+        });
+        await RunPartAsync("writer", async () =>
+        {
+            await WriterBenchmark.RunAsync(report, proxy, minio.Options, hasBudget: true);
+            await WriterBenchmark.RunAsync(report, proxy, minio.Options, hasBudget: false);
         });
 
         bool IsWanted(string part) => parts.Count == 0 || parts.Contains(part);

@@ -16,6 +16,11 @@ internal sealed class Deployment(string name, LatencyProxy proxy, S3Options? buc
 
     public LatencyProxy Proxy => proxy;
 
+    public string[] LogSettings { get; init; } =
+    [
+        "--woodpecker.logstore.segmentSyncPolicy.maxInterval", "00:00:00", "--woodpecker.logstore.segmentCompactionPolicy.enabled", "false",
+    ];
+
     public ServerProcess Server => _running!.Value.Server;
 
     public MilvusClient Client => _running!.Value.Client;
@@ -37,8 +42,7 @@ internal sealed class Deployment(string name, LatencyProxy proxy, S3Options? buc
         [
             "--storageType", "Remote", "--minio.cloudProvider", "minio", "--minio.address", proxy.Address, "--minio.rootPath", name,
             "--minio.accessKeyId", bucket.Credentials!.AccessKeyId, "--minio.secretAccessKey", bucket.Credentials.SecretKey,
-            "--woodpecker.logstore.segmentSyncPolicy.maxInterval", "00:00:00",
-            "--woodpecker.logstore.segmentCompactionPolicy.enabled", "false",
+            .. LogSettings,
             "--cache.folder", CacheFolder,
         ];
         proxy.AddsLatency = addsLatency;

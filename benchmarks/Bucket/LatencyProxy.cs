@@ -42,6 +42,8 @@ internal sealed class LatencyProxy : IAsyncDisposable
     /// <summary>The reads of segment and delete files that started after a stopwatch timestamp and are complete.</summary>
     public List<BucketRequest> ReadsSince(long start) => [.. _completed.Where(request => request.Start >= start && request.ReadsData)];
 
+    public int PutsSince(long start) => _completed.Count(request => request.Start >= start && request.Method == "PUT");
+
     public async ValueTask DisposeAsync()
     {
         await _app.DisposeAsync();

@@ -43,8 +43,8 @@ internal static class WalObjects
     }
 
     public static ObjectWoodpecker Open(IObjectStore store, TimeSpan interval) => new(
-        store, new MemoryMetaStore(TimeProvider.System), new WoodpeckerOptions { SyncIntervalMax = interval }, TimeProvider.System,
-        NoStations.Instance, "benchmark");
+        store, new MemoryMetaStore(TimeProvider.System), new WoodpeckerOptions { SyncIntervalMax = interval, FlushBudget = 0 },
+        TimeProvider.System, NoStations.Instance, "benchmark");
 
     private static async Task ThroughputAsync(Report report, S3ObjectStore store, BareS3 bare, int recordBytes)
     {

@@ -46,7 +46,8 @@ internal sealed class FlushInterval() : Experiment("flush-interval", order: 4)
         yield return new Figure(
             "flush-interval",
             "The bucket's trade-off: latency against request cost",
-            $"The log uploads whatever has arrived at most once per flush interval. The load is {PerSecond} one-row inserts per second on "
+            "Once its flush budget is spent, the log uploads whatever has arrived at most once per flush interval. The budget is 0 unless "
+            + $"the run sets Woodpecker:FlushBudget. The load is {PerSecond} one-row inserts per second on "
             + "one log. Cost is the measured request rate for 30 days at the Tariff settings, by default the list price of Amazon S3.",
             string.Join(" ", samples.BySetup().Select(TradeOff)),
             [

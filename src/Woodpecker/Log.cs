@@ -18,4 +18,9 @@ internal static partial class Log
 
     [LoggerMessage(7003, LogLevel.Warning, "could not scan for interrupted deletions")]
     public static partial void DeletedNotListed(ILogger logger, Exception reason);
+
+    [LoggerMessage(7004, LogLevel.Warning,
+        "log {Name}: the flush budget is spent, so small writes wait up to {Milliseconds} ms; "
+        + "batch them, or lower Woodpecker:Logstore:SegmentSyncPolicy:MaxInterval and pay for more requests")]
+    public static partial void BudgetSpent(ILogger logger, string name, double milliseconds);
 }

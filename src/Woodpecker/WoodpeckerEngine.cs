@@ -31,6 +31,7 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     private readonly WoodpeckerOptions _options;
     private readonly TimeProvider _time;
     private readonly IStationSink _stations;
+    private readonly ILogger _logger;
     private readonly LocalLogs _logs = new();
     private readonly MemoryQuota _tailCacheQuota;
     private readonly EpochWatch _epochWatch;
@@ -48,14 +49,15 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
     {
         options.RequirePositiveValues();
         (_metadata, _backend, _options, _time, _stations) = (metadata, backend(metadata), options, time, stations);
+        _logger = logger ?? NullLogger.Instance;
         _tailCacheQuota = options.NewQuota(options.TailBytesTotalMax);
         _epochWatch = new EpochWatch(metadata, _logs, options, time);
-        _admission = new WriteAdmission(options, _backend, time);
+        _admission = new WriteAdmission(options, _backend, _logs, time);
         _compaction = CompactionLoop.TryCreate(_backend, metadata, _logs, options, time);
         (_leases, _remoteReaders) = (new ReaderLeases(metadata, _logs, options, time), new RemoteReaders(metadata, options, time));
         _garbageCollector = new SegmentGarbageCollector(_backend, metadata, OldestSegmentInUseAsync, options, time);
         _deletion = new LogDeletion(_backend, metadata);
-        _gcScheduler = new GcScheduler(_garbageCollector, _deletion, metadata, _logs, options, time, logger ?? NullLogger.Instance);
+        _gcScheduler = new GcScheduler(_garbageCollector, _deletion, metadata, _logs, options, time, _logger);
     }
 
     /// <summary>The status of log compaction in this process, or null if log compaction is not in use.</summary>
@@ -173,12 +175,15 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             var last = await EndOldSegmentsAsync(log, term, guard, ct);
             var number = last is null ? record.First : last.Number + 1;
             var replicas = await _backend.PlaceSegmentAsync(log, number, ct);
-            await _metadata.CreateSegmentAsync(log, term, number, guard.FencingToken, replicas, ct);
+            var flushRate = new FlushRateLimiter(
+                _backend.GroupInterval, _options, _time, () => Log.BudgetSpent(_logger, log, _backend.GroupInterval.TotalMilliseconds));
+            flushRate.Resume(last);
+            await _metadata.CreateSegmentAsync(log, term, number, guard.FencingToken, replicas, flushRate.FullAt, ct);
             var segment = await _backend.CreateSegmentAsync(log, number, term, guard, ct);
 
             var start = new LogPosition(number, 0);
             var tail = new LogTail(start, _options.TailBytesMax, _tailCacheQuota);
-            var queue = new EntryQueue(log, _options, _backend, _admission, _time, start);
+            var queue = new EntryQueue(log, _options, _backend, _admission, flushRate, _time, start);
             var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time);
             var persister = new GroupPersister(log, guard, _stations);
             var commit = new GroupCommit(

@@ -163,12 +163,19 @@ public sealed partial record WoodpeckerOptions
     public TimeSpan DiskSpaceLookInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// On object storage, where each request is billed: the minimum interval between flushes of less than one block. Zero disables the
-    /// limit. The first append after an idle period never waits. The key is the same as in Milvus.
+    /// On object storage, where each request is billed: the minimum interval between flushes of less than one block, once
+    /// <see cref="FlushBudget"/> is spent. Zero disables the limit. The key is the same as in Milvus.
     /// </summary>
     [ConfigurationKeyName("Logstore:SegmentSyncPolicy:MaxInterval")]
     [TimeRange("00:00:00", "00:01:00")]
     public TimeSpan SyncIntervalMax { get; init; } = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>
+    /// On object storage: how many flushes a log may make beyond one per <see cref="SyncIntervalMax"/>. A new log has the full budget, and
+    /// unused intervals refill it; a restart does not. The default costs $0.50 on Amazon S3. Zero enforces the interval for every flush.
+    /// </summary>
+    [Range(0, 100_000_000)]
+    public int FlushBudget { get; init; } = 100_000;
 
     /// <summary>
     /// How long a segment is kept after truncation (W12). The default is long enough for a reader to renew an expired lease, and short

@@ -12,7 +12,7 @@ namespace MiniMilvus.Woodpecker.Tests;
 /// What a stream of appends costs on a store that charges for requests, and what it waits for. By a clock that is moved by hand, on one
 /// thread.
 /// </summary>
-public sealed class FlushRateTests
+public sealed partial class FlushRateTests
 {
     private const int Interval = 200;
     private static readonly CancellationToken Never = CancellationToken.None;
@@ -158,18 +158,23 @@ public sealed class FlushRateTests
     {
         public const int BlockBytes = 4096;
         private readonly long _began;
+        private readonly Func<string, ObjectWoodpecker> _start;
 
         private World(WoodpeckerOptions options)
         {
             _began = Time.GetTimestamp();
-            Log = new ObjectWoodpecker(Objects, new DeafMetaStore(new MemoryMetaStore(Time)), options, Time, NoStations.Instance, "writer");
+            var meta = new DeafMetaStore(new MemoryMetaStore(Time));
+            _start = id => new ObjectWoodpecker(Objects, meta, options, Time, NoStations.Instance, id, logger: Logger);
+            Log = _start("writer");
         }
 
         public ManualTime Time { get; } = new();
 
         public CountedPuts Objects { get; } = new();
 
-        public ObjectWoodpecker Log { get; }
+        public RecordingLogger Logger { get; } = new();
+
+        public ObjectWoodpecker Log { get; private set; }
 
         public ILogWriter Writer { get; private set; } = null!;
 
@@ -182,7 +187,7 @@ public sealed class FlushRateTests
             TestLog.Small with
             {
                 SyncIntervalMax = TimeSpan.FromMilliseconds(interval), BlockBytesMax = BlockBytes, GroupBytesMax = 4 * BlockBytes,
-                ObjectAttemptsMax = 1
+                ObjectAttemptsMax = 1, FlushBudget = 0,
             };
 
         public static async Task<World> OpenAsync(int interval, WoodpeckerOptions? options = null)
@@ -191,6 +196,13 @@ public sealed class FlushRateTests
             await world.Log.CreateAsync(TestLog.Name, Never);
             world.Writer = await world.Log.OpenWriterAsync(TestLog.Name, new Term(1), Never);
             return world;
+        }
+
+        public async Task RestartAsync()
+        {
+            var term = new Term(Writer.Term.Value + 1);
+            Log = _start($"writer-{term}");
+            Writer = await Log.OpenWriterAsync(TestLog.Name, term, Never);
         }
 
         public async Task AppendAsync(int number) => await (await Writer.EnqueueAsync(TestLog.Entry(number), Never)).Durable;
@@ -202,9 +214,9 @@ public sealed class FlushRateTests
         }
 
         /// <summary>Everything that can happen without the clock has happened: all of it runs on this thread, in turn.</summary>
-        public async Task SettleAsync()
+        public async Task SettleAsync(Task? until = null)
         {
-            for (var turn = 0; turn < 200; turn++)
+            for (var turn = 0; turn < 200 && until is not { IsCompleted: true }; turn++)
             {
                 await Task.Yield();
             }
@@ -219,11 +231,14 @@ public sealed class FlushRateTests
 
         public bool Fails { get; set; }
 
+        public Task Delay { get; set; } = Task.CompletedTask;
+
         public async ValueTask<ObjectInfo> PutAsync(
             string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct)
         {
             Puts++;
             await Task.Yield();
+            await Delay;
             return Fails ? throw MiniMilvusException.Unavailable("injected") : await _inner.PutAsync(key, content, condition, ct);
         }
 

@@ -24,7 +24,7 @@ public sealed class FollowedSegmentTests
     [Fact]
     public void Group_that_waits_for_its_time_is_waited_for_and_then_the_next_segment_begins() => Pump.Run(async () =>
     {
-        await using var log = Start(TestLog.Small);
+        await using var log = Start(TestLog.Small with { FlushBudget = 0 });
         await using var writer = await OpenAsync(log);
         await TestLog.AppendAsync(writer, 0);
         var second = await writer.EnqueueAsync(TestLog.Entry(1), default);
@@ -40,7 +40,7 @@ public sealed class FollowedSegmentTests
     [Fact]
     public void Writer_that_is_closed_while_entries_wait_for_room_makes_them_durable() => Pump.Run(async () =>
     {
-        await using var log = Start(TestLog.Small with { QueueEntriesMax = 1 });
+        await using var log = Start(TestLog.Small with { QueueEntriesMax = 1, FlushBudget = 0 });
         var writer = await OpenAsync(log);
         var flushed = new TaskCompletionSource();
         _disk.OnStep = step => step.Kind == DiskStepKind.Flush ? new DiskFault.Held(flushed.Task) : null;

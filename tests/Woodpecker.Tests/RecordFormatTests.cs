@@ -21,6 +21,9 @@ public sealed class RecordFormatTests
     private const string Truncated =
         """{"version":1,"number":1,"state":"Truncated","lastEntry":99,"epoch":3"""
         + ""","writerId":"node-1","truncatedAt":"2026-01-02T03:04:05+00:00"}""";
+    private const string InBurst =
+        """{"version":1,"number":4,"state":"Active","lastEntry":-1,"epoch":3"""
+        + ""","writerId":"node-1","budgetFullAt":"2026-01-02T03:04:05+00:00"}""";
     private const string Replicated =
         """{"version":2,"number":5,"state":"Active","lastEntry":-1,"epoch":3,"writerId":"node-1","replicas":"2/6f1c,a93e,d27b"}""";
     private const string StoreInMetadata =
@@ -38,6 +41,7 @@ public sealed class RecordFormatTests
         3, LogSegmentState.Sealed, 99, 3, "node-1") { FencingToken = 12, SealedAs = "3-8f2c", IsSwept = true };
     private static readonly LogSegmentRecord s_truncated = new(
         1, LogSegmentState.Truncated, 99, 3, "node-1") { TruncatedAt = new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.Zero) };
+    private static readonly LogSegmentRecord s_inBurst = s_segment with { BudgetFullAt = s_truncated.TruncatedAt };
     private static readonly StoreRecord s_logStore = new("6f1c", "10.0.0.7:19530", "rack-2", 12, IsFull: false, IsDraining: false);
     private static readonly StoreCapabilities s_store = new(
         "generic bucket 'a'", "If-None-Match: *", ConditionalPuts.Honoured, true, "one of 8 racers won");
@@ -52,6 +56,7 @@ public sealed class RecordFormatTests
         (Active, s_segment, () => RecordJson.Write(s_segment), b => RecordJson.ReadSegment("k", b)),
         (Sealed, s_sealed, () => RecordJson.Write(s_sealed), b => RecordJson.ReadSegment("k", b)),
         (Truncated, s_truncated, () => RecordJson.Write(s_truncated), b => RecordJson.ReadSegment("k", b)),
+        (InBurst, s_inBurst, () => RecordJson.Write(s_inBurst), b => RecordJson.ReadSegment("k", b)),
         (Lock, new LogLockRecord(3, "node-1", 12, 4, 40, 2), () => LockJson.Write(
             new LogLockRecord(3, "node-1", 12, 4, 40, 2)), b => LockJson.Read("k", b)),
         (Reader, new LogReaderRecord(4), () => ReaderJson.Write(new LogReaderRecord(4)), b => ReaderJson.Read("k", b)),

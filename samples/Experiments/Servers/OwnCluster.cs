@@ -44,6 +44,7 @@ internal sealed class OwnCluster : Server
             ["HttpPort"] = $"{port + ClusterLayout.PortCount}",
             ["Woodpecker:Storage:Type"] = backend == Backends.Quorum ? "Quorum" : "Default",
         };
+        OwnServer.DisableFlushBudget(all);
         var s3 = backend == Backends.Quorum ? null : run.S3 ?? "";
         if (s3 is { Length: > 0 })
         {

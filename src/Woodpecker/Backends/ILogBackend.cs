@@ -21,7 +21,7 @@ internal interface ILogBackend : IAsyncDisposable
     /// </summary>
     int EarlyGroupBytesMin { get; }
 
-    /// <summary>The minimum interval between groups that are not full; zero unless requests are billed.</summary>
+    /// <summary>The minimum average interval between groups that are not full; zero unless requests are billed.</summary>
     TimeSpan GroupInterval { get; }
 
     int BlockBytesMax { get; }

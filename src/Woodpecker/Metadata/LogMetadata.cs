@@ -160,17 +160,18 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
         await RetryAsync($"lookup of the owner of log '{log}'", async _ => await RequireOwnedAsync(log, term, ct), ct);
 
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, CancellationToken ct) =>
-        CreateSegmentAsync(log, term, segment, fencingToken: null, replicas: null, ct);
+        CreateSegmentAsync(log, term, segment, fencingToken: null, replicas: null, budgetFullAt: null, ct);
 
     /// <param name="fencingToken">The <see cref="LogLockRecord.FencingToken"/>, if the log is fenced by a lock.</param>
     /// <param name="replicas">The replica set, if the segment is written to log stores.</param>
     public ValueTask<bool> CreateSegmentAsync(string log, Term term, long segment, long? fencingToken, string? replicas,
-        CancellationToken ct) => RetryAsync($"create of log segment {log}/{segment}", async _ =>
+        DateTimeOffset? budgetFullAt, CancellationToken ct) => RetryAsync($"create of log segment {log}/{segment}", async _ =>
         {
             var record = new LogSegmentRecord(segment, LogSegmentState.Active, LastEntry: -1, term.Value, writerId)
             {
                 FencingToken = fencingToken,
                 Replicas = replicas,
+                BudgetFullAt = budgetFullAt,
                 Version = replicas is null ? DurableRecord.DefaultVersion : RecordJson.VersionWithReplicas,
             };
             while (true)

@@ -36,4 +36,8 @@ internal sealed record LogSegmentRecord(long Number, LogSegmentState State, long
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? TruncatedAt { get; init; }
+
+    /// <summary>When the log's flush budget will be full, not counting this segment's flushes; null if it was full or not in use.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? BudgetFullAt { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Writing;
 
@@ -10,7 +11,7 @@ internal sealed class AdmissionMetrics : IDisposable
     private readonly Counter<double> _throttledSeconds;
     private readonly Counter<long> _rejected;
 
-    public AdmissionMetrics(WriteAdmission admission)
+    public AdmissionMetrics(WriteAdmission admission, LocalLogs logs)
     {
         _meter.CreateObservableGauge(
             "minimilvus_woodpecker_unacked_bytes", () => admission.UnackedBytes, "bytes", "Entries of all logs that are not durable yet");
@@ -18,6 +19,8 @@ internal sealed class AdmissionMetrics : IDisposable
             "Backpressure from memory: 0 = none, below 1 = throttled, 1 = rejected");
         _meter.CreateObservableGauge("minimilvus_woodpecker_disk_pressure", () => admission.DiskPressure, "",
             "Backpressure from disk space: 0 = none, below 1 = throttled, 1 = rejected");
+        _meter.CreateObservableGauge("minimilvus_woodpecker_flush_budget", () => FlushBudgets(logs), "flushes",
+            "Flushes to object storage that a log may start without waiting for the flush interval");
         _throttled = _meter.CreateCounter<long>(
             "minimilvus_woodpecker_slowed_appends", "appends", "Appends delayed by memory or disk pressure");
         _throttledSeconds = _meter.CreateCounter<double>(
@@ -35,4 +38,15 @@ internal sealed class AdmissionMetrics : IDisposable
     public void RecordRejected(string resource) => _rejected.Add(1, new KeyValuePair<string, object?>("by", resource));
 
     public void Dispose() => _meter.Dispose();
+
+    private static IEnumerable<Measurement<long>> FlushBudgets(LocalLogs logs)
+    {
+        foreach (var writer in logs.Writers)
+        {
+            if (!writer.Stopped.IsCompleted && writer.FlushBudget is { } remaining)
+            {
+                yield return new(remaining, new KeyValuePair<string, object?>("log", writer.Log));
+            }
+        }
+    }
 }

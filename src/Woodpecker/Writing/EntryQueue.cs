@@ -32,6 +32,7 @@ internal sealed class EntryQueue : IDisposable
     private long _segmentBytes;
     private int _segmentBlocks;
     private long _segmentStarted;
+    private long _earlyFlushesBeforeSegment;
     private long _segmentToEnd = -1;
     private ITimer? _ageTimer;
     private long _unackedBytes;
@@ -40,12 +41,13 @@ internal sealed class EntryQueue : IDisposable
     private bool _isFailed;
 
     public EntryQueue(
-        string log, WoodpeckerOptions options, ILogBackend backend, WriteAdmission admission, TimeProvider time, LogPosition start)
+        string log, WoodpeckerOptions options, ILogBackend backend, WriteAdmission admission, FlushRateLimiter flushRate, TimeProvider time,
+        LogPosition start)
     {
         (_log, _options, _backend, _admission, _time, _nextPosition) = (log, options, backend, admission, time, start);
         _segmentStarted = time.GetTimestamp();
         _memory = admission.Unacked.Charge();
-        _flushRate = new FlushRateLimiter(backend.GroupInterval, time, _changed.Pulse);
+        _flushRate = flushRate;
     }
 
     /// <summary>The position of the next entry, unless the segment rolls over first.</summary>
@@ -56,6 +58,17 @@ internal sealed class EntryQueue : IDisposable
             lock (_lock)
             {
                 return _nextPosition;
+            }
+        }
+    }
+
+    public (long? Remaining, DateTimeOffset? FullAt) FlushBudget
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return (_flushRate.Remaining, _flushRate.FullAt);
             }
         }
     }
@@ -188,7 +201,7 @@ internal sealed class EntryQueue : IDisposable
         {
             if (!_groups.TryPeek(out var group)
                 || !(isIdle || IsWorthStartingEarly(group, segment))
-                || !_flushRate.TryStart(MustFlushNow(group)))
+                || !_flushRate.TryStart(MustFlushNow(group), isIdle, _changed))
             {
                 return null;
             }
@@ -360,12 +373,14 @@ internal sealed class EntryQueue : IDisposable
     {
         _nextPosition = new LogPosition(segment, 0);
         (_segmentBytes, _segmentBlocks, _openGroup) = (0, 0, null);
+        _earlyFlushesBeforeSegment = _flushRate.EarlyFlushes;
     }
 
     private bool IsSegmentFull(int entryBytes) =>
         _nextPosition.Segment == _segmentToEnd
         || _segmentBytes + entryBytes > _options.SegmentBytesMax
         || _segmentBlocks >= _options.SegmentBlocksMax
+        || _flushRate.EarlyFlushes - _earlyFlushesBeforeSegment >= FlushRateLimiter.EarlyFlushesPerSegment
         || (_openGroup is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // Check the age once per group.
 
     /// <summary>Called under the lock, so that waiters are queued in call order.</summary>

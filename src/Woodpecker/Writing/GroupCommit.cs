@@ -232,7 +232,7 @@ internal sealed class GroupCommit(
         async Task CreateMetadataAsync()
         {
             var replicas = await backend.PlaceSegmentAsync(log, number, ct);
-            await metadata.CreateSegmentAsync(log, term, number, persister.Guard.FencingToken, replicas, ct);
+            await metadata.CreateSegmentAsync(log, term, number, persister.Guard.FencingToken, replicas, queue.FlushBudget.FullAt, ct);
         }
 
         async Task CreateStorageAsync() => _segment = await backend.CreateSegmentAsync(log, number, term, persister.Guard, ct);

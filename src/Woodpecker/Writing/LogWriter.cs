@@ -40,6 +40,9 @@ internal sealed class LogWriter : ILogWriter
     /// <summary>The position of the next entry.</summary>
     public LogPosition Tail => _queue.Tail;
 
+    /// <inheritdoc cref="FlushRateLimiter.Remaining"/>
+    public long? FlushBudget => _queue.FlushBudget.Remaining;
+
     public Task Stopped => _stopped.Task;
 
     public Exception? Failure => _failure;

@@ -2,6 +2,7 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Backends;
+using MiniMilvus.Woodpecker.Reading;
 
 namespace MiniMilvus.Woodpecker.Writing;
 
@@ -24,12 +25,12 @@ internal sealed class WriteAdmission : IDisposable
     private readonly TimeProvider _time;
     private readonly AdmissionMetrics _metrics;
 
-    public WriteAdmission(WoodpeckerOptions options, ILogBackend backend, TimeProvider time)
+    public WriteAdmission(WoodpeckerOptions options, ILogBackend backend, LocalLogs logs, TimeProvider time)
     {
         (_memoryWatermarks, _delayMax) = (Watermarks.Of(options.UnackedBytesMax, options.UnackedSlowFrom), options.AppendDelayMax);
         (_backend, _time) = (backend, time);
         Unacked = options.NewQuota(options.UnackedBytesMax);
-        _metrics = new AdmissionMetrics(this);
+        _metrics = new AdmissionMetrics(this, logs);
     }
 
     /// <summary>The memory quota for the entries of all logs that are waiting for queue space, queued or being written.</summary>
