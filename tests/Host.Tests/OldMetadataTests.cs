@@ -86,7 +86,8 @@ public sealed class OldMetadataTests : IDisposable
     [Fact]
     public async Task Clone_of_a_running_server_is_rejected_and_the_original_keeps_serving()
     {
-        var (options, hooks) = (Options with { StorageType = StorageType.Remote }, new ServerHooks { Bucket = new MemoryObjectStore() });
+        var options = Options with { StorageType = StorageType.Remote, MetaType = MetaType.Embedded };
+        var hooks = new ServerHooks { Bucket = new MemoryObjectStore() };
         await RunAsync(options, hooks, async server =>
         {
             await server.GetAsync("databases/create", """{"dbName": "d"}""");
