@@ -39,7 +39,7 @@ public sealed class QueryCacheTests : IDisposable
     {
         await using var owned = new OwnedResources();
         var path = Path.Combine(_folder.Path, "absent");
-        Assert.Null(Open(Options with { DataFolder = path }, owned));
+        Assert.Null(Open(Options with { MetaType = MetaType.Etcd, DataFolder = path }, owned));
         Assert.Null(Open(Options with { Cache = new() { DiskBytesMax = 0 } }, owned));
         Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
         Assert.NotNull(Open(Options with { DataFolder = path, Cache = new() { Folder = path + "-cache" } }, owned));
