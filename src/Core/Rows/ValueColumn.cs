@@ -31,7 +31,7 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
         {
             for (var i = 0; i < rows.Length; i++)
             {
-                to[i] = from[rows[i]];
+                to[i] = Detach(from[rows[i]]);
             }
         }
         else

@@ -39,7 +39,8 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
 
     /// <summary>Whether the column is used in place instead of being decoded to the heap.</summary>
-    public static bool IsMappable(SegmentFile file) => ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector;
+    public static bool IsMappable(SegmentFile file) =>
+        ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector or DataType.BinaryVector;
 
     /// <summary>The files of the keys, the ticks and the wanted fields.</summary>
     public static List<SegmentFile> ColumnsOf(SegmentManifest manifest, Func<FieldId, bool> wanted) =>
@@ -51,9 +52,9 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     public long HeapBytes(IEnumerable<SegmentFile> files, long rows) => (IsLocal ? 0 : IndexBytesPerRow * rows) + files.Sum(
         f => f.Type switch
         {
-            DataType.SparseFloatVector => 16 * rows, // One slice of the file per row.
+            DataType.SparseFloatVector or DataType.BinaryVector => 16 * rows, // One slice of the file per row.
             DataType.VarChar when !IsLocal => (2 * f.Bytes) + (24 * rows), // UTF-16 characters, and one string object per row.
-            DataType.Json or DataType.BinaryVector when !IsLocal => f.Bytes + (16 * rows),
+            DataType.Json when !IsLocal => f.Bytes + (16 * rows),
             _ => IsMappable(f) ? 0 : f.Bytes,
         });
 

@@ -11,8 +11,8 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.QueryNode.Tests;
 
-/// <summary>A segment owns its sparse vectors, and no read or result uses them after they are freed (Q4).</summary>
-public sealed class SparseMemoryTests
+/// <summary>A segment owns its sparse and binary vectors, and no read or result uses them after they are freed (Q4).</summary>
+public sealed class ByteVectorMemoryTests
 {
     private static readonly FieldSchema s_field = new() { Id = new(104), Name = "s", Type = DataType.SparseFloatVector, IsNullable = true };
     private static readonly long[] s_keys = [.. Enumerable.Range(0, 1500).Select(k => (long)k)];
@@ -32,6 +32,19 @@ public sealed class SparseMemoryTests
         Assert.True(EncodedColumn.Of(column).File.ToArray().SequenceEqual(EncodedColumn.Concat(blocks).File.ToArray()));
         stored.Dispose();
         Assert.All(blocks, block => Assert.True(IsFreed(block)));
+    }
+
+    [Fact]
+    public void Binary_vectors_are_freed_with_their_segment_and_rows_taken_from_it_are_not()
+    {
+        var column = new BinaryVectorColumn(s_field.Id, new ReadOnlyMemory<byte>[] { new byte[] { 1, 2 }, new byte[] { 3, 4 } });
+        var stored = new SegmentRows();
+        stored.Append(new RowBatch(World.Id, [World.Rows(s_keys[..2]).PrimaryKeyColumn, column]), new Timestamp(1), 0);
+        var block = stored.Read().Blocks[0].Rows;
+        var taken = (BinaryVectorColumn)block.Take([1]).Find(s_field.Id)!;
+        stored.Dispose();
+        Assert.True(IsFreed((BinaryVectorColumn)block.Find(s_field.Id)!));
+        Assert.Equal([3, 4], taken.Values.Span[0].ToArray());
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -78,7 +91,7 @@ public sealed class SparseMemoryTests
     private static ReadOnlyMemory<byte> VectorOf(long key) =>
         SparseVector.Encode(Enumerable.Range(0, (int)(key % 50)).ToDictionary(i => (uint)i, _ => (float)key));
 
-    private static bool IsFreed(SparseVectorColumn column) =>
+    private static bool IsFreed(BytesColumn column) =>
         Record.Exception(() => column.Values.Span[1].ToArray()) is ObjectDisposedException;
 
     private static void AssertVectors(SearchResult found) => Assert.Equal(
