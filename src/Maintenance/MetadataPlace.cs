@@ -1,5 +1,8 @@
+using MiniMilvus.Storage;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
+using MiniMilvus.Storage.Progress;
 
 namespace MiniMilvus.Maintenance;
 
@@ -10,9 +13,24 @@ namespace MiniMilvus.Maintenance;
 internal static class MetadataPlace
 {
     /// <summary>An empty store does not count, because a rejected start leaves one behind.</summary>
-    public static async Task<bool> IsInFolderAsync(string dataFolder, CancellationToken ct) =>
-        Directory.Exists(Path.Combine(dataFolder, "meta"))
-        && await EmbeddedMetaReader.ReadAsync(new RealDisk(Path.GetFullPath(dataFolder)), "meta", ct) is { Entries.IsEmpty: false };
+    /// <param name="bucket">Called only if a move has left an inactive copy, which counts while that move is unfinished.</param>
+    public static async Task<bool> IsInFolderAsync(string dataFolder, Func<Task<IObjectStore>> bucket, CancellationToken ct)
+    {
+        if (!Directory.Exists(Path.Combine(dataFolder, "meta"))
+            || await EmbeddedMetaReader.ReadAsync(new RealDisk(Path.GetFullPath(dataFolder)), "meta", ct) is not { } metadata)
+        {
+            return false;
+        }
+
+        if (DeploymentMark.Find(metadata) is not { IsInactive: true, Move: { } own })
+        {
+            return !metadata.Entries.IsEmpty;
+        }
+
+        // A bucket without a mark is a mistyped one. The folder's copy then stops the start, instead of a new database being created.
+        return await DeploymentMark.FindAsync(await bucket(), ct) is not { Move: var stored }
+            || (own.State == CopyState.Retired ? own.Number > (stored?.Number ?? 0) : own.Id == stored?.Id);
+    }
 
     public static async Task<bool> IsInBucketAsync(BucketJournal journal, CancellationToken ct)
     {

@@ -2,11 +2,13 @@ using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
+using MiniMilvus.Storage.Progress;
 
 namespace MiniMilvus.Maintenance;
 
@@ -20,6 +22,7 @@ public sealed class MetadataView : IDisposable
     private readonly TextWriter _notes;
     private readonly TimeProvider _time;
     private readonly Func<CancellationToken, ValueTask<MetaRange?>> _read;
+    private readonly IObjectStore _objects;
     private EtcdMetaStore? _etcd;
 
     internal MetadataView(
@@ -27,6 +30,7 @@ public sealed class MetadataView : IDisposable
         TimeProvider time)
     {
         (_notes, _time) = (notes, time);
+        _objects = bucket ?? LocalObjectStore.View(folder!, "objects");
         if (options.Etcd is not null)
         {
             var etcd = options.Etcd with { RequestTimeout = AnswerTime };
@@ -58,7 +62,7 @@ public sealed class MetadataView : IDisposable
     /// <summary>What could not be reached: expected and found; null when it was.</summary>
     public string? Unreachable { get; private set; }
 
-    /// <summary>Everything; null when it cannot be had.</summary>
+    /// <summary>Returns all keys, or null if they cannot be read. Throws Invalid if the metadata has moved elsewhere.</summary>
     public async ValueTask<MetaRange?> ReadAsync(CancellationToken ct)
     {
         if (Damage is not null || Unreachable is not null)
@@ -68,12 +72,20 @@ public sealed class MetadataView : IDisposable
 
         try
         {
-            if (await _read(ct) is { } found)
+            var (found, hint) = (await _read(ct), "");
+            var known = found is null ? null : DeploymentMark.Find(found);
+            if (known is null or { IsInactive: true }
+                && MetadataMove.FindProblem((await DeploymentMark.FindAsync(_objects, ct))?.Move, known?.Move) is { } moved)
+            {
+                hint = known is null ? $"; {moved}" : throw MiniMilvusException.Invalid(moved);
+            }
+
+            if (found is not null)
             {
                 return found;
             }
 
-            Unreachable = $"expected a metadata store in {Place}, found none";
+            Unreachable = $"expected a metadata store in {Place}, found none{hint}";
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
         {
@@ -122,10 +134,32 @@ public sealed class MetadataView : IDisposable
 
     public void Dispose() => _etcd?.Dispose();
 
+    /// <summary>
+    /// Names the live owner of the <see cref="Journal"/>, or returns null. For a process on another machine, it waits for a heartbeat.
+    /// </summary>
+    internal async Task<string?> FindBucketOwnerAsync(CancellationToken ct)
+    {
+        var (first, began) = (Journal?.Number, _time.GetTimestamp());
+        while (Journal?.Newest is { IsOwned: true } newest && BucketOwner.ProcessOf(newest.Owner) is var process
+            && ProcessMark.IsAlive(process) && _time.GetElapsedTime(began) < BucketOwner.TakeoverDelay)
+        {
+            if (newest.Number > first || ProcessMark.IsRunning(process))
+            {
+                return ProcessMark.Describe(process);
+            }
+
+            await Task.Delay(BucketOwner.HeartbeatInterval / 8, _time, ct);
+            await Journal.CatchUpAsync(ct);
+        }
+
+        return null;
+    }
+
     private async ValueTask<MetaRange?> ReadFolderOrBucketAsync(
         DeploymentOptions options, IDisk? folder, IObjectStore? bucket, CancellationToken ct)
     {
-        if (bucket is null || !(options.IsMetadataInBucket ?? !await MetadataPlace.IsInFolderAsync(options.DataFolder, ct)))
+        if (bucket is null || !(options.IsMetadataInBucket
+            ?? !await MetadataPlace.IsInFolderAsync(options.DataFolder, () => Task.FromResult(bucket), ct)))
         {
             return folder is null ? null : await EmbeddedMetaReader.ReadAsync(folder, "meta", ct);
         }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Json.Serialization;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
@@ -85,18 +86,25 @@ public static class DeploymentMark
         await meta.TransactAsync([], [new MetaOperation.Put(MetaKey, (mark with { Version = ProtocolVersion.Current }).Encode())], ct);
     }
 
-    /// <summary>Returns null if the metadata belongs to the deployment that marked the storage.</summary>
+    /// <summary>Returns null if this is the current copy of the metadata of the deployment that marked the storage.</summary>
     internal static string? FindMismatch(Mark stored, MetaRange metadata, string place)
     {
-        var id = metadata.Entries.FirstOrDefault(e => e.Key == MetaKey) is { } entry
-            ? Mark.Decode(entry.Value.Span, $"metadata {MetaKey}").Id
-            : null;
+        var known = Find(metadata);
+        var id = known?.Id;
+        if ((id is null || id == stored.Id) && MetadataMove.FindProblem(stored.Move, known?.Move) is { } moved)
+        {
+            return moved;
+        }
+
         return id == stored.Id ? null : $"storage: {place} belongs to deployment {stored.Id}" + (id is null
             ? ", which is unknown to this metadata store: the metadata is missing, or this is the wrong folder, bucket or root path"
             : $"; expected the storage of deployment {id}, according to the metadata");
     }
 
-    private static async ValueTask<Mark?> FindAsync(IMetaStore meta, CancellationToken ct) =>
+    internal static Mark? Find(MetaRange metadata) =>
+        metadata.Entries.FirstOrDefault(e => e.Key == MetaKey) is { } entry ? Mark.Decode(entry.Value.Span, $"metadata {MetaKey}") : null;
+
+    internal static async ValueTask<Mark?> FindAsync(IMetaStore meta, CancellationToken ct) =>
         await meta.GetAsync(MetaKey, ct) is { } entry ? Mark.Decode(entry.Value.Span, $"metadata {MetaKey}") : null;
 
     internal static async ValueTask<Mark?> FindAsync(IObjectStore objects, CancellationToken ct)
@@ -117,6 +125,13 @@ public static class DeploymentMark
     /// <param name="IsPlaced">The place has been marked; in the mark itself always true.</param>
     internal sealed record Mark(string Id, bool IsPlaced, int Version = ProtocolVersion.Current)
     {
+        /// <summary>The last move that involved this copy of the metadata. In the storage, the last one that was decided.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public MetadataMove? Move { get; init; }
+
+        [JsonIgnore]
+        public bool IsInactive => Move is { State: not CopyState.Active };
+
         public byte[] Encode() => VersionedJson.Encode(this);
 
         public static Mark Decode(ReadOnlySpan<byte> bytes, string where)

@@ -301,6 +301,21 @@ public sealed class LockTests
             () => ObjectFences.DecideAsync(new WatchedMeta(), honours with { ConditionalPuts = ConditionalPuts.Ignored }, Never).AsTask());
     }
 
+    [Fact]
+    public async Task Fencing_token_rises_after_the_metadata_has_moved_to_a_store_with_lower_revisions()
+    {
+        var (_, old) = await OpenAsync();
+        await TestLog.AppendAsync(old, 0);
+        var moved = Metadata.LockJson.Write(await ReadLockAsync() with { FencingToken = 1_000_000 });
+        await _meta.TransactAsync([], [new Storage.Meta.MetaOperation.Put(LockKey, moved)], Never);
+
+        await Start().OpenWriterAsync(TestLog.Name, new Term(2), Never);
+        Assert.True((await ReadLockAsync()).FencingToken > 1_000_000);
+
+        async Task<Metadata.LogLockRecord> ReadLockAsync() =>
+            Metadata.LockJson.Read(LockKey, (await _meta.GetAsync(LockKey, Never))!.Value.Span);
+    }
+
     private static string LockKey => $"woodpecker/logs/{TestLog.Name}/lock";
 
     private ObjectWoodpecker Start(ObjectFence fence = ObjectFence.Lock) => new(

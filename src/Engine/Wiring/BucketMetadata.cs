@@ -3,6 +3,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 using MiniMilvus.Storage.S3;
 
@@ -13,9 +14,10 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Tim
 {
     private const string Advice = "Nothing was changed; see \"Old or lost metadata\" in docs/operating/troubleshooting.md";
 
-    public static async Task<bool> IsPossibleAsync(HostOptions options, CancellationToken ct) => options.ChosenMetaType == MetaType.Bucket
+    public static async Task<bool> IsPossibleAsync(HostOptions options, Func<Task<IObjectStore>> bucket, CancellationToken ct) =>
+        options.ChosenMetaType == MetaType.Bucket
         || (options is { StorageType: StorageType.Remote, ChosenMetaType: null }
-            && !await MetadataPlace.IsInFolderAsync(options.DataFolder, ct));
+            && !await MetadataPlace.IsInFolderAsync(options.DataFolder, bucket, ct));
 
     /// <summary>Returns null if the metadata belongs in the folder.</summary>
     /// <param name="findProblem">Compares the journal with the data (D2).</param>
@@ -33,7 +35,8 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Tim
         // Only the data can show that the newest objects are missing. The takeover would reuse their numbers, so it comes afterwards.
         if (await findProblem() is { } problem)
         {
-            throw journal.Number == 0 ? OutdatedMetadata.Error(problem)
+            throw journal.Number == 0 || await DeploymentMark.FindAsync(journal, ct) is { IsInactive: true }
+                ? OutdatedMetadata.Error(problem)
                 : MiniMilvusException.Corrupted($"{journal.Objects.NameOf(journal.Number + 1)} is missing, or {problem}. {Advice}");
         }
 

@@ -42,7 +42,7 @@ internal sealed class Stores(
     /// <summary>The data folder; null if this process keeps nothing on a local disk.</summary>
     public IDisk? Disk => _disk;
 
-    private string Place => options.StorageType == StorageType.Local
+    public string Place => options.StorageType == StorageType.Local
         ? $"folder {Path.GetFullPath(options.DataFolder)}"
         : $"bucket '{options.Minio.BucketName}' with root path '{options.Minio.RootPath}'";
 
@@ -56,7 +56,8 @@ internal sealed class Stores(
             return remote();
         }
 
-        if (await BucketMetadata.IsPossibleAsync(options, ct) && await OpenBucketMetaAsync(ct) is { } inBucket)
+        if (await BucketMetadata.IsPossibleAsync(options, () => ConnectAsync(mayCreate: false, ct), ct)
+            && await OpenBucketMetaAsync(ct) is { } inBucket)
         {
             Ownership = resources.Add(inBucket);
             return inBucket;
@@ -89,7 +90,7 @@ internal sealed class Stores(
             : throw MiniMilvusException.Invalid("MetaType Bucket requires StorageType Remote");
         var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, time);
         return await new BucketMetadata(options, hooks, time, failed, logger).OpenAsync(
-            journal, () => FindMetadataProblemAsync(journal, objects, ct), async () => _probed = await ProbeAsync(_bucket!, ct), ct);
+            journal, () => FindMetadataProblemAsync(journal, objects, ct), async () => _probed = await ProbeAsync(ct), ct);
     }
 
     /// <summary>Makes this process the owner of the metadata, which a standby waits for.</summary>
@@ -146,7 +147,7 @@ internal sealed class Stores(
             throw OutdatedMetadata.Error(problem);
         }
 
-        _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(_bucket, ct) : null;
+        _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(ct) : null;
         await DeploymentMark.RequireAsync(meta, store, Place, RandomNumberGenerator.GetHexString(32, lowercase: true), LacksLogsAsync, ct);
         return store;
 
@@ -174,7 +175,7 @@ internal sealed class Stores(
         return resources.Add(await MarkedMetaStore.OpenAsync(meta, objects, owner, lease, time, failed, ct));
     }
 
-    private Task<string?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
+    public Task<string?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
     {
         var folder = options.StorageType == StorageType.Local ? new ReadOnlyDisk(_disk!) : null;
         var logs = folder is null ? new LogInspector(objects, ReadAsync, options.Woodpecker, time) : new LogInspector(folder, ReadAsync);
@@ -183,8 +184,13 @@ internal sealed class Stores(
         async ValueTask<MetaRange?> ReadAsync(CancellationToken token) => await meta.RangeAsync("", token);
     }
 
-    private async Task<IObjectStore> ConnectAsync(bool mayCreate, CancellationToken ct)
+    public async Task<IObjectStore> ConnectAsync(bool mayCreate, CancellationToken ct)
     {
+        if (_objects is not null)
+        {
+            return _objects;
+        }
+
         _bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(mayCreate, ct);
         return _objects = hooks.Objects(_bucket is null
             ? await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct)
@@ -204,12 +210,12 @@ internal sealed class Stores(
         return hooks.Bucket ?? resources.Add(await S3ObjectStore.OpenAsync(client, time, ct));
     }
 
-    private async Task<StoreCapabilities> ProbeAsync(IObjectStore bucket, CancellationToken ct)
+    public async Task<StoreCapabilities> ProbeAsync(CancellationToken ct)
     {
         var random = new Random(HashCode.Combine(Environment.MachineName, Environment.ProcessId, time.GetTimestamp()));
-        var probe = bucket is S3ObjectStore s3
+        var probe = _bucket is S3ObjectStore s3
             ? new ConditionalPutProbe(s3, random, time)
-            : new ConditionalPutProbe(bucket, "the injected bucket", "if absent", random, time);
+            : new ConditionalPutProbe(_bucket!, "the injected bucket", "if absent", random, time);
         return (await probe.RunAsync(ct)).RequireSafe();
     }
 

@@ -6,8 +6,8 @@ using MiniMilvus.Host.Configuration;
 namespace MiniMilvus.Host.Cli;
 
 /// <summary>
-/// The verbs of <c>minimilvus</c>: run (the default), config, tail, inspect, verify, doctor, repair, backup, restore, fork and
-/// remove-log-store.
+/// The verbs of <c>minimilvus</c>: run (the default), config, tail, inspect, verify, doctor, repair, backup, restore, fork,
+/// move-metadata and remove-log-store.
 /// </summary>
 internal static partial class CommandLine
 {
@@ -185,6 +185,7 @@ internal static partial class CommandLine
         root.Add(Backup(Load));
         root.Add(Restore(Load));
         root.Add(Fork(Load));
+        root.Add(MoveMetadata(Load));
         root.Add(RemoveLogStore(Load));
         root.Add(Cluster(Load, settings));
         root.TreatUnmatchedTokensAsErrors = false;

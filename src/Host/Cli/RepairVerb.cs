@@ -41,6 +41,12 @@ internal static class RepairVerb
                 throw MiniMilvusException.Invalid(error); // D2
             }
 
+            if (await deployment.Metadata.FindBucketOwnerAsync(ct) is { } server)
+            {
+                throw MiniMilvusException.Conflict(
+                    ErrorReason.NotReady, $"{deployment.Name} is in use by {server}: expected the server to be stopped");
+            }
+
             var repair = new LogRepair(deployment.Logs, deployment.Metadata.ReadAsync, disk);
             return await RunAsync(repair, name, acceptsLoss, output, ending.Token);
         }

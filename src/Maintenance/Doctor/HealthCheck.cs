@@ -117,7 +117,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         if (known is null)
         {
             _findings.Add(deployment.Metadata.Damage is { } damage
-                ? HealthFinding.Problem("metadata", damage, "intact records", "run minimilvus verify; restore the folder from a copy")
+                ? HealthFinding.Problem("metadata", damage, "intact records", "run minimilvus verify; restore the damaged file from a copy")
                 : HealthFinding.Problem("metadata", deployment.Metadata.Unreachable!, "a reachable store",
                     "check --data, --metaType, --etcd.endpoints or --coordinator, and that the store is running"));
             return;
@@ -141,6 +141,17 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         if (options.Etcd is not null)
         {
             LookAtLease(known);
+        }
+        else if (deployment.Metadata.Journal is not null)
+        {
+            var owner = await deployment.Metadata.FindBucketOwnerAsync(ct);
+            _isUp |= owner is not null;
+            _findings.Add(OwnerFindings.OfBucket(owner));
+        }
+        else if (options.Bucket is not null && options.CoordinatorAddress.Length == 0)
+        {
+            var needsEtcd = _probed is { NeedsLock: true } || options.Woodpecker.IsReplicated;
+            _findings.Add(StoreFindings.OfLocalMetadata(deployment.Metadata.Place, needsEtcd ? "etcd" : "bucket"));
         }
 
         _isUp |= options.Etcd is null && options.CoordinatorAddress.Length > 0; // it has just answered

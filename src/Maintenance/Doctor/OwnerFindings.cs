@@ -7,6 +7,9 @@ internal static class OwnerFindings
     public static HealthFinding OfFolder(string folder, string? owner) => HealthFinding.Ok(
         $"lock of {folder}", owner is null ? "free: no server is using this folder" : $"held by {owner}");
 
+    public static HealthFinding OfBucket(string? owner) =>
+        HealthFinding.Ok("owner lease", owner is null ? "free: no server is using this bucket" : $"held by {owner}");
+
     /// <param name="owner">What the key says, machine/process/life; null when there is no such key.</param>
     /// <param name="isAlive">False only when that process is known to have ended.</param>
     public static HealthFinding OfLease(string? owner, bool isAlive, TimeSpan timeToLive) => owner switch

@@ -40,6 +40,10 @@ internal static class StoreFindings
                 "fence of logs", $"{found.Store}: {found.Evidence}", $"the answer of the first start ({decided.Store}: {decided.Evidence})",
                 "use the object store on which the logs were created: a streaming node will not start on this one");
 
+    public static HealthFinding OfLocalMetadata(string folder, string target) => HealthFinding.Warning(
+        "metadata store", $"the bucket cannot be read without {folder}", "metadata that survives this machine",
+        $"stop the server and run minimilvus move-metadata --to {target}");
+
     public static IEnumerable<HealthFinding> OfMembers(IReadOnlyList<EtcdMember> members)
     {
         foreach (var member in members)

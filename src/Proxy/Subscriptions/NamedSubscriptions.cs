@@ -112,9 +112,10 @@ internal sealed class NamedSubscriptions(IMetaStore meta, CatalogView catalog, P
         // A late acknowledgment for a dropped subscription would make its successor skip changes. A version 1 token has no revision.
         SubscriptionRecord? Advance(SubscriptionRecord stored) =>
             !token.IsAfter(ResumeToken.Decode(Owned(stored, caller).Token, collection)) ? null
-            : token.Revision > 0 && token.Revision < stored.CreateRevision
+            : token.Revision > 0 && token.Revision < (stored.OriginalRevision ?? catalog.Current.RevisionOffset + stored.CreateRevision)
                 ? throw MiniMilvusException.Invalid($"token: expected one of subscription '{name}', found one issued before its creation")
-            : RecordOf(collection, name, stored.Owner, token) with { OpenedAs = stored.OpenedAs };
+            : RecordOf(collection, name, stored.Owner, token)
+                with { OpenedAs = stored.OpenedAs, OriginalRevision = stored.OriginalRevision };
     }
 
     public async ValueTask DropAsync(CollectionRecord collection, string name, Caller caller, CancellationToken ct)

@@ -42,7 +42,7 @@ internal sealed class StartingPoint(Catalog catalog, ITimestampOracle oracle, Su
             pending.Add(new(import.Parts[0], await FindPositionsAsync(import.RequestedAt, collection, ct)));
         }
 
-        return start with { Imports = pending.ToImmutable(), Timeline = snapshot.Timeline, Revision = snapshot.Revision };
+        return start with { Imports = pending.ToImmutable(), Timeline = snapshot.Timeline, Revision = snapshot.HistoryRevision };
     }
 
     /// <summary>Rejects a token that was issued after the copy from which the data has been restored (C2).</summary>

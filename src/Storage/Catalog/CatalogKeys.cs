@@ -29,6 +29,9 @@ public static class CatalogKeys
     internal const string TimelinePrefix = "timelines/";
     internal const string LeasePrefix = "catalog-leases/";
 
+    /// <summary>The history revision of the last move to another store, as text. See <see cref="Timelines"/>.</summary>
+    internal const string RevisionOffset = "revision-offset";
+
     /// <summary>Rewritten whenever a named subscription is created, which serializes the checks of their limit.</summary>
     public const string SubscriptionGuard = "subscription-guard";
 
@@ -117,7 +120,7 @@ public static class CatalogKeys
     public static string Subscription(CollectionId collection, string name) =>
         $"{SubscriptionPrefix}{Number(collection.Value)}/{Part(name)}";
 
-    /// <summary>timelines/{id} → the id as text. The timeline begins at the revision that created the key.</summary>
+    /// <summary>timelines/{id} → a number as text. See <see cref="Timelines"/>.</summary>
     internal static string Timeline(long id) => TimelinePrefix + Number(id);
 
     /// <summary>catalog-leases/{id} → the proxy's <see cref="ProcessMark"/>. The marker in the object store has the same key.</summary>

@@ -82,6 +82,11 @@ public sealed record CatalogSnapshot
     /// <summary>The newest of the <see cref="Timelines"/>; 0 if there is none.</summary>
     public long Timeline { get; private init; }
 
+    /// <summary>Unlike <see cref="Revision"/>, it keeps rising when the metadata moves to another store.</summary>
+    internal long HistoryRevision => RevisionOffset + Revision;
+
+    internal long RevisionOffset { get; private init; }
+
     private long TimelineRevision { get; init; }
 
     /// <summary>The query node in the coordinator's process, as the one replica of a shard.</summary>
@@ -254,7 +259,9 @@ public sealed record CatalogSnapshot
             case CatalogKeyKind.Term when CatalogKeys.PartAt(key, 1) == "data":
                 var term = new Term(CatalogCodec.Number(entry));
                 return this with { DataTerms = DataTerms.SetItem(new PChannel(CatalogKeys.LastPart(key)), term) };
-            case CatalogKeyKind.Timeline when entry.ModRevision > TimelineRevision:
+            case CatalogKeyKind.Other when key == CatalogKeys.RevisionOffset:
+                return this with { RevisionOffset = CatalogCodec.Number(entry) };
+            case CatalogKeyKind.Timeline when entry.ModRevision > TimelineRevision && CatalogCodec.Number(entry) > 0:
                 return this with { Timeline = CatalogCodec.Number(entry), TimelineRevision = entry.ModRevision };
             case CatalogKeyKind.Subscription:
                 return this with { Subscriptions = Subscriptions.SetItem(key, CatalogCodec.Subscription(entry)) };

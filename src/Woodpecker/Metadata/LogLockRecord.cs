@@ -11,7 +11,7 @@ namespace MiniMilvus.Woodpecker.Metadata;
 /// </summary>
 /// <param name="FencingToken">
 /// The log record's revision when the lock was acquired. Together with the epoch it identifies the acquisition, even across logs of the
-/// same name.
+/// same name. It always exceeds the previous token, although revisions start again when the metadata moves to another store.
 /// </param>
 internal sealed record LogLockRecord(long Epoch, string WriterId, [property: JsonPropertyName("taken")] long FencingToken, long Segment,
     long Entries, long Blocks) : DurableRecord

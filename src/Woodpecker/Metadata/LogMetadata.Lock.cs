@@ -39,7 +39,9 @@ internal sealed partial class LogMetadata
                 var key = LogKeys.Lock(log);
                 var acquired = (current?.Record ?? LogLockRecord.Free) with
                 {
-                    Epoch = term.Value, WriterId = writerId, FencingToken = owned.ModRevision
+                    Epoch = term.Value,
+                    WriterId = writerId,
+                    FencingToken = Math.Max(owned.ModRevision, (current?.Record.FencingToken ?? 0) + 1),
                 };
                 var result = await store.TransactAsync(
                     [new MetaCompare.ModRevision(LogKeys.Log(log), owned.ModRevision),

@@ -1,4 +1,6 @@
 using MiniMilvus.Contracts.Subscriptions;
+using MiniMilvus.Host.Wiring;
+using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 
 namespace MiniMilvus.Host.Tests.Subscriptions;
@@ -41,6 +43,32 @@ public sealed class SubscriptionGapTests : IAsyncLifetime
         Assert.Contains("subscription not found", (await old.FailureAsync()).Status.Reason, StringComparison.Ordinal);
         Assert.Contains("before its creation", await AcknowledgeAsync("a", old.Token), StringComparison.Ordinal);
         Assert.Equal("", await AcknowledgeAsync("a", rewound.Token));
+    }
+
+    [Fact]
+    public async Task Tokens_keep_their_meaning_when_the_metadata_moves()
+    {
+        using var dropped = await _server.FollowAsync("a", "s");
+        var start = dropped.Token;
+        await WriteAndReceiveAsync(dropped, "a", 1);
+        await WriteAndReceiveAsync(dropped, "a", 2);
+        await DropAsync("a");
+        using var before = _server.Subscribe(new() { CollectionName = "a", Subscription = "s", Token = start });
+        await ReceiveAsync(before, 1);
+
+        await _server.Server.DisposeAsync();
+        var (options, hooks) = (TestHost.In(_server.Folder), new ServerHooks { SharedMeta = new MemoryMetaStore(TimeProvider.System) });
+        await MetadataStores.MoveAsync(options, MetaType.Etcd, hooks, TextWriter.Null, TimeProvider.System, default);
+        Directory.Delete(Path.Combine(_server.Folder, "meta"), recursive: true);
+        await MetadataStores.MoveAsync(
+            options with { MetaType = MetaType.Etcd }, MetaType.Embedded, hooks, TextWriter.Null, TimeProvider.System, default);
+        await _server.RestartAsync();
+
+        Assert.Equal("", await AcknowledgeAsync("a", before.Token));
+        Assert.Contains("before its creation", await AcknowledgeAsync("a", dropped.Token), StringComparison.Ordinal);
+        using var after = _server.Subscribe(new() { CollectionName = "a", Subscription = "s" });
+        await ReceiveAsync(after, 2);
+        Assert.Equal("", await AcknowledgeAsync("a", after.Token));
     }
 
     [Theory]

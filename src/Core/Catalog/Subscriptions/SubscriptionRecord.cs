@@ -37,6 +37,10 @@ public sealed record SubscriptionRecord(
     [JsonIgnore]
     public long CreateRevision { get; init; }
 
+    /// <summary>The history revision of its creation, if the metadata has since moved to another store.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? OriginalRevision { get; init; }
+
     /// <summary>Of a report.</summary>
     public ImmutableArray<SubscriberRecord> Subscribers { get; init => field = value.IsDefault ? [] : value; } = [];
 

@@ -36,7 +36,7 @@ internal sealed class CatalogChanges(Catalog catalog, CollectionRecord collectio
     public ResumeToken Stamp(ResumeToken token)
     {
         var snapshot = catalog.Current;
-        return token with { Timeline = snapshot.Timeline, Revision = snapshot.Revision, Sequence = token.Sequence + 1 };
+        return token with { Timeline = snapshot.Timeline, Revision = snapshot.HistoryRevision, Sequence = token.Sequence + 1 };
     }
 
     public async ValueTask RefreshAsync(CancellationToken ct)

@@ -1,0 +1,117 @@
+using System.Security.Cryptography;
+using Microsoft.Extensions.Logging.Abstractions;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Events;
+using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Progress;
+
+namespace MiniMilvus.Host.Wiring;
+
+/// <summary>Gives <see cref="MetadataMover"/> its stores. They are opened as a coordinator opens them, which excludes a server.</summary>
+internal sealed class MetadataStores(
+    HostOptions options, ServerHooks hooks, OwnedResources resources, TextWriter output, TimeProvider time) : IMetadataStores
+{
+    private readonly Dictionary<MetadataStoreKind, Stores> _opened = [];
+    private MetadataStoreKind _source;
+
+    private string Folder => Path.Combine(Path.GetFullPath(options.DataFolder), "meta");
+
+    /// <param name="options">The settings of the server before the move.</param>
+    public static async Task MoveAsync(
+        HostOptions options, MetaType to, ServerHooks hooks, TextWriter output, TimeProvider time, CancellationToken ct)
+    {
+        if (options.StorageType == StorageType.Local && to == MetaType.Bucket)
+        {
+            throw MiniMilvusException.Invalid("--to bucket requires the server's --storageType remote and bucket settings. "
+                + "To move a database from a local folder to a bucket, use backup and restore");
+        }
+
+        if (options.StorageType == StorageType.Local && !Directory.Exists(Path.Combine(options.DataFolder, "objects")))
+        {
+            throw MiniMilvusException.Invalid($"--data '{options.DataFolder}' holds no database; for a bucket, use --storageType remote");
+        }
+
+        await using var resources = new OwnedResources();
+        var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
+        await new MetadataStores(alone, hooks, resources, output, time).MoveAsync(KindOf(to), ct);
+    }
+
+    public string NameOf(MetadataStoreKind kind) => kind switch
+    {
+        MetadataStoreKind.Folder => $"folder {Folder}",
+        MetadataStoreKind.Etcd => $"etcd {string.Join(',', options.Etcd.Endpoints)} with root path '{options.Etcd.RootPath}'",
+        _ => options.DataPlace,
+    };
+
+    public async Task<IMetaStore> OwnAsync(MetadataStoreKind kind, CancellationToken ct)
+    {
+        await output.WriteLineAsync($"locking {NameOf(kind)}");
+        var stores = _opened[kind] = Open(options with { MetaType = Enum.GetValues<MetaType>().Single(type => KindOf(type) == kind) });
+        return kind == MetadataStoreKind.Bucket ? await OwnBucketAsync(stores, ct)
+            : await stores.OpenMetaAsync(remote: () => throw new InvalidOperationException("a coordinator opens its own store"), ct);
+    }
+
+    public async Task RequireCurrentAsync(MetadataStoreKind kind, IMetaStore meta, CancellationToken ct)
+    {
+        var objects = await _opened[kind].ConnectAsync(mayCreate: false, ct);
+        if (await _opened[kind].FindMetadataProblemAsync(meta, objects, ct) is { } problem)
+        {
+            throw MetadataMover.WrongSource(problem);
+        }
+
+        if (kind == MetadataStoreKind.Folder && options.StorageType == StorageType.Remote)
+        {
+            await _opened[kind].MarkProgressAsync(meta, objects, ct); // Its lease excludes a server on a copy of the folder.
+        }
+    }
+
+    private static MetadataStoreKind KindOf(MetaType type) => type switch
+    {
+        MetaType.Embedded => MetadataStoreKind.Folder,
+        MetaType.Etcd => MetadataStoreKind.Etcd,
+        _ => MetadataStoreKind.Bucket,
+    };
+
+    private async Task MoveAsync(MetadataStoreKind to, CancellationToken ct)
+    {
+        var stores = Open(options);
+        var objects = await stores.ConnectAsync(mayCreate: false, ct);
+        _source = await BucketMetadata.IsPossibleAsync(options, () => Task.FromResult(objects), ct)
+            ? MetadataStoreKind.Bucket
+            : KindOf(options.MetaType);
+        var id = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1;
+        var hasMoved = await new MetadataMover(objects, stores.Place, this).MoveAsync(_source, to, id, ct);
+        await output.WriteLineAsync($"the metadata is {(hasMoved ? "now" : "already")} in {NameOf(to)}");
+        await output.WriteLineAsync(to == MetadataStoreKind.Etcd ? "start the server with these settings and --metaType etcd"
+            : options.ChosenMetaType is { } chosen && KindOf(chosen) != to ? "start the server with these settings, but without --metaType"
+            : "start the server with these settings");
+    }
+
+    /// <summary>A store that loses its ownership fails its next transaction, so the notification is not needed.</summary>
+    private Stores Open(HostOptions settings) =>
+        new(settings, hooks, time, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
+
+    private async Task<IMetaStore> OwnBucketAsync(Stores stores, CancellationToken ct)
+    {
+        var journal = new BucketJournal(await stores.ConnectAsync(mayCreate: false, ct), BucketJournal.ServerPrefix, time);
+        if (_source == MetadataStoreKind.Bucket && await DeploymentMark.FindAsync(journal, ct) is not { IsInactive: true })
+        {
+            await RequireCurrentAsync(_source, journal, ct); // The takeover would reuse the numbers of missing objects.
+        }
+
+        if (await stores.ProbeAsync(ct) is { NeedsLock: true, Store: var store })
+        {
+            throw MiniMilvusException.Invalid(ErrorReason.NotSupported, $"{store} has no conditional puts, so it cannot hold the metadata");
+        }
+
+        var owner = new BucketOwner(ProcessMark.Self, RandomNumberGenerator.GetHexString(16, lowercase: true))
+        {
+            IsAlive = ProcessMark.IsAlive,
+            FoundAlive = holder =>
+                throw MiniMilvusException.Conflict(ErrorReason.NotReady, $"{options.DataPlace} is in use by {holder}; stop it first"),
+        };
+        return resources.Add(await BucketMetaStore.OpenAsync(journal, owner, time, ct));
+    }
+}
