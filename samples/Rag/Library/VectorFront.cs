@@ -127,6 +127,10 @@ internal sealed class VectorFront(
         {
             throw new IOException(SkippedFiles.DiskFull); // The remaining space is reserved for deletes.
         }
+        if (paths.RemoveAll(files.Served.IsWithdrawn) > 0 && paths.Count == 0)
+        {
+            throw new IOException("its stored version is withdrawn, and waits to be deleted"); // The model may be a remote service.
+        }
         var passages = (await store.PendingAsync(source, paths, PassagesAtOnce, ct)).Select(row => row.Content.Passage);
         var vectors = (await embedder.EmbedAsync([.. passages.DistinctBy(PassageEmbedder.TextOf)], ct))
             .ToDictionary(p => PassageEmbedder.TextOf(p.Passage), p => p.Vector);

@@ -17,10 +17,9 @@ internal sealed record ListTool(FileFilter Filter, bool NewestFirst, int Limit, 
     private async Task<object> ListAsync(FileQueries queries, Scope scope, CancellationToken ct)
     {
         var (status, sources) = (scope.Status, scope.Sources);
-        var all = await queries.ListAsync(await Filter.ToExpressionAsync(scope, queries, ct), ct);
-        // Checking a withdrawal can read the file, so only the returned page is checked.
+        var all = (await queries.ListAsync(await Filter.ToExpressionAsync(scope, queries, ct), ct)).FindAll(queries.IsServed);
         var files = all.OrderBy(f => NewestFirst ? -f.Modified : 0).ThenBy(f => $"{f.Source}/{f.Path}", StringComparer.Ordinal)
-            .Skip(Offset).Take(Limit).Where(queries.IsServed).Select(f => new
+            .Skip(Offset).Take(Limit).Select(f => new
             {
                 File = FileNames.Of(sources, f.Source, f.Path), Modified = DateTimeOffset.FromUnixTimeSeconds(f.Modified).ToLocalTime(),
                 Properties = f.Properties == PassageRow.NoProperties ? (JsonElement?)null : JsonElement.Parse(f.Properties),

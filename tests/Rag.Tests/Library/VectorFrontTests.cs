@@ -89,6 +89,27 @@ public sealed class VectorFrontTests(LibraryServer server) : IClassFixture<Libra
     }
 
     [Fact]
+    public async Task Withdrawn_text_does_not_reach_the_model_while_its_delete_fails()
+    {
+        using var network = new Interceptor();
+        using var client = new MilvusClient(server.Channel(network));
+        using var library = await server.OpenAsync(_alias, client: client);
+        var folder = server.Write(_alias, ("f/a.md", Chapters("ant")), ("f/b.md", Chapters("bee")));
+        Touch("b.md", 1);
+        OnNextEmbedding(async () =>
+        {
+            File.Delete(Path.Combine(folder, "b.md"));
+            network.BeforeRequest = call => call is "Delete" or "Upsert" ? throw new InvalidOperationException("lost") : Task.CompletedTask;
+            await Assert.ThrowsAnyAsync<Exception>(() => library.RefreshAsync(library.Sources[0].Id, null, default));
+            network.BeforeRequest = _ => Task.CompletedTask;
+        });
+        var embedded = server.Model.Embedded;
+        await Assert.ThrowsAsync<IOException>(() => library.AddFolderAsync(folder, null, default));
+        await library.RefreshAsync(null, default);
+        Assert.Equal((true, embedded + 40), (library.Status.IsComplete, server.Model.Embedded));
+    }
+
+    [Fact]
     public async Task Vectors_whose_acknowledgement_was_lost_are_not_embedded_again()
     {
         using var network = new Interceptor();
