@@ -126,7 +126,9 @@ internal sealed class Settings
                     _given.Add($"options.{prefix.Replace(':', '.')}{property.Name}");
                 }
 
-                _effective.Add(new EffectiveSetting(key, Shown(key, property.GetValue(options)), source));
+                var isDecidedAtStart = key == nameof(HostOptions.MetaType)
+                    && options is HostOptions { StorageType: StorageType.Remote, ChosenMetaType: null };
+                _effective.Add(new(key, isDecidedAtStart ? "(Bucket or Embedded)" : Shown(key, property.GetValue(options)), source));
             }
         }
 
