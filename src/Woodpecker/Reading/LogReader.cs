@@ -204,8 +204,14 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
             return null;
         }
 
+        var hadFooter = cursor.SawFooter;
         if (await ReadAsync(cursor, confirmed, trusted, ct) is { } block)
         {
+            if (backend.HasLateWrites && cursor.SawFooter && !hadFooter)
+            {
+                return null; // Check the metadata first: after compaction, deposed owners can put both the block and the footer (W3).
+            }
+
             (_pollDelay, _waitedSinceRefresh) = (TimeSpan.Zero, TimeSpan.Zero);
             logs.Reads.RecordStorageRead(_isAtTail && tail is not null);
             _isAtTail = false;
@@ -228,7 +234,7 @@ internal sealed class LogReader(string log, ILogBackend backend, LogMetadata met
         {
             await WaitForRemoteWriterAsync(cursor, trusted, ct);
         }
-        else if (cursor.Record.State != LogSegmentState.Active)
+        else if (cursor.Record.State != LogSegmentState.Active && !await TrySwitchToSealedAsync(cursor, ct))
         {
             throw MiniMilvusException.Corrupted($"log '{log}', segment {cursor.Number}: expected entries up to {cursor.Record.LastEntry}, "
                 + $"found a footer at {_position.Entry}");
