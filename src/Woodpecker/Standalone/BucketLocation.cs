@@ -103,7 +103,13 @@ internal sealed class BucketLocation(S3Options bucket, TimeProvider time) : ILog
 
     private (BucketJournal, LogMetadata, ObjectBackend) View(IObjectStore store, string log, WoodpeckerOptions options)
     {
-        var journal = new BucketJournal(store, $"log-journal/{log}/", time) { Initial = LegacyOf(store, log).ReadAsync };
+        var journal = new BucketJournal(store, $"log-journal/{log}/", time)
+        {
+            Initial = LegacyOf(store, log).ReadAsync,
+
+            // A reader must learn that a segment has ended before compaction deletes its footer.
+            ListingInterval = options.CompactionGrace / 6,
+        };
         var metadata = new LogMetadata(journal, options, time, _writerId);
         return (journal, metadata, new ObjectBackend(store, metadata, options, time, ObjectFence.ConditionalPut));
     }

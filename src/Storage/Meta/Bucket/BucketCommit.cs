@@ -45,7 +45,7 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
     public async Task SettledAsync(CancellationToken ct)
     {
         var settled = _allSettled;
-        await settled.WithinAsync(s_waitMax, time, ct);
+        await OnContextAsync(settled).WithinAsync(s_waitMax, time, ct);
         if (!settled.IsCompletedSuccessfully)
         {
             ct.ThrowIfCancellationRequested();
@@ -83,7 +83,8 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
             else
             {
                 var milliseconds = owner.HasLease ? Math.Ceiling(untilHeartbeat.TotalMilliseconds) : Timeout.Infinite;
-                await kicked.WithinAsync(TimeSpan.FromMilliseconds(milliseconds), time, ct);
+                await OnContextAsync(kicked).WithinAsync(TimeSpan.FromMilliseconds(milliseconds), time, ct);
+                Kick(); // Ends the inner wait after a timeout.
                 ct.ThrowIfCancellationRequested();
             }
         }
@@ -108,6 +109,9 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
     }
 
     private static TaskCompletionSource NewGroup() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>A timed wait on the signal itself would pass through the thread pool, which a seeded run cannot replay.</summary>
+    private static async Task OnContextAsync(Task signal) => await signal;
 
     private async Task PutQueueAsync(CancellationToken ct)
     {

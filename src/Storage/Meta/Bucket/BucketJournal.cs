@@ -25,7 +25,6 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
     private const int SnapshotBytesPerObject = 64 << 10;
 
     private const int UploadBytesPerSecondMin = 256 << 10;
-    private static readonly TimeSpan s_listingInterval = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
     private readonly AsyncGate _catchingUp = new();
@@ -39,6 +38,12 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
 
     /// <summary>Supplies the state of a journal that has no object yet.</summary>
     public Func<CancellationToken, ValueTask<MetaState>>? Initial { get; init; }
+
+    /// <summary>
+    /// How long <see cref="GetAsync"/> may rely on lookups instead of a listing. It can be this stale if a late put has restored a deleted
+    /// object. With the default of zero, it is never stale.
+    /// </summary>
+    public TimeSpan ListingInterval { get; init; }
 
     /// <summary>The last object that was read or written, without its payload.</summary>
     public JournalObject? Newest => _newest;
@@ -73,12 +78,14 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
     {
         using var turn = await _catchingUp.EnterAsync(ct);
         var (began, failed) = (time.GetTimestamp(), (string?)null);
-        while (await Objects.ListAsync(after: Number, ct) is [.., var (number, listed)])
+        while (await Objects.ListAsync(after: Number, ct) is [.., var (number, _)])
         {
             try
             {
-                await LoadAsync(number, listed.ETag, ct);
-                break;
+                if (await TryLoadAsync(number, ct))
+                {
+                    break;
+                }
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted && e.Message != failed)
             {
@@ -121,10 +128,10 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
     /// </summary>
     private async ValueTask<bool> IsUnchangedAsync(CancellationToken ct) =>
         _newest is { Kind: not JournalObjectKind.Fence, Number: var number }
-        && await Objects.HeadAsync(number + 1, ct) is null && await Objects.HeadAsync(number, ct) is not null
-        && time.GetElapsedTime(Volatile.Read(ref _listed)) < s_listingInterval; // A late put can bring a deleted object back.
+        && time.GetElapsedTime(Volatile.Read(ref _listed)) < ListingInterval
+        && await Objects.HeadAsync(number + 1, ct) is null && await Objects.HeadAsync(number, ct) is not null;
 
-    private async Task LoadAsync(long newest, string etag, CancellationToken ct)
+    private async Task<bool> TryLoadAsync(long newest, CancellationToken ct)
     {
         var last = await FetchAsync(newest, ct);
         var first = last.Object.Base == _newest?.Base ? Number + 1 : last.Object.Base;
@@ -145,7 +152,14 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
         }
 
         // Since the listing, cleanup may have deleted the object, and a frozen candidate may have put its own there.
-        Apply((await Objects.HeadAsync(newest, ct))?.ETag == etag ? chain : throw Missing(newest));
+        // Candidates write only these two kinds, and cleanup never frees the highest number.
+        if (last.Object.Kind is JournalObjectKind.Snapshot or JournalObjectKind.Fence && await Objects.ListAsync(newest, ct) is not [])
+        {
+            return false;
+        }
+
+        Apply(chain);
+        return true;
     }
 
     private async Task<Stored> FetchAsync(long number, CancellationToken ct) => await Objects.GetAsync(number, ct) is { } bytes
