@@ -148,7 +148,7 @@ set_up_tools() {
   command -v chromium > /dev/null || missing+=(chromium) # about 100 MiB
   command -v ip > /dev/null || missing+=(iproute2)
   [ "${MINIMILVUS_LONG:-}" != 1 ] || command -v wine > /dev/null || missing+=(wine wine64)
-  [ "$server" != Native ] || command -v clang > /dev/null || command -v gcc > /dev/null || missing+=(gcc libc6-dev)
+  hash spin gcc 2> /dev/null || missing+=(spin gcc libc6-dev) # --native needs the compiler too
   [ "$arm" = 0 ] || command -v qemu-aarch64 > /dev/null || command -v qemu-aarch64-static > /dev/null || missing+=(qemu-user)
   [ "$arm" = 0 ] || [ -e /usr/aarch64-linux-gnu/lib/libstdc++.so.6 ] || missing+=(libc6-arm64-cross libstdc++6-arm64-cross)
   [ "$(id -u)" != 0 ] || command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs) # only root mounts
@@ -304,7 +304,7 @@ report_script() { # name, exit code; the script's last line is "N passed, N fail
   fi
 }
 
-run_job() { # a folder of tests/
+run_job() { # a folder of tests/, or Spec
   local TIMEFORMAT="$1 %0R %0U %0S" nice='nice -n 5'
   export DOTNET_TC_CallCountThreshold=0x1000 # Most processes live for seconds, so the JIT optimizes only the hottest code.
   case "$1" in
@@ -315,6 +315,7 @@ run_job() { # a folder of tests/
   time case "$1" in
     Arm) $nice timeout --kill-after=30 7200 tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;
     Mutations) $nice timeout --kill-after=30 18000 tests/Mutations/run.sh $prebuilt $([ "$mutations" = ci ] && echo --ci) ;;
+    Spec) $nice spec/check.sh ;;
     *) run_tests "$1" ;;
   esac > "$results/$1.out" 2>&1
 }
@@ -334,7 +335,7 @@ collect() { # Reports finished jobs until at most $1 are running, or at most $2 
       status=$?
       step "$name, $((SECONDS - begun)) s"
       case "$name" in
-        Arm | Mutations) report_script "$name" "$status" ;;
+        Arm | Mutations | Spec) report_script "$name" "$status" ;;
         *) report_tests "$name" "$status" ;;
       esac
       running=${running/ $job/}
@@ -354,7 +355,7 @@ begin_stage "Tests"
 scripts=$([ "$mutations" = 0 ] || echo Mutations; [ "$arm" = 0 ] || echo Arm)
 # Many tests wait, so it takes three or four jobs to keep two cores busy.
 if [ -n "$prebuilt" ]; then
-  start_jobs 3 4 $(sed -n 1,3p <<< "$projects") $scripts $(sed 1,3d <<< "$projects")
+  start_jobs 3 4 $(sed -n 1,3p <<< "$projects") $scripts $(sed 1,3d <<< "$projects") Spec
 else
   start_jobs 3 4 $projects
   start_jobs 1 1 $scripts # They build what they need, which could replace the files of a running test.
