@@ -62,7 +62,7 @@ public sealed class BucketJournalTests
     public async Task Reader_catches_up_after_cleanup_has_deleted_its_position()
     {
         await WriteAsync(transactions: 1);
-        var reader = Journal(_bucket);
+        var reader = new BucketJournal(_bucket, BucketJournal.ServerPrefix, _time) { ListingInterval = TimeSpan.FromHours(1) };
         Assert.Null(await reader.GetAsync("k99", default));
         await WriteAsync(transactions: 100);
         Assert.Null(await reader.Objects.HeadAsync(reader.Number + 1, default));

@@ -127,9 +127,9 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
     /// successor cannot have come and gone while the newest known object still exists.
     /// </summary>
     private async ValueTask<bool> IsUnchangedAsync(CancellationToken ct) =>
-        _newest is { Kind: not JournalObjectKind.Fence, Number: var number }
-        && time.GetElapsedTime(Volatile.Read(ref _listed)) < ListingInterval
-        && await Objects.HeadAsync(number + 1, ct) is null && await Objects.HeadAsync(number, ct) is not null;
+        _newest is { Kind: not JournalObjectKind.Fence, Number: var number } && ListingInterval > TimeSpan.Zero
+        && await Objects.HeadAsync(number + 1, ct) is null && await Objects.HeadAsync(number, ct) is not null
+        && time.GetElapsedTime(Volatile.Read(ref _listed)) < ListingInterval; // Checked last, because the lookups can take any time.
 
     private async Task<bool> TryLoadAsync(long newest, CancellationToken ct)
     {
