@@ -9,7 +9,7 @@ namespace MiniMilvus.EndToEnd.Chaos;
 /// <summary>Sends each operation once to one proxy, over gRPC or REST. All reads are Strong.</summary>
 internal sealed class ChaosClient(string name, Uri proxy, bool usesRest) : IDisposable
 {
-    private const string Collection = "chaos";
+    public const string Collection = "chaos";
     private const int Dimension = 4;
     private const int NotReadyCode = 1, NotFullyLoadedCode = 103, StartingCode = 503;
 
@@ -21,6 +21,8 @@ internal sealed class ChaosClient(string name, Uri proxy, bool usesRest) : IDisp
     private readonly HttpClient _rest = new() { BaseAddress = proxy, Timeout = s_timeout };
 
     public string Name => name;
+
+    public Uri Proxy => proxy;
 
     public static async Task CreateCollectionAsync(Uri proxy)
     {

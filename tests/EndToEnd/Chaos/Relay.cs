@@ -29,6 +29,9 @@ internal sealed class Relay : IDisposable
     /// <summary>HOST:PORT.</summary>
     public string Address { get; }
 
+    /// <summary>Added to each HTTP/1.1 request.</summary>
+    public TimeSpan Latency { get; init; }
+
     /// <summary>Cuts may overlap; each needs its own <see cref="Heal"/>.</summary>
     public void Cut()
     {
@@ -92,6 +95,7 @@ internal sealed class Relay : IDisposable
         {
             while (await from.ReceiveAsync(buffer, _stop.Token) is > 0 and var received)
             {
+                await Task.Delay(buffer.AsSpan(0, received).IndexOf(" HTTP/1.1\r\n"u8) < 0 ? TimeSpan.Zero : Latency);
                 await WhenOpenAsync();
                 await to.SendAsync(buffer.AsMemory(0, received), _stop.Token);
             }

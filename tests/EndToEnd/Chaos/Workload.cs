@@ -22,6 +22,9 @@ internal sealed class Workload(IReadOnlyList<Uri> proxies, int seed, Stopwatch c
 
     public IReadOnlyCollection<Operation> History => _history;
 
+    /// <summary>Clients pause while their proxy is not in use. Otherwise their failed writes would leave most keys in doubt.</summary>
+    public Func<Uri, bool> IsInUse { get; init; } = _ => true;
+
     public void Start()
     {
         for (var i = 0; i < _keysUsed.Length; i++)
@@ -35,7 +38,7 @@ internal sealed class Workload(IReadOnlyList<Uri> proxies, int seed, Stopwatch c
     public List<string> Stalled(TimeSpan since)
     {
         _loops.Find(loop => loop.IsFaulted)?.GetAwaiter().GetResult();
-        return [.. _clients.Where(c => _lastSuccess.GetValueOrDefault(c.Name) <= since)
+        return [.. _clients.Where(c => IsInUse(c.Proxy) && _lastSuccess.GetValueOrDefault(c.Name) <= since)
             .Select(c => $"{c.Name}: {_history.LastOrDefault(o => o.Client == c.Name)}")];
     }
 
@@ -47,12 +50,13 @@ internal sealed class Workload(IReadOnlyList<Uri> proxies, int seed, Stopwatch c
         var deadline = clock.Elapsed + limit;
         await Task.WhenAll(_keysUsed.Select(async (used, writer) =>
         {
+            var client = _clients.Skip(2 * writer).Concat(_clients).First(c => IsInUse(c.Proxy));
             foreach (var (first, verb) in
                 from block in Enumerable.Range(0, (used / KeysPerRead) + 1)
                 from verb in new[] { Verb.Query, Verb.Count }
                 select (block * KeysPerRead, verb))
             {
-                while (await RunAsync(_clients[2 * writer], verb, Keys(writer, first, KeysPerRead)) is { Outcome: not Outcome.Succeeded } o)
+                while (await RunAsync(client, verb, Keys(writer, first, KeysPerRead)) is { Outcome: not Outcome.Succeeded } o)
                 {
                     Assert.True(clock.Elapsed < deadline, $"the final reads did not finish within {limit}: {o}");
                 }
@@ -80,10 +84,20 @@ internal sealed class Workload(IReadOnlyList<Uri> proxies, int seed, Stopwatch c
         return _clients[^1];
     }
 
+    private async Task<bool> MayContinueAsync(ChaosClient client)
+    {
+        while (!_isStopping && !IsInUse(client.Proxy))
+        {
+            await Task.Delay(100);
+        }
+
+        return !_isStopping;
+    }
+
     private async Task WriteAsync(ChaosClient client, int writer, Random random)
     {
         var inDoubt = new HashSet<long>(); // The checker requires that these are not written again.
-        while (!_isStopping)
+        while (await MayContinueAsync(client))
         {
             var (used, count) = (_keysUsed[writer], random.Next(1, 5));
             long[] old = [.. Enumerable.Range(0, count).SelectMany(_ => Keys(writer, PickKey(random, used), 1)).Except(inDoubt)];
@@ -102,7 +116,7 @@ internal sealed class Workload(IReadOnlyList<Uri> proxies, int seed, Stopwatch c
 
     private async Task ReadAsync(ChaosClient client, Random random)
     {
-        while (!_isStopping)
+        while (await MayContinueAsync(client))
         {
             var writer = random.Next(_keysUsed.Length);
             var first = Math.Max(0, PickKey(random, Volatile.Read(ref _keysUsed[writer])) - (KeysPerRead / 2));

@@ -51,12 +51,19 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     public static Task<ServerProcess> StartAsync(string dataFolder, params string[] more) => StartAsync(Command(dataFolder, more));
 
     /// <param name="ct">Kills the process if it is not ready yet.</param>
-    public static async Task<ServerProcess> StartAsync(IReadOnlyList<string> command, CancellationToken ct = default)
+    public static Task<ServerProcess> StartAsync(IReadOnlyList<string> command, CancellationToken ct = default) =>
+        Launch(command).ReadyAsync(ct);
+
+    public static ServerProcess Launch(IReadOnlyList<string> command) =>
+        new(new("the server", Tools.StartInfo(command[0], command.Skip(1), Path.GetTempPath())));
+
+    public async Task<ServerProcess> ReadyAsync(CancellationToken ct = default)
     {
-        var server = new ServerProcess(new("the server", Tools.StartInfo(command[0], command.Skip(1), Path.GetTempPath())));
-        (server.GrpcAddress, server.HttpAddress) = await server._process.WaitForAddressesAsync(StartTime, ct);
-        return server;
+        (GrpcAddress, HttpAddress) = await _process.WaitForAddressesAsync(StartTime, ct);
+        return this;
     }
+
+    public Task WaitForLogAsync(string pattern) => _process.WaitUntilReadyAsync(line => Regex.IsMatch(line, pattern), StartTime);
 
     /// <summary>A client without retries, so that a test sees every error that the server returns.</summary>
     public MilvusClient Connect() => new(new Uri($"http://{GrpcAddress}"), new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
