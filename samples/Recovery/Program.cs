@@ -1,6 +1,6 @@
 using MiniMilvus.Recovery;
 
-var rows = RunOptions.Text(Replay.RowsOption, "A,B,C", "Acknowledged rows before each kill of the replay experiment");
+var rows = RunOptions.Text(Replay.RowsOption, "A,B,C", "The data sizes of the experiments replay and lost-machine");
 var program = new SampleProgram(
     "Recovery", "Measures how a server recovers from kill -9 and from power cuts, and verifies every row.", RecoveryCsv.Lines, rows)
 {

@@ -69,17 +69,24 @@ internal sealed record Restart(double Started, double LogOpen, double Replayed, 
 
         async Task<double> AnsweredAsync(Func<Task> read)
         {
-            while (true)
+            await UntilAnsweredAsync(read, clock, ct);
+            return Elapsed();
+        }
+    }
+
+    public static async Task UntilAnsweredAsync(Func<Task> read, Clock clock, CancellationToken ct)
+    {
+        var deadline = clock.Now + s_timeMax.TotalSeconds;
+        while (true)
+        {
+            try
             {
-                try
-                {
-                    await read();
-                    return Elapsed();
-                }
-                catch (MilvusException e) when (e.IsRetriable && Elapsed() < s_timeMax.TotalMilliseconds)
-                {
-                    await Task.Delay(s_pollInterval, ct);
-                }
+                await read();
+                return;
+            }
+            catch (MilvusException e) when (e.IsRetriable && clock.Now < deadline)
+            {
+                await Task.Delay(s_pollInterval, ct);
             }
         }
     }

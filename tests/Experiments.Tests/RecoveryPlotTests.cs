@@ -73,7 +73,7 @@ public sealed class RecoveryPlotTests
         (Experiment Experiment, Func<Setup, List<Sample>> Samples)[] all =
         [
             (new Timeline(), TimelineSamples), (new Replay(), ReplaySamples), (new Checkpoints(), CheckpointSamples),
-            (new PowerCut(), PowerCutSamples),
+            (new PowerCut(), PowerCutSamples), (new LostMachine(), LostMachineSamples),
         ];
         foreach (var (experiment, samplesOf) in all)
         {
@@ -107,6 +107,13 @@ public sealed class RecoveryPlotTests
 
     private static List<Sample> CheckpointSamples(Setup setup) => Grid("checkpoints", setup, [1000, 3000, 9000], x =>
         [("recovery_ms", x / 100), ("replayed_bytes", x * 1000), ("written_bytes", 9e9 / x)]);
+
+    private static List<Sample> LostMachineSamples(Setup setup) =>
+    [
+        .. from series in new[] { LostMachine.OwnFolder, LostMachine.EmptyFolder, LostMachine.Frozen }
+           from sample in Grid("lost-machine", setup, [1000, 2000], x => [("answer_ms", x), ("lease_ms", 9000)])
+           select sample with { Series = series },
+    ];
 
     private static List<Sample> PowerCutSamples(Setup setup) =>
         Grid("power-cut", setup, [1, 2], x => [("acked_rows", x), ("found_rows", 1), ("lost_rows", x - 1), ("unreadable_logs", 0)])

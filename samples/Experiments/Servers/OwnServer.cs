@@ -17,7 +17,7 @@ internal sealed class OwnServer : Server
     private const int LogStores = 3;
     private readonly ServerRequest _request;
     private readonly string? _native;
-    private readonly List<ServerProcess> _stores = [];
+    private readonly List<ServerProcess> _stores = [], _abandoned = [];
     private ServerProcess? _process;
 
     private OwnServer(ServerRequest request, string address, string? native)
@@ -85,6 +85,32 @@ internal sealed class OwnServer : Server
         _process = null;
     }
 
+    /// <summary>A clean shutdown.</summary>
+    public async Task StopAsync(CancellationToken ct)
+    {
+        await Process.AskAsync<bool>(new ServerCommand.Stop(), ct);
+        Abandon();
+    }
+
+    /// <summary>SIGSTOP. The next server cannot tell this from a machine that has vanished.</summary>
+    public void Freeze()
+    {
+        Process.Freeze();
+        Abandon();
+    }
+
+    /// <summary>Leaves only the bucket.</summary>
+    public void EraseFolder()
+    {
+        foreach (var folder in Directory.CreateDirectory(Folder).GetDirectories().Where(f => f.Name != ServeVerb.BucketFolder))
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    /// <summary>For how many milliseconds the last start waited for its predecessor's lease on the bucket.</summary>
+    public Task<double> LeaseWaitAsync(CancellationToken ct) => Process.AskAsync<double>(new ServerCommand.ReadLeaseWait(), ct);
+
     /// <summary>Starts a new process on the same data and port, and returns when it is ready.</summary>
     /// <param name="trace">The stations to trace from the start.</param>
     public async Task RestartAsync(Station[] trace, CancellationToken ct)
@@ -112,12 +138,12 @@ internal sealed class OwnServer : Server
     {
         await base.DisposeAsync();
         var hasStarted = _process?.WasReady ?? true;
-        foreach (var process in _stores.Append(_process).OfType<ServerProcess>())
+        foreach (var process in _stores.Concat(_abandoned).Append(_process).OfType<ServerProcess>())
         {
             await process.DisposeAsync();
         }
 
-        ReservedPorts.Release(int.Parse(_request.Settings["GrpcPort"], CultureInfo.InvariantCulture));
+        ReleasePort();
         if (Directory.Exists(Folder))
         {
             Directory.Delete(Folder, recursive: true);
@@ -145,4 +171,15 @@ internal sealed class OwnServer : Server
         using var bucket = await S3ObjectStore.OpenAsync(Stores.S3Of(options.Minio), TimeProvider.System, default);
         await Parallel.ForEachAsync(await bucket.ListAsync("", default).ToListAsync(), (found, ct) => bucket.DeleteAsync(found.Key, ct));
     }
+
+    /// <summary>The process stays until disposal and may still hold its port, so the next one gets another.</summary>
+    private void Abandon()
+    {
+        var port = ReservedPorts.Take();
+        _abandoned.Add(Process);
+        ReleasePort();
+        (_process, _request.Settings["GrpcPort"], Address) = (null, $"{port}", $"127.0.0.1:{port}");
+    }
+
+    private void ReleasePort() => ReservedPorts.Release(int.Parse(_request.Settings["GrpcPort"], CultureInfo.InvariantCulture));
 }

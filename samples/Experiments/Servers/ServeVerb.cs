@@ -18,6 +18,9 @@ internal static class ServeVerb
 {
     public const string Name = "serve";
 
+    /// <summary>Holds the simulated bucket, inside the data folder.</summary>
+    public const string BucketFolder = "bucket";
+
     /// <summary>The entry point of the native build (<c>--native</c>). The nodes of a cluster use the server's own commands.</summary>
     public static Task<int> Main(string[] args)
     {
@@ -32,6 +35,7 @@ internal static class ServeVerb
         var request = JsonSerializer.Deserialize(Console.ReadLine()!, ServerJson.Default.ServerRequest)!;
         var (trace, lag) = (new StationTrace(request.Trace), new LaggingReader.Control());
         CountingObjectStore? objects = null;
+        var (leaseWait, stop) = (TimeSpan.Zero, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         new Thread(Obey) { IsBackground = true }.Start();
         try
         {
@@ -41,14 +45,25 @@ internal static class ServeVerb
                 Stations = trace,
                 Bucket = request.BucketLatencyMs is { } latency
                     ? new SlowObjectStore(
-                        await LocalObjectStore.OpenAsync(new RealDisk(options.DataFolder), "bucket", default), latency, new(request.Seed))
+                        await LocalObjectStore.OpenAsync(new RealDisk(options.DataFolder), BucketFolder, default),
+                        latency, new(request.Seed))
                     : null,
                 Objects = store => objects = new CountingObjectStore(store),
                 QueryLog = reader => new LaggingReader(reader, lag, Clock.Real),
+                WaitedForLease = wait => leaseWait = wait,
             };
-            await using var server = await MiniMilvusServer.StartAsync(options, hooks, default);
+            await using (var server = await MiniMilvusServer.StartAsync(options, hooks, default))
+            {
+                Reply(true);
+                if (await Task.WhenAny(server.Failed, stop.Task) != stop.Task)
+                {
+                    await Console.Error.WriteLineAsync((await server.Failed).Message);
+                    return 1;
+                }
+            }
+
             Reply(true);
-            await Console.Error.WriteLineAsync((await server.Failed).Message);
+            await Task.Delay(Timeout.Infinite); // A successor that saw this process exit would not need its release of the lease.
         }
         catch (MiniMilvusException e)
         {
@@ -72,6 +87,12 @@ internal static class ServeVerb
                     case ServerCommand.Lag command:
                         (lag.Seconds, lag.DropsSignalledTicks) = (command.Milliseconds / 1000, command.DropsSignalledTicks);
                         Reply(true);
+                        break;
+                    case ServerCommand.ReadLeaseWait:
+                        Reply(leaseWait.TotalMilliseconds);
+                        break;
+                    case ServerCommand.Stop:
+                        stop.SetResult();
                         break;
                     case ServerCommand.CountRequests command:
                         Reply(objects!.ByClass.Where(c => c.Key.StartsWith(command.Prefix, StringComparison.Ordinal))

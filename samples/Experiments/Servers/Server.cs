@@ -11,6 +11,8 @@ internal class Server(string address) : IAsyncDisposable
 
     public virtual bool IsRunning => true;
 
+    protected string Address { get; set; } = address;
+
     /// <summary>Retries would hide the outages that the experiments measure. The timeout ends a trial whose server hangs.</summary>
     public static MilvusClient Connect(string address) =>
         MilvusClient.FromEnvironment(address, new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
@@ -19,7 +21,7 @@ internal class Server(string address) : IAsyncDisposable
     public void Reconnect()
     {
         var (writer, reader) = (Writer, Reader);
-        (Writer, Reader) = (Connect(address), Connect(address));
+        (Writer, Reader) = (Connect(Address), Connect(Address));
         writer.Dispose();
         reader.Dispose();
     }

@@ -16,6 +16,8 @@ internal sealed record ServerRequest(Dictionary<string, string> Settings, double
 [JsonDerivedType(typeof(ReadGauge), nameof(ReadGauge))]
 [JsonDerivedType(typeof(Lag), nameof(Lag))]
 [JsonDerivedType(typeof(CountRequests), nameof(CountRequests))]
+[JsonDerivedType(typeof(ReadLeaseWait), nameof(ReadLeaseWait))]
+[JsonDerivedType(typeof(Stop), nameof(Stop))]
 internal abstract record ServerCommand
 {
     public sealed record Trace(Station[] Stations) : ServerCommand;
@@ -25,6 +27,10 @@ internal abstract record ServerCommand
     public sealed record Lag(double Milliseconds, bool DropsSignalledTicks) : ServerCommand;
 
     public sealed record CountRequests(string Prefix) : ServerCommand;
+
+    public sealed record ReadLeaseWait : ServerCommand;
+
+    public sealed record Stop : ServerCommand;
 }
 
 [JsonSerializable(typeof(ServerRequest))]
@@ -62,6 +68,8 @@ internal sealed class ServerProcess : IAsyncDisposable
         await _server.Process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(command).AsMemory(), ct);
         return await ReadAsync<T>(ct);
     }
+
+    public void Freeze() => _server.Signal("STOP");
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

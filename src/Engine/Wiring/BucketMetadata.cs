@@ -57,14 +57,21 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Tim
             Log.NewBucketDeployment(logger, options.Minio.BucketName, options.Minio.RootPath);
         }
 
+        long? waitingSince = null;
         var owner = new BucketOwner(ProcessMark.Self, RandomNumberGenerator.GetHexString(16, lowercase: true))
         {
             IsAlive = ProcessMark.IsAlive,
-            Waiting = holder => Log.WaitingForBucket(logger, BucketOwner.TakeoverDelay.TotalSeconds, holder),
+            Waiting = holder =>
+            {
+                waitingSince ??= time.GetTimestamp();
+                Log.WaitingForBucket(logger, BucketOwner.TakeoverDelay.TotalSeconds, holder);
+            },
             FoundAlive = StandBy,
             Failed = failure => failed(MiniMilvusException.Unavailable(failure.Message, failure)),
         };
-        return await BucketMetaStore.OpenAsync(journal, owner, time, ct);
+        var meta = await BucketMetaStore.OpenAsync(journal, owner, time, ct);
+        hooks.WaitedForLease(waitingSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero);
+        return meta;
     }
 
     private async Task<bool> ExistsAsync(BucketJournal journal, CancellationToken ct)

@@ -41,6 +41,9 @@ internal sealed record ServerHooks
     /// <summary>Whether the start waits, instead of failing, while another server owns the metadata in the bucket.</summary>
     public bool WaitsForBucket { get; init; }
 
+    /// <summary>Told how long the takeover of the metadata in the bucket lasted, if it had to wait for a lease.</summary>
+    public Action<TimeSpan> WaitedForLease { get; init; } = _ => { };
+
     /// <summary>Called when a coordinator begins to wait as a standby.</summary>
     public Action StandingBy { get; init; } = () => { };
 
