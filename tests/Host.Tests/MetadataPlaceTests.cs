@@ -6,11 +6,11 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;
 
-/// <summary>Where a server with a bucket keeps its metadata, and when it refuses to start.</summary>
+/// <summary>Where a server with a bucket keeps its metadata, and when it refuses to start or answer.</summary>
 public sealed class MetadataPlaceTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
-    private readonly Bucket _bucket = new();
+    private readonly Bucket _bucket = new(new MemoryObjectStore());
 
     private HostOptions Options => TestHost.In(_folder.Path) with { StorageType = StorageType.Remote };
 
@@ -72,6 +72,26 @@ public sealed class MetadataPlaceTests : IDisposable
         Assert.Empty(await ListAsync("meta/"));
     }
 
+    [Fact, Trait("Speed", "Slow")]
+    public async Task Deposed_server_that_is_cut_off_does_not_answer_from_its_old_catalog() // Q12
+    {
+        var (old, link) = (new RestServer(), new Bucket(_bucket));
+        await old.StartAsync(Options with { DataFolder = old.Folder }, new() { Bucket = link });
+        try
+        {
+            await old.GetAsync("collections/create", """{"collectionName": "c", "dimension": 2}""");
+            link.IsCut = true;
+            await RunAsync(Options);
+            var answer = await old.AskAsync("entities/query", """{"collectionName": "c", "limit": 1, "consistencyLevel": "Eventually"}""");
+            Assert.Contains("lease has expired", answer.GetRawText(), StringComparison.Ordinal);
+        }
+        finally
+        {
+            link.IsCut = false;
+            await old.DisposeAsync();
+        }
+    }
+
     private ValueTask<List<ObjectInfo>> ListAsync(string prefix) => _bucket.ListAsync(prefix, default).ToListAsync();
 
     private async Task RunAsync(HostOptions options) =>
@@ -84,24 +104,26 @@ public sealed class MetadataPlaceTests : IDisposable
         Assert.Equal(before, await ListAsync(""));
     }
 
-    private sealed class Bucket : IObjectStore
+    private sealed class Bucket(IObjectStore inner) : IObjectStore
     {
-        private readonly MemoryObjectStore _inner = new();
+        public bool IsCut { get; set; }
 
         public Func<PutCondition, PutCondition> Condition { get; set; } = asked => asked;
 
-        public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct) =>
-            _inner.PutAsync(key, content, Condition(condition), ct);
+        private IObjectStore Inner => IsCut ? throw MiniMilvusException.Unavailable("cut off") : inner;
 
-        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) => _inner.GetAsync(key, ct);
+        public ValueTask<ObjectInfo> PutAsync(string key, ReadOnlySequence<byte> content, PutCondition condition, CancellationToken ct) =>
+            Inner.PutAsync(key, content, Condition(condition), ct);
+
+        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string key, CancellationToken ct) => Inner.GetAsync(key, ct);
 
         public ValueTask<ReadOnlyMemory<byte>> GetRangeAsync(string key, long offset, long bytes, CancellationToken ct) =>
-            _inner.GetRangeAsync(key, offset, bytes, ct);
+            Inner.GetRangeAsync(key, offset, bytes, ct);
 
-        public ValueTask<ObjectInfo?> HeadAsync(string key, CancellationToken ct) => _inner.HeadAsync(key, ct);
+        public ValueTask<ObjectInfo?> HeadAsync(string key, CancellationToken ct) => Inner.HeadAsync(key, ct);
 
-        public IAsyncEnumerable<ObjectInfo> ListAsync(string prefix, CancellationToken ct) => _inner.ListAsync(prefix, ct);
+        public IAsyncEnumerable<ObjectInfo> ListAsync(string prefix, CancellationToken ct) => Inner.ListAsync(prefix, ct);
 
-        public ValueTask DeleteAsync(string key, CancellationToken ct) => _inner.DeleteAsync(key, ct);
+        public ValueTask DeleteAsync(string key, CancellationToken ct) => Inner.DeleteAsync(key, ct);
     }
 }

@@ -21,9 +21,10 @@ internal sealed partial class RoleHost
             _lessor = lessor;
         }
 
-        if (isAlone && !options.Coordinator.EnableActiveStandby)
+        // With etcd, a marker keeps Eventually reads going while the ownership cannot be renewed.
+        if (isAlone && !options.Coordinator.EnableActiveStandby && options.MetaType != MetaType.Etcd)
         {
-            _catalog.Lease = new CatalogLease(_catalog, _lessor!, hasMarker: null, _time);
+            _catalog.Lease = new CatalogLease(_catalog, _lessor!, hasMarker: null, _time) { Ownership = _ownership };
         }
         else if (options.Has(Roles.Proxy))
         {

@@ -28,10 +28,14 @@ internal sealed class CatalogLease(CatalogView view, ICatalogLessor lessor, Func
 
     public ICatalogLessor Lessor => lessor;
 
+    /// <summary>In a standalone server, its ownership of the metadata takes the place of a lease.</summary>
+    public IOwnership? Ownership { get; init; }
+
     public RunningWrites Writes { get; } = new(view);
 
     /// <summary>The id of the valid lease, if any. While it stays the same, no change is acknowledged without this proxy.</summary>
-    public long? Held => _isExempt ? 0 : _grant is { } grant && grant.Renewal.IsWithin(Duration) ? grant.Id : null;
+    public long? Held =>
+        _isExempt && Ownership?.IsHeld != false ? 0 : _grant is { } grant && grant.Renewal.IsWithin(Duration) ? grant.Id : null;
 
     /// <summary>Returns when the view shows every change that was acknowledged before the call. Otherwise throws Unavailable.</summary>
     public ValueTask RequireAsync(CancellationToken ct) => Held is null ? RecoverAsync(ct) : default;
@@ -109,7 +113,7 @@ internal sealed class CatalogLease(CatalogView view, ICatalogLessor lessor, Func
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw MiniMilvusException.Unavailable(
-                "this proxy cannot reach the coordinator, and its catalog lease has expired; try again or use another proxy", e);
+                "this proxy cannot reach the coordinator or its store, and its catalog lease has expired; try again or use another proxy", e);
         }
         finally
         {
