@@ -113,7 +113,7 @@ internal sealed class CatalogLease(CatalogView view, ICatalogLessor lessor, Func
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw MiniMilvusException.Unavailable(
-                "this proxy cannot reach the coordinator or its store, and its catalog lease has expired; try again or use another proxy", e);
+                "this proxy cannot reach the metadata, and its catalog lease has expired; try again or use another proxy", e);
         }
         finally
         {
