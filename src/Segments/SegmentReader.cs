@@ -47,16 +47,16 @@ public sealed class SegmentReader
     /// </summary>
     public async ValueTask<(FloatVectorColumn Vectors, FileView View)> ViewVectorsAsync(FieldId field, CancellationToken ct)
     {
-        if (FileOf(field).Type == DataType.SparseFloatVector)
+        if (FileOf(field).Type is (DataType.SparseFloatVector or DataType.BinaryVector) and var type)
         {
-            throw MiniMilvusException.Corrupted($"{Path}: expected float vectors in field {field}, found {DataType.SparseFloatVector}");
+            throw MiniMilvusException.Corrupted($"{Path}: expected float vectors in field {field}, found {type}");
         }
 
         var (vectors, view) = await ViewColumnAsync(field, ct);
         return (vectors is NarrowVectorColumn narrow ? narrow.ToFloats() : (FloatVectorColumn)vectors, view);
     }
 
-    /// <summary>Dense or sparse vectors as stored, read in place. The caller disposes the view after its last use of them.</summary>
+    /// <summary>Vectors of any type as stored, read in place. The caller disposes the view after its last use of them.</summary>
     public async ValueTask<(Column Vectors, FileView View)> ViewColumnAsync(FieldId field, CancellationToken ct)
     {
         var file = FileOf(field);
@@ -64,7 +64,7 @@ public sealed class SegmentReader
         try
         {
             var vectors = Decode(file, view.Bytes, view.Checksum);
-            return vectors is FloatVectorColumn or NarrowVectorColumn or SparseVectorColumn
+            return vectors is FloatVectorColumn or NarrowVectorColumn or SparseVectorColumn or BinaryVectorColumn
                 ? (vectors, view)
                 : throw MiniMilvusException.Corrupted($"{Path}: expected float vectors in field {field}, found {file.Type}");
         }

@@ -47,6 +47,26 @@ public sealed class ByteVectorMemoryTests
         Assert.Equal([3, 4], taken.Values.Span[0].ToArray());
     }
 
+    [Fact]
+    public async Task Sealed_binary_vectors_are_mapped_and_results_outlive_the_mapping()
+    {
+        await using var world = await World.ReadyAsync();
+        var binary = s_field with { Type = DataType.BinaryVector, Dim = 64 };
+        await world.PutAsync(world.Record with { Schema = World.Schema with { Fields = World.Schema.Fields.Add(binary) } });
+        var column = new BinaryVectorColumn(binary.Id, s_keys.Select(k => (ReadOnlyMemory<byte>)BitConverter.GetBytes(k)).ToArray());
+        world.Insert(2, new RowBatch(World.Id, World.Rows(s_keys).Columns.Add(column)));
+        world.Tick(3);
+        await world.RetrieveAsync(3, "id == 7");
+        await world.FlushAsync(1);
+        await world.Journal.WaitAsync(6003);
+        var found = await world.RetrieveAsync(3, "id == 7", r => r with { OutputFields = [binary.Id] });
+        Assert.Equal(2, world.Files.Mapped);
+
+        await world.PutAsync(world.Record with { State = DdlState.Dropping });
+        await LazyNode.UntilAsync(() => world.Files.Mapped == 0);
+        Assert.Equal(7, BitConverter.ToInt64(found.Columns.OfType<BinaryVectorColumn>().Single().Values.Span[0].Span));
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public async Task Searches_race_with_a_handoff_and_a_drop_and_their_results_outlive_the_segment(bool isFlushed)
     {
