@@ -12,19 +12,19 @@ namespace MiniMilvus.Host.ClusterView;
 /// </summary>
 internal sealed class ClusterClient(Connections connections, TimeProvider time) : IClusterPeers
 {
-    /// <summary>The leader may itself wait for a report.</summary>
-    private static readonly TimeSpan s_describeTimeout = TimeSpan.FromSeconds(2.5);
-
     private static readonly TimeSpan s_idleTimeout = TimeSpan.FromSeconds(10);
     private readonly Dictionary<string, (CallInvoker Connection, ITimer Idle)> _open = [];
 
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The leader may itself wait for a report.</summary>
+    public TimeSpan DescribeTimeout { get; init; } = TimeSpan.FromSeconds(2.5);
+
     public async Task<ProcessReport> ReportAsync(string address) =>
         await CallAsync(address, ReportTimeout, (client, ct) => client.ReportAsync(new(), cancellationToken: ct));
 
     public async Task<ClusterSnapshot> DescribeAsync(string address) => ClusterSnapshot.Parse(
-        (await CallAsync(address, s_describeTimeout, (client, ct) => client.DescribeAsync(new(), cancellationToken: ct))).Snapshot.Span);
+        (await CallAsync(address, DescribeTimeout, (client, ct) => client.DescribeAsync(new(), cancellationToken: ct))).Snapshot.Span);
 
     private async Task<T> CallAsync<T>(
         string address, TimeSpan timeout, Func<ClusterService.ClusterServiceClient, CancellationToken, AsyncUnaryCall<T>> call)

@@ -32,7 +32,10 @@ internal static class InspectClusterVerb
     private static async Task<ClusterSnapshot> AskLeaderAsync(HostOptions options, TimeProvider time)
     {
         using var connections = Connections.ToRoles(options.RoleSecret, RoleTls.Load(options, time));
-        return await new RemoteView(() => options.CoordinatorAddress, new ClusterClient(connections, time), time).TakeAsync();
+
+        // The command asks only once, and its timeout includes compiling the gRPC client in a new process.
+        var client = new ClusterClient(connections, time) { DescribeTimeout = TimeSpan.FromSeconds(10) };
+        return await new RemoteView(() => options.CoordinatorAddress, client, time).TakeAsync();
     }
 
     private static async Task<ClusterSnapshot> AskSupervisorAsync(HostOptions options, TimeProvider time, CancellationToken ct)
