@@ -83,6 +83,11 @@ internal sealed class PeerNames(string address) : Interceptor
             {
                 throw names.Name(e, method);
             }
+            catch (Exception e) when (e is IOException or HttpRequestException)
+            {
+                // gRPC does not convert the exception if a broken connection or a stopping server's GOAWAY interrupts a write.
+                throw names.Name(new RpcException(new Status(StatusCode.Unavailable, e.Message, e)), method);
+            }
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class EtcdEndpoint : IDisposable
         {
             await _client.LeaseKeepAlive(request, answer => reply = answer, call.CancellationToken, call.Headers);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or HttpRequestException)
         {
             throw EtcdStreams.Broken(e);
         }

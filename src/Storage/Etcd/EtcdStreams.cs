@@ -15,7 +15,7 @@ internal static class EtcdStreams
         {
             // The call has ended: reading it tells why.
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or HttpRequestException)
         {
             throw Broken(e);
         }
@@ -27,8 +27,8 @@ internal static class EtcdStreams
             ? stream.Current
             : throw Ended();
 
-    /// <summary>gRPC does not convert the exception if a connection breaks during a write to a stream.</summary>
-    public static RpcException Broken(IOException e) => new(new Status(StatusCode.Unavailable, e.Message, e));
+    /// <summary>gRPC does not convert the exception if a broken connection or a stopping server's GOAWAY interrupts a write.</summary>
+    public static RpcException Broken(Exception e) => new(new Status(StatusCode.Unavailable, e.Message, e));
 
     public static RpcException Ended() => new(new Status(StatusCode.Unavailable, "the server ended the stream"));
 }

@@ -77,7 +77,7 @@ internal sealed class LogStoreAppends(LogStoreService.LogStoreServiceClient clie
             {
                 await _call.RequestStream.WriteAsync(request, CancellationToken.None);
             }
-            catch (Exception e) when (e is RpcException or InvalidOperationException or IOException)
+            catch (Exception e) when (e is RpcException or InvalidOperationException)
             {
                 Break(e);
             }

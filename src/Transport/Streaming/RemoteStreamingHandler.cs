@@ -179,7 +179,7 @@ internal sealed class RemoteStreamingHandler(CallInvoker invoker, Action<CallInv
             {
                 await _call.RequestStream.WriteAsync(request);
             }
-            catch (Exception e) when (e is RpcException or InvalidOperationException or IOException or OperationCanceledException)
+            catch (Exception e) when (e is RpcException or InvalidOperationException or OperationCanceledException)
             {
                 Break(e);
             }

@@ -12,6 +12,7 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
     private const int Rows = 20;
     private readonly DataFolder _folder = new();
     private readonly ConcurrentDictionary<string, BackgroundProcess> _running = [];
+    private readonly ConcurrentDictionary<string, string> _executables = [];
     private readonly int _firstPort = ReservedPorts.Take(Nodes.Length);
     private readonly Ledger _ledger = new("rolling");
     private long _next;
@@ -55,13 +56,15 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
     public async Task RestartAsync(string node, string executable, params string[] settings)
     {
         // The other nodes alternate between the proxies, which may run different releases.
-        using var client = Connect(node == "proxy-1" || (!IsProxy(node) && PortOf(node) % 2 == 0) ? "proxy-2" : "proxy-1");
+        var proxy = node == "proxy-1" || (!IsProxy(node) && PortOf(node) % 2 == 0) ? "proxy-2" : "proxy-1";
+        var hasGoAwayBug = node == "streamingnode-1" && _executables[proxy] != ServerProcess.Executable;
+        using var client = Connect(proxy);
         var restart = ReplaceAsync();
         var (gap, longestGap, failures) = (Stopwatch.StartNew(), 0.0, 0);
         for (var isDone = false; !isDone; await Task.Delay(100))
         {
             var isRestarted = restart.IsCompleted;
-            if (await TryWriteAndReadAsync(client))
+            if (await TryWriteAndReadAsync(client, e => Ledger.IsNoAnswer(e) || (hasGoAwayBug && IsGoAwayError(e))))
             {
                 (isDone, longestGap) = (isRestarted, Math.Max(longestGap, gap.Elapsed.TotalSeconds));
                 gap.Restart();
@@ -114,10 +117,15 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
 
     private static bool IsProxy(string node) => node.StartsWith("proxy", StringComparison.Ordinal);
 
+    /// <summary>A proxy of release 0.4.0 or earlier fails a call if a stopping streaming node rejects its new stream.</summary>
+    private static bool IsGoAwayError(Exception e) =>
+        e is MilvusException && e.Message.Contains("unexpected HttpRequestException: The request was aborted", StringComparison.Ordinal);
+
     private int PortOf(string node) => _firstPort + Array.IndexOf(Nodes, node);
 
     private Task LaunchAsync(string node, string executable, string[] settings)
     {
+        _executables[node] = executable;
         var process = _running[node] = new(
             node, Tools.StartInfo(ServerProcess.RunnerOf(executable), Command(node, executable, settings), _folder.Path));
         string[] signs = [node.StartsWith("logstore", StringComparison.Ordinal) ? "is up at" : "MiniMilvus is ready", "standing by"];
@@ -125,11 +133,11 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
             [process], () => Task.FromResult((signs.Any(process.Log.Contains) ? 0 : 1, $"expected {node} to be ready")));
     }
 
-    private async Task<bool> TryWriteAndReadAsync(MilvusClient client)
+    private async Task<bool> TryWriteAndReadAsync(MilvusClient client, Predicate<Exception> isNoAnswer)
     {
         try
         {
-            if (!await _ledger.InsertAsync(client, _next += Rows, Rows))
+            if (!await _ledger.InsertAsync(client, _next += Rows, Rows, isNoAnswer))
             {
                 return false;
             }
@@ -137,7 +145,7 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
             Assert.Equal(Rows, await client.GetCollection(_ledger.Collection).CountAsync($"id >= {_next}", ConsistencyLevel.Strong));
             return true;
         }
-        catch (Exception e) when (Ledger.IsNoAnswer(e))
+        catch (Exception e) when (isNoAnswer(e))
         {
             return false;
         }

@@ -42,7 +42,7 @@ internal sealed class Ledger(string collection)
     }
 
     /// <summary>One attempt; false when the server did not answer it.</summary>
-    public async Task<bool> InsertAsync(MilvusClient client, long first, int rows = BatchRows)
+    public async Task<bool> InsertAsync(MilvusClient client, long first, int rows = BatchRows, Predicate<Exception>? isNoAnswer = null)
     {
         long[] keys = [.. Enumerable.Range(0, rows).Select(i => first + i)];
         try
@@ -53,7 +53,7 @@ internal sealed class Ledger(string collection)
                 FieldData.CreateFloatVector("vector", (float[])[.. keys.SelectMany(VectorOf)], Dimension),
             ]);
         }
-        catch (Exception e) when (IsNoAnswer(e))
+        catch (Exception e) when ((isNoAnswer ?? IsNoAnswer)(e))
         {
             Mark(_unknown, keys);
             return false;

@@ -5,18 +5,21 @@ namespace MiniMilvus.Storage.Tests.Etcd;
 
 public sealed class EtcdStreamsTests
 {
-    [Fact]
-    public async Task Connection_that_breaks_during_a_write_is_an_outage()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Connection_that_breaks_during_a_write_is_an_outage(bool isGoAway)
     {
-        var e = await Assert.ThrowsAsync<RpcException>(() => EtcdStreams.SendAsync(new BrokenStream(), "watch"));
+        var stream = new BrokenStream(isGoAway ? new HttpRequestException("aborted") : new IOException("aborted"));
+        var e = await Assert.ThrowsAsync<RpcException>(() => EtcdStreams.SendAsync(stream, "watch"));
         Assert.Equal(EtcdFault.Unavailable, EtcdErrors.FaultOf(e));
     }
 
-    private sealed class BrokenStream : IClientStreamWriter<string>
+    private sealed class BrokenStream(Exception error) : IClientStreamWriter<string>
     {
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task WriteAsync(string message) => Task.FromException(new IOException("The request was aborted."));
+        public Task WriteAsync(string message) => Task.FromException(error);
 
         public Task CompleteAsync() => Task.CompletedTask;
     }
