@@ -92,6 +92,7 @@ public sealed class ReadingTests(LibraryServer server) : IClassFixture<LibrarySe
         var catsId = library.Sources.First(s => s.Name == "cats").Id;
         using var removal = await browser.PostAsJsonAsync("/api/remove", new { source = catsId });
         Assert.True(removal.IsSuccessStatusCode);
+        await WatchTests.UntilAsync(() => library.Sources.All(s => s.Id != catsId)); // The request only starts the removal.
         goOn();
         await preparing;
         Assert.Equal([("dogs", false)], library.Sources.Select(s => (s.Name, s.IsTicked)));
