@@ -4,6 +4,7 @@ using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage;
 
 namespace MiniMilvus.Transport;
 
@@ -58,6 +59,7 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
         handler.SslOptions.ClientCertificateContext = certificate;
         // SslOptions are fixed once the handler is in use, whereas a filter can present a renewed certificate on each connection.
         handler.PlaintextStreamFilter = Tls is { } tls ? (context, ct) => tls.ConnectAsync(context.PlaintextStream, ct) : null;
+        handler.ConnectCallback = PeerDialer.Default.ConnectCallback;
         configure(handler);
         var channel = GrpcChannel.ForAddress(uri, new GrpcChannelOptions
         {

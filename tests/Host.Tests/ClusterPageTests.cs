@@ -110,10 +110,29 @@ public sealed class ClusterPageTests : IDisposable
     }
 
     [Fact]
+    public async Task Page_cuts_and_repairs_links()
+    {
+        await using var supervisor = await StartSupervisorAsync("127.0.0.1:1");
+        await using var page = await StartPageAsync(new HostOptions { AllowedHosts = "*" }, supervisor);
+        Task<HttpStatusCode> PostAsync(string path, string? origin = null) => SendAsync(HttpMethod.Post, At(page, path), origin: origin);
+
+        Assert.Equal(HttpStatusCode.NoContent, await PostAsync("nodes/proxy-1/cut/all"));
+        Assert.Equal(HttpStatusCode.NoContent, await PostAsync("nodes/all/refuse/proxy-1"));
+        Assert.Equal(HttpStatusCode.NoContent, await PostAsync("nodes/proxy-1/repair/all"));
+        Assert.Equal(HttpStatusCode.BadRequest, await PostAsync("nodes/proxy-1/cut/nobody"));
+        Assert.Equal(HttpStatusCode.Forbidden, await PostAsync("nodes/all/cut/all", "https://other.example"));
+
+        var snapshot = ClusterSnapshot.Parse(await _http.GetByteArrayAsync(At(page, "cluster.json")));
+        Assert.Equal([new("all", "proxy-1", IsRefused: true)], snapshot.Cuts!);
+        Assert.Equal(["cut", "cut", "repaired"], snapshot.Events.Select(e => e.Kind));
+        Assert.Equal("proxy-1 to all (silent)", snapshot.Events[0].Subject);
+    }
+
+    [Fact]
     public async Task Paused_leader_is_not_asked()
     {
         var coordinator = new NodeSpec("coordinator-1", Stage.Coordinators, [], [2], new("http://127.0.0.1:1/healthz"));
-        await using var supervisor = new Supervisor([coordinator], _launcher, _time, _ => { });
+        await using var supervisor = new Supervisor([coordinator], _launcher, new([]), _time, _ => { });
         await supervisor.StartAsync(default);
         _peers.Answers[coordinator.Address] = Task.FromResult(ClusterSnapshot.Empty with { Leader = coordinator.Address });
         var view = new SupervisorView(supervisor, _peers, _time);
@@ -188,7 +207,7 @@ public sealed class ClusterPageTests : IDisposable
     private async Task<Supervisor> StartSupervisorAsync(string httpAddress)
     {
         var proxy = new NodeSpec("proxy-1", Stage.Proxies, [], [2], new($"http://{httpAddress}/healthz"));
-        var supervisor = new Supervisor([proxy], _launcher, _time, _ => { });
+        var supervisor = new Supervisor([proxy], _launcher, new([proxy]), _time, _ => { });
         await supervisor.StartAsync(default);
         return supervisor;
     }

@@ -106,7 +106,7 @@ public sealed class SupervisorTests
     {
         var health = new Uri("http://127.0.0.1:3/healthz");
         NodeSpec[] layout = [new("coordinator", Stage.Coordinators, [], [1], health), new("proxy", Stage.Proxies, [], [2], health)];
-        return new(layout, _launcher, _time, line => _reports.Writer.TryWrite(line));
+        return new(layout, _launcher, new([]), _time, line => _reports.Writer.TryWrite(line));
     }
 
     private async Task<Supervisor> StartAsync()
@@ -153,8 +153,8 @@ public sealed class SupervisorTests
             return process;
         }
 
-        public Task<NodeState> ProbeAsync(NodeSpec node, CancellationToken ct) =>
-            Task.FromResult(ExitCodeAtStart is null ? NodeState.Ready : NodeState.Starting);
+        public Task<(NodeState State, string Problem)> ProbeAsync(NodeSpec node, CancellationToken ct) =>
+            Task.FromResult((ExitCodeAtStart is null ? NodeState.Ready : NodeState.Starting, ""));
     }
 
     internal sealed class FakeProcess(Action<NodeSignal> received) : INodeProcess

@@ -154,7 +154,7 @@ internal sealed class OwnCluster : Server
     private async Task WaitUntilReadyAsync(NodeSpec node, CancellationToken ct)
     {
         var (process, began) = (_processes[node.Name], Clock.Real.Now);
-        while (await _launcher.ProbeAsync(node, ct) is not (NodeState.Ready or NodeState.Standby))
+        while ((await _launcher.ProbeAsync(node, ct)).State is not (NodeState.Ready or NodeState.Standby))
         {
             if (process.Exited.IsCompleted)
             {

@@ -29,6 +29,7 @@ internal static partial class CommandLine
         {
             Description = $"Write and read back rows in the collection {DemoWorkload.Collection}; the page shows lost rows and pauses",
         };
+        var refuse = new Option<bool>("--refuse") { Description = "Reset and refuse the connections instead of letting them hang" };
         Task<int> UpAsync(ClusterVerbs verbs, ParseResult parsed, CancellationToken ct)
         {
             string[] Forward(string option) => parsed.GetValue<string?>(option) is { } value ? [option, value] : [];
@@ -53,6 +54,16 @@ internal static partial class CommandLine
         Command Signal(string name, ControlVerb verb, string help) =>
             Verb(new(name, help) { node }, (verbs, parsed, ct) => verbs.SignalAsync(verb, parsed.GetValue(node)!, ct));
 
+        Command Link(Command command, ControlVerb verb, ArgumentArity arity)
+        {
+            var caller = new Argument<string?>("node") { Description = "The caller: a node, a role such as proxy, or all", Arity = arity };
+            var peer = new Argument<string?>("peer") { Description = "What it calls: a node, a role, etcd, minio or all", Arity = arity };
+            command.Add(caller);
+            command.Add(peer);
+            return Verb(command, (verbs, parsed, ct) => verbs.ChangeLinksAsync(
+                new(verb, parsed.GetValue(caller) ?? LinkCuts.All, parsed.GetValue(peer) ?? LinkCuts.All, parsed.GetValue(refuse)), ct));
+        }
+
         return new Command(
             "cluster",
             "Run every role as its own process on this machine, and inject faults. "
@@ -63,6 +74,8 @@ internal static partial class CommandLine
             Signal("kill", ControlVerb.Kill, "Kill a node with SIGKILL; it restarts after a second"),
             Signal("pause", ControlVerb.Pause, "Freeze a node with SIGSTOP"),
             Signal("resume", ControlVerb.Resume, "Resume a paused node"),
+            Link(new("cut", "Cut the connections that a node opens to a peer") { refuse }, ControlVerb.Cut, ArgumentArity.ExactlyOne),
+            Link(new("repair", "Repair cut links; by default, all of them"), ControlVerb.Repair, ArgumentArity.ZeroOrOne),
             Verb(new("logs", "Print a node's log") { node }, (verbs, parsed, ct) => verbs.LogsAsync(parsed.GetValue(node)!, ct)),
             Verb(new("down", "Stop the cluster and keep its data"), (verbs, _, ct) => verbs.DownAsync(ct)),
         };

@@ -32,6 +32,8 @@ internal static class HelpPages
         ["minimilvus cluster kill"] = ("querynode-1 --data ./cluster-data", "--data"),
         ["minimilvus cluster pause"] = ("querynode-1 --data ./cluster-data", "--data"),
         ["minimilvus cluster resume"] = ("querynode-1 --data ./cluster-data", "--data"),
+        ["minimilvus cluster cut"] = ("all streamingnode-1 --data ./cluster-data", "--data"),
+        ["minimilvus cluster repair"] = ("--data ./cluster-data", "--data"),
         ["minimilvus cluster logs"] = ("querynode-1 --data ./cluster-data", "--data"),
         ["minimilvus cluster down"] = ("--data ./cluster-data", "--data"),
     };

@@ -28,7 +28,9 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
         }
 
         using var launcher = new ProcessLauncher(folder);
-        await using var supervisor = new Supervisor(nodes, launcher, time, Report);
+        var cuts = new LinkCuts(nodes);
+        await using var relay = new LinkRelay(nodes, cuts);
+        await using var supervisor = new Supervisor([.. nodes.Select(relay.Attach)], launcher, cuts, time, Report);
         var secret = nodes[^1].Environment.GetValueOrDefault("MINIMILVUS__RoleSecret", options.RoleSecret);
         using var connections = Connections.ToRoles(secret, RoleTls.Load(options, time));
         var view = new SupervisorView(supervisor, new ClusterClient(connections, time), time, demo);
@@ -68,6 +70,7 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
             await output.WriteLineAsync($"{node.Name}: {node.Detail}");
         }
 
+        await output.WriteAsync(CutsOf(reply));
         await output.WriteLineAsync($"page: {reply.PageUrl}");
         return 0;
 
@@ -84,6 +87,14 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
             ControlVerb.Pause => $"{node} is paused until `minimilvus cluster resume {node}`",
             _ => $"{node} is resumed",
         });
+        return 0;
+    }
+
+    /// <summary>Cuts or repairs links, and prints the cuts that are then in effect.</summary>
+    public async Task<int> ChangeLinksAsync(ControlRequest request, CancellationToken ct)
+    {
+        var cuts = CutsOf(await ControlSocket.SendAsync(folder, request, time, ct));
+        await output.WriteLineAsync(cuts.Length > 0 ? cuts.TrimEnd() : "no link is cut");
         return 0;
     }
 
@@ -118,6 +129,8 @@ internal sealed class ClusterVerbs(ClusterFolder folder, TextWriter output, Time
         await output.WriteLineAsync($"the cluster has stopped; its data is kept in {folder.Data}");
         return 0;
     }
+
+    private string CutsOf(ControlReply reply) => string.Concat((reply.Cuts ?? []).Select(cut => $"cut: {cut}{output.NewLine}"));
 
     private DemoWorkload CreateDemo(SecurityOptions security, NodeSpec[] proxies, HttpClient http)
     {

@@ -8,7 +8,7 @@ using MiniMilvus.LiveView;
 namespace MiniMilvus.Host.Cluster;
 
 /// <summary>
-/// Serves the cluster page of <c>cluster up</c>, with controls that kill, pause and resume nodes. The supervisor serves it, on loopback
+/// Serves the cluster page of <c>cluster up</c>, with controls that inject and repair faults. The supervisor serves it, on loopback
 /// only, so it survives the loss of any node.
 /// </summary>
 internal sealed class ControlPage : IAsyncDisposable
@@ -40,6 +40,9 @@ internal sealed class ControlPage : IAsyncDisposable
         controls.MapControl(page._app, "kill", supervisor.KillAsync);
         controls.MapControl(page._app, "pause", Immediate(supervisor.Pause));
         controls.MapControl(page._app, "resume", Immediate(supervisor.Resume));
+        controls.MapLinkControl(page._app, "cut", (node, peer) => supervisor.Cut(node, peer, isRefused: false));
+        controls.MapLinkControl(page._app, "refuse", (node, peer) => supervisor.Cut(node, peer, isRefused: true));
+        controls.MapLinkControl(page._app, "repair", supervisor.Repair);
         try
         {
             await page._app.StartAsync(ct);

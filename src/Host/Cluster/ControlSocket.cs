@@ -15,14 +15,18 @@ internal enum ControlVerb
     Resume,
     Down,
     Inspect,
+    Cut,
+    Repair,
 }
 
-internal sealed record ControlRequest(ControlVerb Verb, string Node = "");
+internal sealed record ControlRequest(ControlVerb Verb, string Node = "", string Peer = "", bool IsRefused = false);
 
 /// <param name="Supervisor">Its <see cref="ProcessMark"/>.</param>
 internal sealed record ControlReply(string Supervisor, NodeStatus[] Nodes, string? Error = null, ErrorKind Kind = default)
 {
     public string? PageUrl { get; init; }
+
+    public IReadOnlyList<LinkCut>? Cuts { get; init; }
 
     public ClusterSnapshot? Snapshot { get; init; }
 }
@@ -149,12 +153,18 @@ internal sealed class ControlSocket : IAsyncDisposable
                 case ControlVerb.Resume:
                     _supervisor.Resume(request.Node);
                     break;
+                case ControlVerb.Cut:
+                    _supervisor.Cut(request.Node, request.Peer, request.IsRefused);
+                    break;
+                case ControlVerb.Repair:
+                    _supervisor.Repair(request.Node, request.Peer);
+                    break;
                 case ControlVerb.Inspect:
                     return new(ProcessMark.Self, []) { Snapshot = await _view.ReadAsync(ct) };
             }
 
             var nodes = request.Verb == ControlVerb.Status ? await _supervisor.StatusAsync(ct) : [];
-            return new(ProcessMark.Self, nodes) { PageUrl = _pageUrl };
+            return new(ProcessMark.Self, nodes) { PageUrl = _pageUrl, Cuts = _supervisor.Cuts };
         }
         catch (MiniMilvusException e)
         {

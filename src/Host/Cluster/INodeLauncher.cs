@@ -7,5 +7,5 @@ internal interface INodeLauncher
     INodeProcess Start(NodeSpec node);
 
     /// <summary>Runs the node's health check. A node that does not answer in time is <see cref="NodeState.Starting"/>.</summary>
-    Task<NodeState> ProbeAsync(NodeSpec node, CancellationToken ct);
+    Task<(NodeState State, string Problem)> ProbeAsync(NodeSpec node, CancellationToken ct);
 }

@@ -8,9 +8,12 @@ internal enum NodeState
     Standby,
     Paused,
     Exited,
+
+    /// <summary>Running, but its health check reports that it cannot do its job.</summary>
+    Unready,
 }
 
 /// <param name="ProcessId">Null if the node has no process.</param>
-/// <param name="Detail">What a starting node is waiting for, or why a node exited; otherwise empty.</param>
+/// <param name="Detail">What a starting node is waiting for, or why a node is unready or has exited; otherwise empty.</param>
 internal sealed record NodeStatus(
     string Name, int? ProcessId, NodeState State, int Restarts, string Address, string HttpAddress, string Detail);

@@ -40,19 +40,20 @@ internal sealed class ProcessLauncher(ClusterFolder folder) : INodeLauncher, IDi
 
     public INodeProcess Start(NodeSpec node) => new NodeProcess(node, folder.LogOf(node.Name));
 
-    public async Task<NodeState> ProbeAsync(NodeSpec node, CancellationToken ct)
+    public async Task<(NodeState State, string Problem)> ProbeAsync(NodeSpec node, CancellationToken ct)
     {
         try
         {
             using var response = await _http.GetAsync(node.Health, ct);
             var body = await response.Content.ReadAsStringAsync(ct);
-            return response.IsSuccessStatusCode ? NodeState.Ready
-                : body.StartsWith("standby", StringComparison.Ordinal) ? NodeState.Standby
-                : NodeState.Starting;
+            return response.IsSuccessStatusCode ? (NodeState.Ready, "")
+                : body.StartsWith("standby", StringComparison.Ordinal) ? (NodeState.Standby, "")
+                : node.Stage == Stage.Storage || body is "starting" or "waiting" ? (NodeState.Starting, "")
+                : (NodeState.Unready, body.Trim());
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException && !ct.IsCancellationRequested)
         {
-            return NodeState.Starting;
+            return (NodeState.Starting, "");
         }
     }
 

@@ -80,8 +80,8 @@ internal sealed class SupervisedNode(NodeSpec spec, INodeLauncher launcher, Time
             return status;
         }
 
-        var state = await launcher.ProbeAsync(spec, ct);
-        return state == NodeState.Starting ? status : status with { State = state, Detail = "" };
+        var (state, problem) = await launcher.ProbeAsync(spec, ct);
+        return state == NodeState.Starting ? status : status with { State = state, Detail = problem };
     }
 
     /// <summary>Returns the process that received the signal.</summary>

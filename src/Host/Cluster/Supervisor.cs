@@ -2,13 +2,14 @@ using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;
+using MiniMilvus.LiveView.Cluster;
 
 namespace MiniMilvus.Host.Cluster;
 
 /// <summary>Starts, watches and stops the nodes of a local cluster, and injects faults on request. Dispose it to stop the nodes.</summary>
 /// <param name="report">Receives one line for each event, from any thread.</param>
-internal sealed class Supervisor(IReadOnlyList<NodeSpec> layout, INodeLauncher launcher, TimeProvider time, Action<string> report)
-    : IAsyncDisposable
+internal sealed class Supervisor(
+    IReadOnlyList<NodeSpec> layout, INodeLauncher launcher, LinkCuts cuts, TimeProvider time, Action<string> report) : IAsyncDisposable
 {
     /// <summary>A node that exits this often before it is ready fails the startup.</summary>
     private const int StartAttemptsMax = 3;
@@ -20,8 +21,10 @@ internal sealed class Supervisor(IReadOnlyList<NodeSpec> layout, INodeLauncher l
     private readonly ClusterHistory _faults = new(time);
     private volatile bool _isStarted;
 
-    /// <summary>The recent kills, pauses and resumptions, oldest first.</summary>
+    /// <summary>The recent kills, pauses, resumptions, cuts and repairs, oldest first.</summary>
     public IReadOnlyList<ClusterEvent> Faults => _faults.Events;
+
+    public IReadOnlyList<LinkCut> Cuts => cuts.Current;
 
     /// <summary>The nodes that have a process and are not paused.</summary>
     public IEnumerable<NodeSpec> Running => _nodes.Where(n => n.IsRunning).Select(n => n.Spec);
@@ -63,10 +66,16 @@ internal sealed class Supervisor(IReadOnlyList<NodeSpec> layout, INodeLauncher l
         report($"{node.Spec} is resumed");
     }
 
+    /// <inheritdoc cref="LinkCuts.Cut"/>
+    public void Cut(string node, string peer, bool isRefused) => ChangeLinks("cut", () => [cuts.Cut(node, peer, isRefused)]);
+
+    public void Repair(string node, string peer) => ChangeLinks("repaired", () => cuts.Repair(node, peer));
+
     public async ValueTask DisposeAsync()
     {
-        // A paused node cannot stop, and would delay the nodes that depend on it.
+        // A node that is paused or cut off cannot stop, and would delay the nodes that depend on it.
         Array.ForEach(_nodes, n => n.Wake());
+        cuts.Clear();
         while (_stages.TryPop(out var stage))
         {
             stage.Stop.Cancel();
@@ -88,6 +97,17 @@ internal sealed class Supervisor(IReadOnlyList<NodeSpec> layout, INodeLauncher l
         var process = node.Send(signal);
         _faults.Record(fault);
         return process;
+    }
+
+    private void ChangeLinks(string kind, Func<IReadOnlyList<LinkCut>> change)
+    {
+        var fault = ClusterEvent.Now(time, kind, new("", ""));
+        foreach (var link in change())
+        {
+            var address = layout.FirstOrDefault(n => n.Name == link.Node)?.Address ?? "";
+            _faults.Record(fault with { Node = new(NodeSpec.RoleOf(link.Node), address), Subject = $"{link}" });
+            report($"the link from {link} is {kind}");
+        }
     }
 
     private async Task RunAsync(SupervisedNode node, CancellationToken stop)
@@ -125,7 +145,7 @@ internal sealed class Supervisor(IReadOnlyList<NodeSpec> layout, INodeLauncher l
                     + (reported.Length > 0 ? reported : $"see `minimilvus cluster logs {node.Spec.Name}`"));
             }
 
-            if (status is { State: NodeState.Starting, Detail.Length: > 0 } && status.Detail != reported)
+            if (status is { State: NodeState.Starting or NodeState.Unready, Detail.Length: > 0 } && status.Detail != reported)
             {
                 reported = status.Detail;
                 report($"{node.Spec}: {reported}");

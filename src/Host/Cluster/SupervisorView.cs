@@ -25,10 +25,11 @@ internal sealed class SupervisorView
         var snapshot = await leader.TakeAsync();
         var processes = await supervisor.StatusAsync(CancellationToken.None);
         var others = snapshot.Nodes.Where(n => processes.All(p => p.Address != n.Address));
-        var fault = supervisor.Faults.LastOrDefault(f => f.Kind != "resumed");
+        var fault = supervisor.Faults.LastOrDefault(f => f.Kind is not ("resumed" or "repaired"));
         return snapshot with
         {
             HasControls = true,
+            Cuts = supervisor.Cuts,
             Demo = demo is null ? null : demo.View(fault?.Time ?? default) with { Fault = fault },
             Nodes = [.. processes.Select(p => ViewOf(p, snapshot)), .. others],
             // The sort is stable, so a fault precedes its effects within the same millisecond.

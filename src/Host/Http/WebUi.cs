@@ -40,6 +40,14 @@ internal sealed class WebUi(Func<HttpRequest, string?> reject, bool showsNames)
     public void MapControl(IEndpointRouteBuilder endpoints, string verb, Func<string, CancellationToken, Task> control) =>
         endpoints.MapPost($"/webui/nodes/{{node}}/{verb}", context => GuardAsync(context, c => ControlAsync(c, control)));
 
+    /// <summary>Maps <c>POST /webui/nodes/NAME/VERB/PEER</c>.</summary>
+    public void MapLinkControl(IEndpointRouteBuilder endpoints, string verb, Action<string, string> control) =>
+        endpoints.MapPost($"/webui/nodes/{{node}}/{verb}/{{peer}}", context => GuardAsync(context, c => ControlAsync(c, (node, _) =>
+        {
+            control(node, (string)c.Request.RouteValues["peer"]!);
+            return Task.CompletedTask;
+        })));
+
     private async Task GuardAsync(HttpContext context, Func<HttpContext, Task> send)
     {
         if (reject(context.Request) is { } reason)

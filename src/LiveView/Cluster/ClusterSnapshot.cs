@@ -34,6 +34,9 @@ internal sealed record ClusterSnapshot(
     /// <summary>Whether the server of this snapshot can kill and pause nodes.</summary>
     public bool HasControls { get; init; }
 
+    /// <summary>Null except under <c>cluster up</c>.</summary>
+    public IReadOnlyList<LinkCut>? Cuts { get; init; }
+
     /// <summary>Null except under <c>cluster up --demo</c>.</summary>
     public DemoView? Demo { get; init; }
 
@@ -134,10 +137,17 @@ internal sealed record Lag(double Seconds, long Bytes)
         lags.Count == 0 ? null : new(lags.Max(l => l.Seconds), lags.Max(l => l.Bytes));
 }
 
+/// <summary>An injected fault: the node cannot reach the peer. Each is the name of a node or a role, or <c>all</c>.</summary>
+/// <param name="IsRefused">Whether connections fail at once. Otherwise they hang.</param>
+internal sealed record LinkCut(string Node, string Peer, bool IsRefused)
+{
+    public override string ToString() => $"{Node} to {Peer} ({(IsRefused ? "refused" : "silent")})";
+}
+
 /// <param name="Checked">The acknowledged rows that have been queried at least once.</param>
 internal sealed record DemoView(int Acknowledged, int Checked, int Lost, DemoClientView Writer, DemoClientView Reader)
 {
-    /// <summary>The latest kill or pause. The longest pauses are measured from then on.</summary>
+    /// <summary>The latest kill, pause or cut. The longest pauses are measured from then on.</summary>
     public ClusterEvent? Fault { get; init; }
 
     /// <summary>Why the workload has not started, or has stopped.</summary>

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Grpc.Net.Client;
 
 namespace MiniMilvus.Storage.Etcd;
 
@@ -12,24 +13,23 @@ internal sealed class EtcdEndpoint : IDisposable
     private static readonly TimeSpan ReconnectFirst = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ReconnectMax = TimeSpan.FromSeconds(1);
 
+    private readonly GrpcChannel _channel;
     private readonly dotnet_etcd.EtcdClient _client;
     private int _isMember;
 
     public EtcdEndpoint(Uri address, EtcdOptions options)
     {
         Name = $"{address.Scheme}://{address.Authority}";
-        _client = new dotnet_etcd.EtcdClient(Name, serverName: address.Host, configureChannelOptions: channel =>
+        // The client's own channel rejects a ConnectCallback, and retries transactions: after a lost reply, one would find its own write.
+        _channel = GrpcChannel.ForAddress(Name, new GrpcChannelOptions
         {
-            channel.Credentials = address.Scheme == Uri.UriSchemeHttps ? ChannelCredentials.SecureSsl : ChannelCredentials.Insecure;
-            channel.HttpHandler = EtcdTls.CreateHandler(options);
-            channel.MaxReceiveMessageSize = options.MessageBytesMax;
-            channel.InitialReconnectBackoff = ReconnectFirst;
-            channel.MaxReconnectBackoff = ReconnectMax;
-            // A stream that the server breaks off ends as if somebody had cancelled it; as a status it is an outage.
-            channel.ThrowOperationCanceledOnCancellation = false;
-            // Its retries repeat transactions too: one that was applied, and whose reply was lost, would find its own write.
-            channel.ServiceConfig = null;
+            HttpHandler = EtcdTls.CreateHandler(options),
+            DisposeHttpClient = true,
+            MaxReceiveMessageSize = options.MessageBytesMax,
+            InitialReconnectBackoff = ReconnectFirst,
+            MaxReconnectBackoff = ReconnectMax,
         });
+        _client = new dotnet_etcd.EtcdClient(_channel.CreateCallInvoker());
     }
 
     /// <summary>For messages.</summary>
@@ -79,5 +79,9 @@ internal sealed class EtcdEndpoint : IDisposable
     /// <summary>The bare stream: the client's own watches keep in memory all that comes while their reader is busy.</summary>
     public AsyncDuplexStreamingCall<WatchRequest, WatchResponse> Watch(CallOptions call) => _client.GetConnection().WatchClient.Watch(call);
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose()
+    {
+        _client.Dispose();
+        _channel.Dispose();
+    }
 }

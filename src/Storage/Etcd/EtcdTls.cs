@@ -19,6 +19,7 @@ internal static class EtcdTls
             UseProxy = false,
             AutomaticDecompression = DecompressionMethods.None,
             ConnectTimeout = options.DialTimeout,
+            ConnectCallback = PeerDialer.Default.ConnectCallback,
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
             // Finds a vanished server below a silent watch. etcd ends connections that ask more often than every 5 s, or without a call.
             KeepAlivePingDelay = TimeSpan.FromSeconds(10),

@@ -16,7 +16,8 @@ internal static class S3Client
         var config = Configure(options);
         HttpMessageHandler handler = new SocketsHttpHandler
         {
-            MaxConnectionsPerServer = options.ConnectionsMax, ConnectTimeout = options.ConnectTimeout, AllowAutoRedirect = false
+            MaxConnectionsPerServer = options.ConnectionsMax, ConnectTimeout = options.ConnectTimeout, AllowAutoRedirect = false,
+            ConnectCallback = PeerDialer.Default.ConnectCallback,
         };
         if (options.Profile.SignsForGoogle)
         {

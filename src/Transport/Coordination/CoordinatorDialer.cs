@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Coordinator;
+using MiniMilvus.Storage;
 
 namespace MiniMilvus.Transport;
 
@@ -81,32 +82,17 @@ internal sealed class CoordinatorDialer(string addresses, TimeProvider time)
         return false;
     }
 
-    /// <summary>Uses the callback API because it reports a refused connection without the cost of an exception.</summary>
     private async Task<(Socket? Socket, SocketError Error)> DialAsync(DnsEndPoint target, TimeSpan timeout, CancellationToken ct)
     {
-        ct.ThrowIfCancellationRequested();
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var attempt = new SocketAsyncEventArgs { RemoteEndPoint = target };
-        attempt.Completed += (_, _) => done.SetResult();
-        var socket = PeerSocket.Create();
-        if (socket.ConnectAsync(attempt))
+        using var limit = new CancellationTokenSource(timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
         {
-            await done.Task.WaitAsync(timeout, time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!done.Task.IsCompleted)
-            {
-                Socket.CancelConnectAsync(attempt);
-                socket.Dispose();
-                await done.Task;
-                return (null, SocketError.TimedOut);
-            }
+            return await PeerDialer.Default.TryConnectAsync(target, either.Token);
         }
-
-        if (attempt.SocketError != SocketError.Success)
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            socket.Dispose();
-            return (null, attempt.SocketError);
+            return (null, SocketError.TimedOut);
         }
-
-        return (socket, SocketError.Success);
     }
 }

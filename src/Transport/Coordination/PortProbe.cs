@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using MiniMilvus.Coordinator.Sessions;
+using MiniMilvus.Storage;
 
 namespace MiniMilvus.Transport;
 
@@ -15,10 +16,9 @@ internal sealed class PortProbe(TimeProvider time) : INodeProbe
 
         using var limit = new CancellationTokenSource(TransportLimits.CoordinatorConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
-        using var client = PeerSocket.Create();
         try
         {
-            await client.ConnectAsync(node.Host, node.Port, either.Token);
+            using var client = await PeerDialer.Default.ConnectAsync(new(node.IdnHost, node.Port), either.Token);
             return false;
         }
         catch (SocketException e)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Storage;
 using MiniMilvus.Woodpecker.LogStore;
 
 namespace MiniMilvus.Transport;
@@ -36,13 +37,12 @@ internal sealed class AppendConnection : IDisposable
 
     /// <param name="ticket">Which the store has given to this process.</param>
     public static async Task<AppendConnection> OpenAsync(
-        string host, int port, ReadOnlyMemory<byte> ticket, IRoleTls? tls, CancellationToken ct)
+        string host, int port, ReadOnlyMemory<byte> ticket, IRoleTls? tls, CancellationToken ct, int? rolePort = null)
     {
-        var socket = PeerSocket.Create();
+        var socket = await PeerDialer.Default.ConnectAsync(new(host, port), ct, rolePort);
         try
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            await socket.ConnectAsync(host, port, ct);
             var stream = tls is null ? new NetworkStream(socket) : await tls.ConnectAsync(new NetworkStream(socket), ct);
             await stream.WriteAsync(ticket, ct);
             return new(socket, stream);

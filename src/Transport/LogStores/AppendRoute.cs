@@ -12,8 +12,10 @@ namespace MiniMilvus.Transport;
 /// store is of a version without it, or its port cannot be reached from this machine.
 /// </summary>
 /// <param name="host">Of the store.</param>
+/// <param name="rolePort">The port in the store's address, which identifies it to the relay of <c>cluster up</c>.</param>
 internal sealed class AppendRoute(
-    string host, string id, LogStoreService.LogStoreServiceClient client, TimeProvider time, IRoleTls? tls = null) : IDisposable
+    string host, string id, LogStoreService.LogStoreServiceClient client, TimeProvider time, IRoleTls? tls = null, int? rolePort = null)
+    : IDisposable
 {
     /// <summary>How often the connection is tried while appends go through the stream.</summary>
     public static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
@@ -99,7 +101,7 @@ internal sealed class AppendRoute(
 
         try
         {
-            return await AppendConnection.OpenAsync(host, opened.Port, opened.Ticket.Memory, tls, limit.Token);
+            return await AppendConnection.OpenAsync(host, opened.Port, opened.Ticket.Memory, tls, limit.Token, rolePort);
         }
         catch (Exception e) when (e is SocketException or IOException or AuthenticationException or OperationCanceledException)
         {

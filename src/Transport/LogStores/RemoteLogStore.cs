@@ -11,7 +11,8 @@ internal sealed class RemoteLogStore(CallInvoker invoker, string address, string
     : ILogStore, IDisposable
 {
     private readonly AppendRoute _appends = new(
-        address[..address.LastIndexOf(':')].Trim('[', ']'), id, new LogStoreService.LogStoreServiceClient(invoker), time, tls);
+        address[..address.LastIndexOf(':')].Trim('[', ']'), id, new LogStoreService.LogStoreServiceClient(invoker), time, tls,
+        int.TryParse(address.Split(':')[^1], out var port) ? port : null);
 
     private readonly LogStoreService.LogStoreServiceClient _client = new(invoker);
 
