@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Coordinator.Channels;
 using MiniMilvus.Coordinator.Ddl;
+using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Coordinator.Ids;
 using MiniMilvus.Coordinator.Segments;
@@ -65,8 +66,10 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
         _ids = new IdAllocator(meta, options.IdWindow);
         History = new ClusterHistory(time);
         _sessions = new SessionRegistry(meta, History);
-        _assigner = new ChannelAssigner(meta, options, History, time, logger);
-        _nodes = new NodeMembership(_sessions, _assigner, _ids, probe, new FailureDetector(options.FailoverTimeout, time), time, logger);
+        var (links, detector) = (new LinkTable(), new FailureDetector(options.FailoverTimeout, time));
+        _assigner = new ChannelAssigner(meta, options, History, time, logger) { WaitsForStore = links.WaitsForStore };
+        _nodes = new NodeMembership(_sessions, _assigner, _ids, probe, detector, History, time, logger);
+        Health = new NodeHealth(links, _sessions, _nodes, options.FailoverTimeout, time, logger);
         var context = new DdlContext(meta, streaming, _ids, async ct => (await _oracle.AllocateAsync(1, ct)).First, options, time);
         _segments = new SegmentCatalog(meta, _assigner.RequireTerm, context.Copies, logger);
         var abandoned = new AbandonedData(context, objects, logger);
@@ -77,6 +80,8 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     public IReadOnlyList<PChannel> PChannels => _assigner.Channels;
 
     public ClusterHistory History { get; }
+
+    internal NodeHealth Health { get; }
 
     /// <summary>Reads the stored state; must have returned before anything else is called.</summary>
     public async Task StartAsync(CancellationToken ct)
@@ -92,7 +97,7 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     public async Task RunAsync(CancellationToken ct)
     {
         _ = _nodes.RunAsync(ct); // never fails
-        await await Task.WhenAny(ResumeDdlAsync(ct), _ddl.CollectAsync(ct));
+        await await Task.WhenAny(ResumeDdlAsync(ct), _ddl.CollectAsync(ct), Health.RunAsync(ct));
     }
 
     private async Task ResumeDdlAsync(CancellationToken ct)

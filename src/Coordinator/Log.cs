@@ -19,6 +19,12 @@ internal static partial class Log
     [LoggerMessage(2020, LogLevel.Warning, "node {Node} ({Role}) at {Address} has sent no heartbeat for {Seconds} s; ending its session")]
     public static partial void NodeSuspected(ILogger logger, long node, string role, string address, double seconds);
 
+    [LoggerMessage(2021, LogLevel.Warning, "node {Node} is {State}")]
+    public static partial void ExclusionChanged(ILogger logger, long node, string state);
+
+    [LoggerMessage(2022, LogLevel.Warning, "an exclusion or readmission could not be recorded yet; retrying: {Reason}")]
+    public static partial void ExclusionPostponed(ILogger logger, string reason);
+
     [LoggerMessage(2003, LogLevel.Information, "collection {Name} ({Id}): {State}")]
     public static partial void CollectionState(ILogger logger, string name, CollectionId id, DdlState state);
 

@@ -1,3 +1,4 @@
+using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Index.Quantized.Kernels;
 
 namespace MiniMilvus.Host;
@@ -86,6 +87,12 @@ internal static partial class Log
     [LoggerMessage(1065, LogLevel.Warning,
         "{Store} has no conditional puts, so the metadata stays in {Folder}; without that folder, the data is lost")]
     public static partial void MetadataStaysLocal(ILogger logger, string store, string folder);
+
+    [LoggerMessage(1070, LogLevel.Warning, "cannot reach {Peer}: {Reason}")]
+    public static partial void LinkBroken(ILogger logger, Peer peer, string reason);
+
+    [LoggerMessage(1071, LogLevel.Information, "{Peer} is reachable again")]
+    public static partial void LinkRepaired(ILogger logger, Peer peer);
 
     [LoggerMessage(1068, LogLevel.Debug, "cleanup postponed: {Reason}")]
     public static partial void CleanupPostponed(ILogger logger, string reason);

@@ -12,6 +12,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Host.ClusterView;
 using MiniMilvus.Host.Configuration;
 using MiniMilvus.Host.Http;
+using MiniMilvus.Host.Links;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Host.Wiring;
@@ -165,7 +166,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
                 RestEndpoint.Map(app, roles);
             }
 
-            MapHttp(app, roles);
+            MapHttp(app, roles, failure => hooks.Candidate is not null && Cli.Outage.Explains(options, failure));
             app.MapTelemetry();
             app.MapGet(CacheMetrics.JsonPath, context => context.Response.WriteAsync(roles.Cluster.CacheJson, context.RequestAborted));
             app.MapGet(RecallReports.JsonPath, context => context.Response.WriteAsync(roles.Cluster.RecallJson, context.RequestAborted));
@@ -184,7 +185,8 @@ public sealed class MiniMilvusServer : IAsyncDisposable
 
             await roles.StartAsync(AdvertisedAddress.Of(options, server.RoleAddress), ct);
             await warming;
-            discovery.SetServing(true);
+            roles.ReadinessMayHaveChanged = () => discovery.SetServing(roles.Readiness.IsReady);
+            roles.ReadinessMayHaveChanged();
             ExposureWarning.Tell(options, server.GrpcAddress, roles.Access.IsRootPassword, logger);
             if (options.Has(Roles.QueryNode | Roles.DataNode))
             {
@@ -238,14 +240,17 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         }
     }
 
-    private static void MapHttp(WebApplication app, RoleHost roles)
+    /// <param name="restartsAfter">Whether the process restarts its own roles after a failure, and so must not be killed for it.</param>
+    private static void MapHttp(WebApplication app, RoleHost roles, Func<Exception, bool> restartsAfter)
     {
         // With a context: for any other handler ASP.NET compiles code while the first request of any kind waits.
-        app.MapGet("/healthz", context => HealthOf(roles.IsReady).ExecuteAsync(context));
-        app.MapGet("/livez", context => HealthOf(true).ExecuteAsync(context));
+        app.MapGet("/healthz", context => ReplyAsync(context, roles.Failed.IsCompleted ? new(false, "waiting") : roles.Readiness));
+        app.MapGet("/livez", context => ReplyAsync(context, new(true)));
 
-        IResult HealthOf(bool isReady) => roles.Failed.IsCompleted ? Results.Text("failed", statusCode: 503)
-            : isReady ? Results.Text("OK")
-            : Results.Text("starting", statusCode: 503);
+        async Task ReplyAsync(HttpContext context, Readiness state)
+        {
+            state = roles.Failed.IsCompleted && !restartsAfter(await roles.Failed) ? new(false, "failed") : state;
+            await Results.Text(state.ToString(), statusCode: state.IsReady ? 200 : 503).ExecuteAsync(context);
+        }
     }
 }

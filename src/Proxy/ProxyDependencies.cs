@@ -32,4 +32,7 @@ public sealed record ProxyDependencies(
 
     /// <summary>Measures the hosting process. Null = GetMetrics reports no hardware.</summary>
     public Func<ProcessStatus>? MeasureProcess { get; init; }
+
+    /// <summary>Returns the broken link that affects this process, or null.</summary>
+    internal Func<string?> FindProblem { get; init; } = () => null;
 }

@@ -44,7 +44,7 @@ internal static class ProxyServices
             idempotency,
             (database, request, key, convert, mayRepeatIn) =>
                 new WriteCall(database, request, key, convert, mayRepeatIn, given.Access.FormerOwners, streaming),
-            new SystemHandler(coordinator, catalog, idempotency, options, given.MeasureProcess),
+            new SystemHandler(coordinator, catalog, idempotency, options, given.MeasureProcess, given.FindProblem),
             new CollectionHandler(catalog, schemas, analyzers, options),
             new FieldHandler(catalog, schemas, analyzers),
             new FunctionHandler(catalog),

@@ -190,7 +190,7 @@ public sealed class StreamingNodeRole(
 
     private bool CanHandOverChannels(CatalogSnapshot view) =>
         view.Assignments.Values.Any(a => a.NodeId == _node && !_service.IsCorrupt(a.Channel))
-        && view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.NodeId != _node && !s.IsLeaving);
+        && view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.NodeId != _node && s.AcceptsWork);
 
     private async Task WaitUntilOpenAsync(ChannelAssignment assignment, TimeSpan waitMax, CancellationToken ct)
     {

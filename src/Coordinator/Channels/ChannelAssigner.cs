@@ -20,7 +20,7 @@ internal sealed class ChannelAssigner(
     IMetaStore meta, CoordinatorOptions options, ClusterHistory history, TimeProvider time, ILogger logger)
 {
     /// <summary>
-    /// If a node fails twice on a channel within this time, it may be unable to write the log, so another node is preferred.
+    /// If a node fails twice on a channel within this time, although its links work, another node is preferred.
     /// </summary>
     private static readonly TimeSpan s_failingTime = TimeSpan.FromMinutes(1);
 
@@ -41,8 +41,14 @@ internal sealed class ChannelAssigner(
     /// <summary>Nodes that are shutting down.</summary>
     private readonly HashSet<long> _leaving = [];
 
+    /// <summary>Nodes that get channels only if no other node is connected (<see cref="Health.NodeHealth"/>).</summary>
+    private readonly HashSet<long> _excluded = [];
+
     /// <summary>The node and time of each channel's last failure.</summary>
     private readonly Dictionary<PChannel, (long NodeId, long At)> _failures = [];
+
+    /// <summary>Whether a node's failures are explained by its link to a store.</summary>
+    public Func<long, bool> WaitsForStore { get; init; } = _ => false;
 
     public async Task StartAsync(CancellationToken ct)
     {
@@ -67,6 +73,7 @@ internal sealed class ChannelAssigner(
     public void Await(NodeSession node)
     {
         _awaited.Add(node.NodeId);
+        _excluded.UnionWith(node.Exclusion is null ? [] : [node.NodeId]);
         if (node.IsLeaving)
         {
             _leaving.Add(node.NodeId); // The catalog shows it as leaving, so other nodes will keep requesting its channels.
@@ -97,6 +104,7 @@ internal sealed class ChannelAssigner(
         using var turn = await _gate.EnterAsync(ct);
         _awaited.Remove(nodeId);
         _leaving.Remove(nodeId);
+        _excluded.Remove(nodeId);
         _nodes.Remove(nodeId);
         history.SessionEnded(nodeId);
         foreach (var channel in Channels)
@@ -114,6 +122,20 @@ internal sealed class ChannelAssigner(
         if (_nodes.ContainsKey(nodeId) || _awaited.Contains(nodeId))
         {
             _leaving.Add(nodeId);
+        }
+    }
+
+    /// <summary>Moves the channels of excluded nodes at once. A readmitted node later requests its share itself.</summary>
+    public async ValueTask SetExcludedAsync(long nodeId, bool isExcluded, CancellationToken ct)
+    {
+        using var turn = await _gate.EnterAsync(ct);
+        _ = isExcluded && (_nodes.ContainsKey(nodeId) || _awaited.Contains(nodeId)) ? _excluded.Add(nodeId) : _excluded.Remove(nodeId);
+        foreach (var channel in Channels)
+        {
+            if (_current.TryGetValue(channel, out var assignment) && _excluded.Contains(assignment.NodeId) && _nodes.Keys.Any(IsStaying))
+            {
+                await AssignAsync(channel, ct);
+            }
         }
     }
 
@@ -142,7 +164,7 @@ internal sealed class ChannelAssigner(
             return taken;
         }
 
-        return current.Term == assignment.Term && current.NodeId != nodeId && !_leaving.Contains(nodeId)
+        return current.Term == assignment.Term && current.NodeId != nodeId && IsStaying(nodeId)
             && ChannelShares.IsWorthMoving(CountOf(current.NodeId), _leaving.Contains(current.NodeId), CountOf(nodeId))
             ? await AssignAsync(assignment.Channel, node, ct)
             : current;
@@ -154,7 +176,7 @@ internal sealed class ChannelAssigner(
         return IsStaying(nodeId) ? _loads.Report(nodeId, rates, Staying()) : null;
     }
 
-    private bool IsStaying(long nodeId) => _nodes.ContainsKey(nodeId) && !_leaving.Contains(nodeId);
+    private bool IsStaying(long nodeId) => _nodes.ContainsKey(nodeId) && !_leaving.Contains(nodeId) && !_excluded.Contains(nodeId);
 
     private List<ChannelAssignment> Staying() =>
         [.. _current.Values.Where(a => IsStaying(a.NodeId)).OrderBy(a => a.Channel.Name, StringComparer.Ordinal)];
@@ -174,6 +196,12 @@ internal sealed class ChannelAssigner(
             return current;
         }
 
+        if (IsStaying(assignment.NodeId) && WaitsForStore(assignment.NodeId))
+        {
+            // The store may be down for every node. If it is not, this node is about to be excluded.
+            return await AssignAsync(assignment.Channel, _nodes[assignment.NodeId], ct, MoveReason.OwnerFailed);
+        }
+
         var isFailing = _failures.TryGetValue(assignment.Channel, out var last) && last.NodeId == assignment.NodeId
             && time.GetElapsedTime(last.At) < s_failingTime;
         _failures[assignment.Channel] = (assignment.NodeId, time.GetTimestamp());
@@ -190,7 +218,7 @@ internal sealed class ChannelAssigner(
         }
 
         var node = _nodes.Values.MinBy(n => (
-            _leaving.Contains(n.NodeId), n.NodeId == failing,
+            _excluded.Contains(n.NodeId), _leaving.Contains(n.NodeId), n.NodeId == failing,
             _current.Values.Count(a => a.NodeId == n.NodeId && a.Channel != channel), n.NodeId))!;
         return await AssignAsync(channel, node, ct, reason);
     }

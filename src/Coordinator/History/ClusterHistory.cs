@@ -19,6 +19,8 @@ public sealed class ClusterHistory(TimeProvider time)
     /// <summary>Departed nodes are kept for a while, because their work moves after they are gone.</summary>
     private readonly SortedDictionary<long, (NodeIdentity Node, Presence Presence)> _nodes = [];
 
+    private readonly HashSet<long> _excluded = [];
+
     private enum Presence
     {
         Alive,
@@ -77,6 +79,7 @@ public sealed class ClusterHistory(TimeProvider time)
         lock (_lock)
         {
             _nodes[session.NodeId] = (NodeIdentity.Of(session), session.IsLeaving ? Presence.Leaving : Presence.Alive);
+            _excluded.UnionWith(session.Exclusion is null ? [] : [session.NodeId]);
         }
     }
 
@@ -98,11 +101,27 @@ public sealed class ClusterHistory(TimeProvider time)
         }
     }
 
+    /// <summary>Records a change of the node's exclusion, and returns whether there was one.</summary>
+    internal bool SetExclusion(long id, string? exclusion)
+    {
+        lock (_lock)
+        {
+            var isChange = exclusion is null ? _excluded.Remove(id) : _excluded.Add(id);
+            if (isChange)
+            {
+                Record(exclusion is null ? ClusterEvent.NodeReadmitted : ClusterEvent.NodeExcluded, _nodes[id].Node, exclusion);
+            }
+
+            return isChange;
+        }
+    }
+
     /// <summary>Repeated calls record nothing.</summary>
     internal void SessionEnded(long id)
     {
         lock (_lock)
         {
+            _excluded.Remove(id);
             Change(id, Presence.Alive, Presence.Lost, ClusterEvent.NodeLost);
             Change(id, Presence.Leaving, Presence.Left, ClusterEvent.NodeLeft);
             foreach (var departed in _nodes.Where(n => n.Value.Presence >= Presence.Left).SkipLast(EventsMax).ToList())
@@ -113,7 +132,7 @@ public sealed class ClusterHistory(TimeProvider time)
     }
 
     /// <param name="from">The id of the node that had the work before, if any.</param>
-    /// <param name="reason">Applies unless that node is gone or leaving.</param>
+    /// <param name="reason">Applies unless that node is gone, leaving or excluded.</param>
     internal void Moved(string kind, string subject, long? from, NodeSession to, string reason, Term? term = null)
     {
         lock (_lock)
@@ -129,6 +148,7 @@ public sealed class ClusterHistory(TimeProvider time)
                     _ when from is not null && previous is null => MoveReason.Startup,
                     Presence.Lost => MoveReason.NodeLost,
                     Presence.Leaving or Presence.Left => MoveReason.NodeLeaving,
+                    _ when from is { } node && _excluded.Contains(node) => MoveReason.NodeExcluded,
                     _ => reason,
                 },
             });

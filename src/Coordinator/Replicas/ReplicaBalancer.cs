@@ -83,7 +83,9 @@ public sealed class ReplicaBalancer(IMetaStore meta, CatalogView catalog, TimePr
 
         var loaded = view.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created })
             .SelectMany(c => ShardsOf(c, view));
-        var nodes = view.QueryNodes.Where(n => !n.IsLeaving).ToDictionary(n => n.NodeId, n => groups.Of(n.NodeId));
+        var workingGroups = view.QueryNodes.Where(n => n.AcceptsWork).Select(n => groups.Of(n.NodeId)).ToHashSet();
+        var nodes = view.QueryNodes.Where(n => n.AcceptsWork || (!n.IsLeaving && !workingGroups.Contains(groups.Of(n.NodeId))))
+            .ToDictionary(n => n.NodeId, n => groups.Of(n.NodeId));
         var planned = ReplicaPlan.Of(nodes, loaded).ToDictionary(r => r.Channel);
         foreach (var (channel, replicas) in planned.OrderBy(p => p.Key.Name, StringComparer.Ordinal))
         {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Coordinator.Channels;
+using MiniMilvus.Coordinator.History;
 using MiniMilvus.Coordinator.Ids;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
@@ -14,8 +15,8 @@ namespace MiniMilvus.Coordinator.Sessions;
 /// noticed after its node has already reconnected, in which case it is ignored.
 /// </summary>
 internal sealed class NodeMembership(
-    SessionRegistry sessions, ChannelAssigner assigner, IdAllocator ids, INodeProbe probe, FailureDetector detector, TimeProvider time,
-    ILogger logger)
+    SessionRegistry sessions, ChannelAssigner assigner, IdAllocator ids, INodeProbe probe, FailureDetector detector, ClusterHistory history,
+    TimeProvider time, ILogger logger)
 {
     /// <summary>
     /// After a coordinator failover, the grace period for the other nodes of a role once the first has reconnected. All nodes detect the
@@ -130,6 +131,24 @@ internal sealed class NodeMembership(
         using var turn = await _gate.EnterAsync(ct);
         await assigner.SetLeavingAsync(nodeId, ct);
         await sessions.SetLeavingAsync(nodeId, ct);
+    }
+
+    /// <summary>Excludes a node for the given reason, or readmits it. A repeated call finishes an interrupted one.</summary>
+    public async ValueTask SetExclusionAsync(long nodeId, string? exclusion, CancellationToken ct)
+    {
+        using var turn = await _gate.EnterAsync(ct);
+        if (_isStopping || !sessions.IsAlive(nodeId))
+        {
+            return;
+        }
+
+        if (history.SetExclusion(nodeId, exclusion))
+        {
+            Log.ExclusionChanged(logger, nodeId, exclusion is null ? "readmitted" : $"excluded: {exclusion}");
+        }
+
+        await sessions.UpdateAsync(nodeId, record => record with { Exclusion = exclusion }, ct);
+        await assigner.SetExcludedAsync(nodeId, exclusion is not null, ct);
     }
 
     private async ValueTask JoinAsync(NodeSession session, CancellationToken connection)

@@ -12,32 +12,32 @@ using MiniMilvus.Storage.Meta;
 
 namespace MiniMilvus.Coordinator.Sessions;
 
-/// <summary>
-/// The nodes that are alive, in the metadata and here.
-/// </summary>
+/// <summary>The sessions of the live nodes, in memory and in the metadata store.</summary>
 internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
 {
     private readonly AsyncGate _gate = new();
     private readonly ConcurrentDictionary<long, NodeSession> _sessions = [];
 
-    /// <summary>At which revision each record was found or written here; missing where the reply was lost.</summary>
+    /// <summary>The revision of each stored record. It is missing if the outcome of the last write is unknown.</summary>
     private readonly ConcurrentDictionary<long, long> _revisions = [];
 
-    /// <summary>The stored records of leaving nodes, which differ from their sessions.</summary>
-    private readonly ConcurrentDictionary<long, NodeSession> _leaving = [];
+    /// <summary>The stored records, which also say whether a node is leaving or excluded.</summary>
+    private readonly ConcurrentDictionary<long, NodeSession> _records = [];
+
+    public List<NodeSession> Records => [.. _records.Values.OrderBy(s => s.NodeId)];
 
     /// <summary>
-    /// Goes on from what an earlier coordinator knew. Sessions of nodes in other processes stay, with what they have read: their nodes come
-    /// back, or the caller ends them. All others are over.
+    /// Loads the previous coordinator's sessions. Those of remote nodes are kept, with their reader positions, until the node reconnects or
+    /// the caller ends them. The others are deleted.
     /// </summary>
-    /// <returns>Those that stay.</returns>
+    /// <returns>The sessions that are kept.</returns>
     public async Task<ImmutableArray<NodeSession>> StartAsync(CancellationToken ct)
     {
         var stored = (await meta.RangeAsync(CatalogKeys.SessionPrefix, ct)).Entries
             .Select(e => (Session: CatalogCodec.Session(e), e.ModRevision)).ToList();
         foreach (var (session, revision) in stored.Where(s => s.Session.Address.Length > 0))
         {
-            (_sessions[session.NodeId], _revisions[session.NodeId]) = (session, revision);
+            (_sessions[session.NodeId], _records[session.NodeId], _revisions[session.NodeId]) = (session, session, revision);
             history.NodeInherited(session);
         }
 
@@ -49,37 +49,37 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
         return staying;
     }
 
-    /// <summary>Those that a node which registers from there replaces.</summary>
+    /// <summary>The sessions that a new registration from this address may replace.</summary>
     public IReadOnlyList<NodeSession> FindAll(string role, string address) =>
         [.. _sessions.Values.Where(s => s.Role == role && s.Address == address).OrderBy(s => s.NodeId)];
 
     public async ValueTask AddAsync(NodeSession session, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
-        _sessions[session.NodeId] = session; // first: the record may be there although writing it failed, and has to go again
+        _sessions[session.NodeId] = session; // First, because a write that fails may still create the record (W14).
         history.NodeJoined(session);
-        _leaving.TryRemove(session.NodeId, out _);
-        _revisions.TryRemove(session.NodeId, out _);
-        _revisions[session.NodeId] = (await meta.TransactAsync(
-            [], [new MetaOperation.Put(CatalogKeys.Session(session.NodeId), CatalogCodec.Encode(session))], ct)).Revision;
+        await StoreAsync(session with { Exclusion = _records.GetValueOrDefault(session.NodeId)?.Exclusion }, ct);
     }
 
-    /// <summary>Lets everybody see that the node is about to stop. Its session goes on.</summary>
-    public async ValueTask SetLeavingAsync(long nodeId, CancellationToken ct)
+    /// <summary>Announces that the node is about to stop. Its session continues.</summary>
+    public ValueTask SetLeavingAsync(long nodeId, CancellationToken ct)
+    {
+        history.NodeLeaving(nodeId);
+        return UpdateAsync(nodeId, record => record with { IsLeaving = true }, ct);
+    }
+
+    /// <summary>Changes a session's record. It writes nothing if the result is known to be stored already.</summary>
+    public async ValueTask UpdateAsync(long nodeId, Func<NodeSession, NodeSession> change, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
-        if (_sessions.TryGetValue(nodeId, out var session))
+        if (_records.TryGetValue(nodeId, out var record) && (change(record) != record || !_revisions.ContainsKey(nodeId)))
         {
-            history.NodeLeaving(nodeId);
-            var record = CatalogCodec.Encode(_leaving[nodeId] = session with { IsLeaving = true });
-            _revisions.TryRemove(nodeId, out _);
-            _revisions[nodeId] = (await meta.TransactAsync(
-                [], [new MetaOperation.Put(CatalogKeys.Session(nodeId), record)], ct)).Revision;
+            await StoreAsync(change(record), ct);
         }
     }
 
     /// <summary>
-    /// Leaves the record, and how far the node has read, where another coordinator has written it since: the node goes on there (S3).
+    /// Deletes the record and the node's reader positions, unless the node has since resumed its session with another coordinator (S3).
     /// </summary>
     public async ValueTask RemoveAsync(long nodeId, CancellationToken ct)
     {
@@ -87,7 +87,7 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
         history.SessionEnded(nodeId);
         var key = CatalogKeys.Session(nodeId);
         MetaCompare[] isOurs = _revisions.TryGetValue(nodeId, out var revision) ? [new MetaCompare.ModRevision(key, revision)] : [];
-        // First: from then on it reports nothing.
+        // The record is deleted first, so that no further position can be reported.
         var isGone = (await meta.TransactAsync([.. isOurs], [new MetaOperation.Delete(key)], ct)).Succeeded
             || await meta.GetAsync(key, ct) is null;
         if (isGone)
@@ -97,25 +97,40 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
         }
 
         _revisions.TryRemove(nodeId, out _);
-        _leaving.TryRemove(nodeId, out _);
-        _sessions.TryRemove(nodeId, out _); // Last, so that whoever tries again finds it.
+        _records.TryRemove(nodeId, out _);
+        _sessions.TryRemove(nodeId, out _); // Last, so that a retry finds the session.
     }
 
-    /// <summary>Whether this very session is the node's; its node may have come back with another.</summary>
+    /// <summary>False if the session has ended, or if its node has reconnected since.</summary>
     public bool IsCurrent(NodeSession session) => _sessions.TryGetValue(session.NodeId, out var now) && ReferenceEquals(now, session);
 
     public bool IsAlive(long nodeId) => _sessions.ContainsKey(nodeId);
 
-    /// <summary>Writes how far a node has read; throws Fenced when its session has ended, whose positions are gone then for good.</summary>
+    /// <summary>Stores a node's reader position. Throws Fenced if its session has ended.</summary>
     public async ValueTask ReportAsync(long nodeId, PChannel channel, LogPosition position, CancellationToken ct)
     {
         var put = new MetaOperation.Put(CatalogKeys.Reader(channel, nodeId), Encoding.ASCII.GetBytes(position.ToString()));
-        if (!_sessions.TryGetValue(nodeId, out var session) || !(await meta.TransactAsync(
-            [new MetaCompare.Value(CatalogKeys.Session(nodeId), CatalogCodec.Encode(_leaving.GetValueOrDefault(nodeId, session)))],
-            [put], ct)).Succeeded)
+        if (await TryPutAsync())
+        {
+            return;
+        }
+
+        using var turn = await _gate.EnterAsync(ct); // The record may have been changing.
+        if (!await TryPutAsync())
         {
             throw MiniMilvusException.Fenced($"node {nodeId}: its session has ended; register again");
         }
+
+        async ValueTask<bool> TryPutAsync() => _records.TryGetValue(nodeId, out var record) && (await meta.TransactAsync(
+            [new MetaCompare.Value(CatalogKeys.Session(nodeId), CatalogCodec.Encode(record))], [put], ct)).Succeeded;
+    }
+
+    private async ValueTask StoreAsync(NodeSession record, CancellationToken ct)
+    {
+        _records[record.NodeId] = record;
+        _revisions.TryRemove(record.NodeId, out _);
+        _revisions[record.NodeId] = (await meta.TransactAsync(
+            [], [new MetaOperation.Put(CatalogKeys.Session(record.NodeId), CatalogCodec.Encode(record))], ct)).Revision;
     }
 
     private static bool IsReaderOf(string key, long nodeId) =>

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Cluster;
+using MiniMilvus.Host.Links;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Host.ClusterView;
@@ -12,4 +13,9 @@ internal sealed class ClusterGrpcService(ProcessView view) : ClusterService.Clus
         new DescribeResponse { Snapshot = ByteString.CopyFrom((await view.DescribeAsync(context.CancellationToken)).ToJson()) });
 
     public override Task<ProcessReport> Report(ReportRequest request, ServerCallContext context) => Task.FromResult(view.Report());
+
+    public override Task<PingMessage> Ping(PingMessage request, ServerCallContext context) => Task.FromResult(request);
+
+    public override Task<ReportLinksResponse> ReportLinks(ReportLinksRequest request, ServerCallContext context) =>
+        RpcErrors.ServeAsync(() => ValueTask.FromResult(LinkWire.ToWire(view.Receive(LinkWire.FromWire(request)))));
 }

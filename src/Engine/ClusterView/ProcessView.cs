@@ -1,9 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MiniMilvus.Contracts.Internal.Cluster;
+using MiniMilvus.Coordinator;
+using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host.Links;
 using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.LiveView.Cluster;
@@ -29,6 +32,14 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     private volatile StreamingNodeRole? _streamingNode;
     private volatile TailingLogReader? _queryReads;
 
+    public ProcessHealth? Health { get; set; }
+
+    /// <summary>Null if this process does not watch the log stores.</summary>
+    public StoreWatch? LogStores { get; set; }
+
+    /// <summary>Takes a link report. Errors: Unavailable unless this process is the leader.</summary>
+    public Func<LinkReport, Verdict?> Receive { get; private set; } = _ => throw MiniMilvusException.Unavailable("not the leader");
+
     public CachingObjectStore? Cache { get; set; }
 
     /// <summary>The cache's statistics; empty if this process has no cache.</summary>
@@ -44,9 +55,10 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
 
     /// <summary>Starts the leader's part. Returns its metrics, which the caller disposes.</summary>
     public ClusterMetrics Lead(
-        string address, ClusterHistory history, IOwnership ownership, CatalogView catalog, IMetaStore meta, RoleRunner runner)
+        string address, CoordinatorRole coordinator, IOwnership ownership, CatalogView catalog, IMetaStore meta, RoleRunner runner)
     {
-        var stores = new StoreWatch(meta, time, store =>
+        var (history, health) = (coordinator.History, coordinator.Health);
+        var stores = LogStores = new StoreWatch(meta, time, store =>
             history.Record(store.HasSession ? ClusterEvent.NodeJoined : ClusterEvent.NodeLost, new(NodeIdentity.LogStore, store.Address)));
         if ((options.Roles & Roles.All) != Roles.All || options.Woodpecker.IsReplicated)
         {
@@ -54,7 +66,11 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         }
 
         runner.Start("move recorder", new MoveRecorder(catalog, history).RunAsync);
-        _local = new(new LeaderView(address, ownership, catalog, stores, history, peers, Report, time).TakeAsync, time);
+        var view = new LeaderView(address, ownership, catalog, stores, history, peers, Report, time);
+        _local = new(async () => BrokenLinks.AddTo(await view.TakeAsync(), health), time);
+        Receive = report => health.Report(report) is var verdict && ownership is not OwnerLease { IsHeld: false }
+            ? verdict
+            : throw MiniMilvusException.Unavailable($"the coordinator at {address} has not renewed its lease");
         return new ClusterMetrics(ReadAsync);
     }
 
@@ -80,6 +96,8 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         Version = ProtocolVersion.Current,
         Cache = CacheJson,
         Recall = RecallJson,
+        Problem = Health?.Readiness.Problem ?? "",
+        Coordinators = options.CoordinatorAddress,
         Reads =
         {
             from read in _queryReads?.Reads ?? []

@@ -44,7 +44,10 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
 
     private NodeView ViewOf(NodeSession node)
     {
-        var state = IsSilent(node.Address) ? NodeView.Unreachable : node.IsLeaving ? NodeView.Leaving : NodeView.Up;
+        var state = node.Exclusion is not null ? NodeView.Excluded
+            : IsSilent(node.Address) ? NodeView.Unreachable
+            : node.IsLeaving ? NodeView.Leaving
+            : NodeView.Up;
         return new(node.Role, node.Address, state, node.NodeId) { Version = node.Version };
     }
 

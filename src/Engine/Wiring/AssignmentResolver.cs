@@ -35,8 +35,8 @@ internal sealed class AssignmentResolver(
         await FindAsync(assignment.Channel, assignment.Term, Timeout.InfiniteTimeSpan, ct);
 
     /// <summary>
-    /// Closes the connections to dead streaming nodes, until cancelled. Their pending appends fail and are resent to the next owner, which
-    /// deduplicates them.
+    /// Closes the connections to dead or excluded streaming nodes, until cancelled. Their pending appends fail and are resent to the next
+    /// owner, which deduplicates them.
     /// </summary>
     public async Task RunAsync(CancellationToken ct)
     {
@@ -44,7 +44,8 @@ internal sealed class AssignmentResolver(
         {
             foreach (var (address, handler) in _remote)
             {
-                if (!view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.Address == address)
+                if (!view.Sessions.Values.Any(s => s.Role == NodeSession.StreamingNode && s.Address == address
+                        && (s.Exclusion is null || view.Assignments.Values.Any(a => a.NodeId == s.NodeId)))
                     && _remote.TryRemove(KeyValuePair.Create(address, handler)))
                 {
                     (handler as IDisposable)?.Dispose();

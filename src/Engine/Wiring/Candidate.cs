@@ -1,6 +1,7 @@
 using System.Text;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host.Links;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
@@ -12,6 +13,8 @@ namespace MiniMilvus.Host.Wiring;
 internal sealed class Candidate(TimeSpan timeToLive, bool isAlone, TimeProvider time)
 {
     private readonly AdaptiveTimeout _timeToLive = new(timeToLive, time);
+
+    public Succession Succession { get; } = new(time);
 
     /// <summary>A short lease is the default only with a standby. Without one, its expiry would restart the roles for nothing.</summary>
     public static Candidate OfProcess(HostOptions options, TimeProvider time) => new(

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Grpc.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
@@ -12,6 +13,8 @@ namespace MiniMilvus.Host.Wiring;
 /// </summary>
 internal sealed class LeaseMarkers(IObjectStore objects, CatalogView catalog, Func<string, CallInvoker> connect, TimeProvider time)
 {
+    private readonly ConcurrentDictionary<string, RemoteQueryNode> _nodes = [];
+
     public async Task<bool> ExistsAsync(long id)
     {
         using var stop = new CancellationTokenSource(CatalogLease.Duration, time);
@@ -19,7 +22,8 @@ internal sealed class LeaseMarkers(IObjectStore objects, CatalogView catalog, Fu
         [
             AskAsync(async () => await objects.HeadAsync(CatalogKeys.Lease(id), stop.Token) is not null),
             .. catalog.Current.QueryNodes.Where(node => node.Address.Length > 0)
-                .Select(node => AskAsync(() => new RemoteQueryNode(connect(node.Address)).HasLeaseMarkerAsync(id, stop.Token))),
+                .Select(node => _nodes.GetOrAdd(node.Address, address => new RemoteQueryNode(connect(address))))
+                .Select(node => AskAsync(() => node.HasLeaseMarkerAsync(id, stop.Token))),
         ];
         await foreach (var answer in Task.WhenEach(answers))
         {

@@ -40,6 +40,8 @@ internal sealed class OwnerLease : IAsyncDisposable, IOwnership
         IMetaStore meta, string key, long lease, long revision, TimeSpan timeToLive, TimeProvider time, LastRenewal granted) =>
         (_meta, _key, _lease, _revision, _timeToLive, _time, _renewal) = (meta, key, lease, revision, timeToLive, time, granted);
 
+    public long Id => _lease;
+
     /// <summary>A transaction condition that is true only while this process is the owner.</summary>
     public MetaCompare.ModRevision Claim => new(_key, _revision);
 

@@ -139,7 +139,10 @@ internal sealed partial class RoleHost(
         _ = ForwardFailureAsync(_runner);
         _connections.Cluster = options.Has(Roles.Coordinator) ? null : await ClusterJoin.RunAsync(ToCoordinator, _time, ct);
         var stores = new Stores(
-            options, Hooks, _time, Stations, _owned, e => StopFor("metadata store", e), logs.CreateLogger("MiniMilvus.Host"));
+            options, Hooks, _time, Stations, _owned, e => StopFor("metadata store", e), logs.CreateLogger("MiniMilvus.Host"))
+        {
+            Ping = Pings.PingAsync,
+        };
         _meta = await stores.OpenMetaAsync(
             () => new RemoteMetaStore(ToCoordinator, new RepeatedCall(_time, TransportLimits.CoordinatorWait)), ct);
         if (options.Roles != Roles.LogStore)
@@ -148,7 +151,7 @@ internal sealed partial class RoleHost(
             _meta = options.Has(Roles.Coordinator) ? await stores.MarkProgressAsync(_meta, _objects, ct) : _meta;
         }
 
-        (_ownership, _disk) = (stores.Ownership, stores.Disk);
+        (_ownership, _disk, _bucket) = (stores.Ownership, stores.Disk, stores.Bucket);
         if (options.Has(Roles.LogStore))
         {
             _logStore = await LogStoreNode.OpenAsync(
@@ -185,8 +188,10 @@ internal sealed partial class RoleHost(
             }
         }
 
+        var client = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) | 1;
         if (options.Roles == Roles.LogStore)
         {
+            StartHealth(client, isAlone: false);
             IsReady = true;
             return;
         }
@@ -195,7 +200,6 @@ internal sealed partial class RoleHost(
         var address = isAlone ? "" : ownAddress;
         var resolver = new AssignmentResolver(
             _catalog, address, a => new RemoteStreamingHandler(ConnectToNode(a), _connections.Close), _time);
-        var client = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) | 1;
         var streaming = new ChannelAppender(resolver, client, options.Proxy, _time, Stations, _logs);
         if (options.Has(Roles.Coordinator))
         {
@@ -228,6 +232,7 @@ internal sealed partial class RoleHost(
         runner.Start("channel owners", resolver.RunAsync);
         await _catalog.RefreshAsync(ct);
         await StartLeasesAsync(isAlone, client >>> 2, ct);
+        StartHealth(client, isAlone);
         if (Hooks.WarmUpStandby is { } warmUp && !options.Has(Roles.Coordinator | Roles.Proxy))
         {
             var logger = _logs.CreateLogger("MiniMilvus.Host");
@@ -247,7 +252,7 @@ internal sealed partial class RoleHost(
 
         if (_coordinatorRole is not null)
         {
-            _owned.Add(Cluster.Lead(ownAddress, _coordinatorRole.History, _ownership!, _catalog, _meta, runner));
+            _owned.Add(Cluster.Lead(ownAddress, _coordinatorRole, _ownership!, _catalog, _meta, runner));
             runner.Start("coordinator", _coordinatorRole.RunAsync);
             runner.Start("cluster version", Version!.RunAsync);
             var balancer = new ReplicaBalancer(_meta, _catalog, _time, _logs.CreateLogger<ReplicaBalancer>());
@@ -323,6 +328,7 @@ internal sealed partial class RoleHost(
                     {
                         HasEntry = (channel, at, token) => _woodpecker.ReadAsync(channel.Name, at, at.Next, token).AnyAsync(token),
                     },
+                    FindProblem = () => Cluster.Health?.Readiness.Problem,
                     MeasureProcess = new ProcessMeter(ownAddress, address, _coordinatorRole is not null, _disk, _time).Measure,
                 }));
             runner.Start("proxy", _proxy.RunAsync);
@@ -393,57 +399,6 @@ internal sealed partial class RoleHost(
         await _owned.DisposeAsync();
         _connections.Dispose();
         traces?.Dispose();
-    }
-
-    /// <summary>
-    /// Ready means: every channel of this node is open, so the first request need not wait for recovery. One that doesn't open within a
-    /// bound is damaged, perhaps, and keeps nobody from the others.
-    /// </summary>
-    private async Task WaitForChannelsAsync(CancellationToken ct)
-    {
-        using var limit = new CancellationTokenSource(HostLimits.LoadTime, _time);
-        var late = Task.Delay(Timeout.InfiniteTimeSpan, _time, limit.Token);
-        while (true)
-        {
-            // Armed before looking: a channel that opens in between must not be missed.
-            var opened = _streamingNode!.Changed;
-            var snapshot = _catalog.Current;
-            var mine = snapshot.Assignments.Values.ToList();
-            if (mine.Count > 0 && (_streamingNode.HasOpened(mine) || _streamingNode.IsSpare(snapshot)
-                || (late.IsCompleted && mine.Exists(a => _streamingNode.HasOpened([a])))))
-            {
-                return;
-            }
-
-            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            Task[] awaited = [_catalog.ChangedAsync(snapshot.Revision, waiting.Token).AsTask(), opened.WaitAsync(ct), Failed];
-            var moved = await Task.WhenAny(late.IsCompleted ? awaited : [.. awaited, late]);
-            waiting.Cancel(); // Otherwise the wait would fail, unobserved, when the view stops.
-            if (moved == Failed)
-            {
-                throw MiniMilvusException.Unavailable("a role failed while starting", await Failed);
-            }
-
-            ct.ThrowIfCancellationRequested();
-        }
-    }
-
-    /// <summary>
-    /// … and every collection that was loaded is loaded again, within a bound: what takes longer answers "not fully loaded" meanwhile,
-    /// and what is damaged answers so.
-    /// </summary>
-    private async Task WaitForLoadAsync(QueryNodeRole queryNode, CancellationToken ct)
-    {
-        var began = _time.GetTimestamp();
-        foreach (var collection in _catalog.Current.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created }))
-        {
-            while (!queryNode.IsSettled(collection.Id)
-                && _time.GetElapsedTime(began) < HostLimits.LoadTime
-                && !Failed.IsCompleted)
-            {
-                await Task.Delay(HostLimits.LoadPoll, _time, ct);
-            }
-        }
     }
 
     /// <summary>Beside the coordinator, so that a deployment has one.</summary>

@@ -33,5 +33,5 @@ internal static class ShardHandover
 
     private static bool CanHandOver(CatalogSnapshot view, long node) =>
         view.Replicas.Keys.Any(shard => view.ReplicasOf(shard).Any(r => r.NodeId == node && r.Answers))
-        && view.QueryNodes.Any(n => n.NodeId != node && !n.IsLeaving && view.ResourceGroups.Of(n.NodeId) == view.ResourceGroups.Of(node));
+        && view.QueryNodes.Any(n => n.NodeId != node && n.AcceptsWork && view.ResourceGroups.Of(n.NodeId) == view.ResourceGroups.Of(node));
 }

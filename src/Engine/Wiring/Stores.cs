@@ -1,8 +1,10 @@
 using System.Security.Cryptography;
+using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Host.Links;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
@@ -42,6 +44,12 @@ internal sealed class Stores(
     /// <summary>The data folder; null if this process keeps nothing on a local disk.</summary>
     public IDisk? Disk => _disk;
 
+    /// <summary>Null for local storage.</summary>
+    public ProbedBucket? Bucket { get; private set; }
+
+    /// <summary>Lets a standby test its link to another process.</summary>
+    public Func<string, Task> Ping { get; init; } = address => throw MiniMilvusException.Unavailable($"no connection to {address}");
+
     public string Place => options.StorageType == StorageType.Local
         ? $"folder {Path.GetFullPath(options.DataFolder)}"
         : $"bucket '{options.Minio.BucketName}' with root path '{options.Minio.RootPath}'";
@@ -78,10 +86,19 @@ internal sealed class Stores(
         var candidate = hooks.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, time);
         await TakeAsync(
             async () => Ownership = lease = resources.Add(await candidate.AcquireAsync(etcd, failed, ct)),
-            token => candidate.WhenVacantAsync(etcd, token),
+            async token =>
+            {
+                await using var witness = new BackgroundTask(t => candidate.Succession.StandByAsync(etcd, ProbeLinkAsync, t));
+                witness.Start();
+                await candidate.WhenVacantAsync(etcd, token);
+            },
             ct);
         return new OwnedMetaStore(etcd, lease.Claim);
     }
+
+    private async Task ProbeLinkAsync(Peer peer, CancellationToken ct) => await (peer == Peer.Bucket
+        ? (await ConnectAsync(mayCreate: false, ct)).HeadAsync(DeploymentMark.ObjectKey, ct).AsTask()
+        : Ping(peer.Address));
 
     private async Task<BucketMetaStore?> OpenBucketMetaAsync(CancellationToken ct)
     {
@@ -194,7 +211,7 @@ internal sealed class Stores(
         _bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(mayCreate, ct);
         return _objects = hooks.Objects(_bucket is null
             ? await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct)
-            : resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)));
+            : Bucket = new ProbedBucket(resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), time));
     }
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>

@@ -19,8 +19,10 @@ internal sealed class ProcessConnections : IProcessConnections, IDisposable
         _logStores = new LogStoreConnections(_connections.Connect, TimeProvider.System, _connections.Tls);
     }
 
-    public IClusterPeers Peers =>
-        field ??= new ClusterClient(_connections, TimeProvider.System) { ReportTimeout = TimeSpan.FromSeconds(5) };
+    public IClusterPeers Peers => field ??= new ClusterClient(_connections, TimeProvider.System)
+    {
+        ReportTimeout = TimeSpan.FromSeconds(5), DescribeTimeout = TimeSpan.FromSeconds(10),
+    };
 
     public IMetaStore ConnectMetadata(string address) => new RemoteMetaStore(_connections.Connect(address));
 

@@ -28,6 +28,12 @@ internal sealed record ClusterSnapshot(
     /// <summary>Null if there are none.</summary>
     public IReadOnlyList<SubscriberView>? Subscribers { get; init; }
 
+    /// <summary>Null if there are none.</summary>
+    public IReadOnlyList<BrokenLink>? BrokenLinks { get; init; }
+
+    /// <summary>The processes that stopped reporting to the leader in the last ten minutes; null if there are none.</summary>
+    public IReadOnlyList<NodeIdentity>? Silent { get; init; }
+
     /// <summary>Null if no search has been sampled.</summary>
     public IReadOnlyList<RecallView>? Recall { get; init; }
 
@@ -60,7 +66,9 @@ internal sealed record ClusterSnapshot(
         Error = error,
         Subscribers = null,
         Recall = null,
-        Nodes = [.. Nodes.Select(n => n with { State = NodeView.Unknown, Lag = null })],
+        BrokenLinks = null,
+        Silent = null,
+        Nodes = [.. Nodes.Select(n => n with { State = NodeView.Unknown, Lag = null, Problem = null })],
         Channels = [.. Channels.Select(c => c with { State = ChannelView.Unknown, FlushLag = null, QueryLag = null })],
     };
 }
@@ -70,11 +78,17 @@ internal sealed record NodeView(string Role, string Address, string State, long?
 {
     public const string Leader = "leader", Up = "up", Leaving = "leaving", Unreachable = "unreachable", Unknown = "unknown";
 
+    /// <summary>A broken link has caused its work to move to other nodes.</summary>
+    public const string Excluded = "excluded";
+
     /// <summary>States of a log store.</summary>
     public const string Down = "down", Full = "full", Draining = "draining";
 
     /// <summary>Its <see cref="ProtocolVersion"/>.</summary>
     public int? Version { get; init; }
+
+    /// <summary>Why it cannot do its work.</summary>
+    public string? Problem { get; init; }
 
     /// <summary>How far a query node is behind on its slowest channel.</summary>
     public Lag? Lag { get; init; }
@@ -85,6 +99,13 @@ internal sealed record NodeView(string Role, string Address, string State, long?
     public int? ProcessId { get; init; }
 
     public int? Restarts { get; init; }
+}
+
+/// <param name="To">The bucket has the role <c>bucket</c> and no address.</param>
+internal sealed record BrokenLink(NodeIdentity From, NodeIdentity To)
+{
+    public override string ToString() =>
+        $"{From.Role} {From.Address} cannot reach {(To.Address.Length > 0 ? $"{To.Role} {To.Address}" : $"the {To.Role}")}";
 }
 
 internal sealed record ChannelView(string Name, NodeIdentity Owner, long Term, string State)

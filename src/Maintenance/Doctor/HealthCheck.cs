@@ -31,6 +31,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     /// <summary>Called if a running deployment has a loaded collection.</summary>
     internal Func<CatalogSnapshot, CancellationToken, Task<IReadOnlyList<HealthFinding>>>? CheckRecall { get; init; }
 
+    /// <summary>Called if the deployment is running.</summary>
+    internal Func<CatalogSnapshot, CancellationToken, Task<IReadOnlyList<HealthFinding>>>? CheckLinks { get; init; }
+
     public async Task<IReadOnlyList<HealthFinding>> RunAsync(CancellationToken ct)
     {
         await GuardAsync("bucket", LookAtBucketAsync, ct);
@@ -157,6 +160,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
         _isUp |= options.Etcd is null && options.CoordinatorAddress.Length > 0; // it has just answered
         var catalog = CatalogSnapshot.Of(known);
         await LookAtNodesAsync(catalog, ct);
+        _findings.AddRange(_isUp && CheckLinks is not null ? await CheckLinks(catalog, ct) : []);
         if (_isUp && options.Bucket is not null && CheckCache is not null)
         {
             foreach (var node in catalog.Sessions.Values.Where(s => s.Role == NodeSession.QueryNode).OrderBy(s => s.NodeId))

@@ -18,7 +18,7 @@ internal static class NodeFindings
             NodeSession.QueryNode => FormattableString.Invariant($"serves {ShardsOf(catalog, node)} loaded shards"),
             _ => "unknown role",
         };
-        return node.IsLeaving ? $"{work}, is about to stop" : work;
+        return node.IsLeaving ? $"{work}, is about to stop" : node.Exclusion is { } why ? $"{work}, is excluded: {why}" : work;
     }
 
     /// <param name="isUp">Whether a coordinator runs: sessions are its own, and outlive it in the metadata.</param>

@@ -12,7 +12,8 @@ namespace MiniMilvus.Proxy.Grpc;
 
 /// <summary>Questions about the server itself.</summary>
 internal sealed class SystemHandler(
-    ICoordinator coordinator, Catalog catalog, IdempotencyKeys keys, ProxyOptions options, Func<ProcessStatus>? measure)
+    ICoordinator coordinator, Catalog catalog, IdempotencyKeys keys, ProxyOptions options, Func<ProcessStatus>? measure,
+    Func<string?> findProblem)
 {
     private const string Component = "proxy";
 
@@ -37,9 +38,14 @@ internal sealed class SystemHandler(
     public ValueTask<GetVersionResponse> VersionAsync(CancellationToken ct) =>
         ValueTask.FromResult(new GetVersionResponse { Status = StatusMapper.Success(), Version = options.Version });
 
-    /// <summary>Healthy when the coordinator grants timestamps and the catalog answers; else the reasons why not.</summary>
+    /// <summary>Healthy if no link is broken, the coordinator grants timestamps and the catalog is readable.</summary>
     public async ValueTask<CheckHealthResponse> HealthAsync(CancellationToken ct)
     {
+        if (findProblem() is { } problem)
+        {
+            return new CheckHealthResponse { Status = StatusMapper.Success(), Reasons = { problem } };
+        }
+
         var answer = new CheckHealthResponse { Status = StatusMapper.Success(), IsHealthy = true };
         try
         {

@@ -32,6 +32,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
         }
 
         return view.ReplicasOf(runner.Channel).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old
+            || view.Sessions[old.NodeId].Exclusion is not null
             || time.GetElapsedTime(runner.ReadySince) >= WaitMax
             || (IsIndexed(shard.Snapshot) && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
     }

@@ -134,12 +134,13 @@ public sealed record CatalogSnapshot
     public IEnumerable<NodeSession> QueryNodes => Sessions.Values.Where(s => s.Role == NodeSession.QueryNode).OrderBy(s => s.NodeId);
 
     /// <summary>
-    /// The data node that is to persist a pchannel; null where none is alive. Neighbors, on which the shards of a collection lie, have
-    /// different ones, and a node that joins takes nothing from others when there are no more channels than nodes.
+    /// The data node that persists a pchannel; null if none is alive. Channels are dealt out in order, which spreads the shards of a
+    /// collection. A joining node gets nothing if there are no more channels than nodes, and an excluded one only as a last resort.
     /// </summary>
     public NodeSession? DataNodeOf(PChannel channel)
     {
         var nodes = Sessions.Values.Where(s => s.Role == NodeSession.DataNode).OrderBy(s => s.NodeId).ToList();
+        nodes = nodes.Exists(n => n.AcceptsWork) ? nodes.FindAll(n => n.AcceptsWork) : nodes;
         var number = channel.Name.AsSpan(channel.Name.AsSpan().TrimEnd("0123456789").Length);
         return nodes.Count == 0 ? null : nodes[(int)(long.TryParse(number, CultureInfo.InvariantCulture, out var n) ? n % nodes.Count : 0)];
     }

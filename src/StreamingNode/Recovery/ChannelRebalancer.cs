@@ -83,11 +83,11 @@ internal sealed class ChannelRebalancer(
     /// <summary>Removes and returns the state replayed ahead of a takeover, or null.</summary>
     public ChannelRecovery? TakePreparedRecovery(PChannel channel) => _prepared.TryRemove(channel, out var recovery) ? recovery : null;
 
-    /// <summary>The channels that <paramref name="node"/> should take now; none if it has its share or is stopping.</summary>
+    /// <summary>The channels that <paramref name="node"/> should take now; none if it has its share or accepts no work.</summary>
     private List<ChannelAssignment> FindChannelsToTake(CatalogSnapshot view, long node)
     {
         var nodes = view.Sessions.Values.Where(s => s.Role == NodeSession.StreamingNode).ToDictionary(s => s.NodeId);
-        if (nodes.Count < 2 || !nodes.TryGetValue(node, out var self) || self.IsLeaving)
+        if (nodes.Count < 2 || !nodes.TryGetValue(node, out var self) || !self.AcceptsWork)
         {
             return [];
         }
@@ -97,7 +97,7 @@ internal sealed class ChannelRebalancer(
             && nodes.TryGetValue(a.NodeId, out var owner)
             && ChannelShares.IsWorthMoving(owned[a.NodeId], owner.IsLeaving, owned.GetValueOrDefault(node))).ToList();
         // Choose by this node's rank, so that nodes that rebalance concurrently pick different channels.
-        var eligible = nodes.Values.Where(n => !n.IsLeaving).Select(n => n.NodeId).Order().ToList();
+        var eligible = nodes.Values.Where(n => n.AcceptsWork).Select(n => n.NodeId).Order().ToList();
         var rank = eligible.IndexOf(node);
         var urgent = candidates.Where(a => nodes[a.NodeId].IsLeaving).Where((_, i) => i % eligible.Count == rank).ToList();
         return urgent.Count > 0 || candidates.Count == 0 ? urgent : [candidates[rank % candidates.Count]];

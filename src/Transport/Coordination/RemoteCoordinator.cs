@@ -26,6 +26,9 @@ internal sealed class RemoteCoordinator(CallInvoker invoker, TimeProvider time, 
     private readonly AssignmentService.AssignmentServiceClient _assignments = new(invoker);
     private readonly AllocationBatcher _allocations = new(new(invoker), time);
 
+    /// <summary>The ids of the nodes of this process.</summary>
+    public IEnumerable<long> Nodes => _sessions.Keys;
+
     public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct) =>
         TimestampsAsync(new AllocateTimestampsRequest { Count = count }, ct);
 

@@ -18,6 +18,11 @@ public sealed record ClusterEvent(DateTimeOffset Time, string Kind, NodeIdentity
     /// <summary>The session ended without notice.</summary>
     public const string NodeLost = "node lost";
 
+    /// <summary>The node is alive, but a broken link keeps it from working. The subject names the link.</summary>
+    public const string NodeExcluded = "node excluded";
+
+    public const string NodeReadmitted = "node readmitted";
+
     public const string LeaderElected = "leader elected";
 
     public const string ChannelAssigned = "channel assigned";

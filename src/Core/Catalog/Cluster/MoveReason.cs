@@ -13,6 +13,8 @@ public static class MoveReason
 
     public const string NodeLeaving = "node leaving";
 
+    public const string NodeExcluded = "node excluded";
+
     public const string Rebalance = "rebalance";
 
     /// <summary>One streaming node was appending many more bytes than another.</summary>

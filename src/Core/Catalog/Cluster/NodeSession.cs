@@ -23,6 +23,14 @@ public sealed record NodeSession(long NodeId, string Role, string Address)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsLeaving { get; init; }
 
+    /// <summary>Why the coordinator has given its work to other nodes; null if it has not.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Exclusion { get; init; }
+
+    /// <summary>Whether it is neither leaving nor excluded.</summary>
+    [JsonIgnore]
+    public bool AcceptsWork => !IsLeaving && Exclusion is null;
+
     /// <summary>The stored form of <see cref="Version"/>. It is null for version 1, whose records must encode to the same bytes.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Protocol { get; init => field = value > ProtocolVersion.First ? value : null; }

@@ -18,7 +18,7 @@ public static class ProtocolVersion
     /// <summary>Adds analyzer version 3, fingerprints by value, and the history of dropped partitions and times to live.</summary>
     public const int Third = 3;
 
-    /// <summary>Adds progress marks, the bucket lease, and version 3 of the quantized graph.</summary>
+    /// <summary>Adds progress marks, the bucket lease, link reports and exclusions, and version 3 of the quantized graph.</summary>
     public const int Fourth = 4;
 
     /// <summary>The version of this release.</summary>
