@@ -12,8 +12,10 @@ namespace MiniMilvus.Host.Wiring;
 internal sealed partial class RoleHost
 {
     private ProbedBucket? _bucket;
+    private LogReadiness? _logReadiness;
 
-    public Readiness Readiness => !IsReady ? new(false, "starting") : Cluster.Health?.Readiness ?? new(true);
+    public Readiness Readiness =>
+        !IsReady || _logReadiness is { IsWaiting: true } ? new(false, "starting") : Cluster.Health?.Readiness ?? new(true);
 
     public Action ReadinessMayHaveChanged { get; set; } = () => { };
 

@@ -332,6 +332,11 @@ internal sealed partial class RoleHost(
                     MeasureProcess = new ProcessMeter(ownAddress, address, _coordinatorRole is not null, _disk, _time).Measure,
                 }));
             runner.Start("proxy", _proxy.RunAsync);
+            if (!options.Has(Roles.StreamingNode))
+            {
+                _logReadiness = new LogReadiness(_catalog, streaming, _time, _logs.CreateLogger("MiniMilvus.Host"));
+                runner.Start("log readiness", _logReadiness.RunAsync);
+            }
         }
 
         var pipeline = new RolePipelineSource(_catalog, _meta, _woodpecker, _streamingNode, _queryNode, queryReads, dataReads, _time);
