@@ -10,6 +10,8 @@ ARG BUILD=Composite
 RUN dotnet publish src/Host -c Release -o /app -p:$BUILD=true
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
+# Testcontainers and Milvus's own compose files use curl as the health check.
+RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -rf /var/lib/apt/lists/*
 WORKDIR /app
 # Else the server may start twice to set it (docs/operating/running.md).
 ENV DOTNET_GCgen0size=1000000

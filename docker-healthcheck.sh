@@ -1,6 +1,5 @@
 #!/bin/bash
 # Succeeds if the server in this container is ready or is a standby coordinator, which /healthz reports as 503.
-# Uses bash's /dev/tcp because the image has no HTTP client.
 host=${MINIMILVUS__Listen:-0.0.0.0}
 case "$host" in 0.0.0.0 | ::) host=127.0.0.1 ;; esac
 exec 3<> "/dev/tcp/$host/${MINIMILVUS__HttpPort:-9091}" || exit 1
