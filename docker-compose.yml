@@ -33,12 +33,14 @@ x-node: &node
     <<: *settings
     MINIMILVUS_DETECT_ADDRESS: "1"
     MINIMILVUS__RolePort: "19540"
-  healthcheck:
+  healthcheck: &node-check
     <<: *check
     test: [CMD, /app/docker-healthcheck.sh]
 
+# Nodes can start in any order. depends_on is for stopping: a node needs the coordinator and etcd to end its session.
 x-coordinator: &coordinator
   <<: *node
+  depends_on: [etcd, minio]
   command: [--roles, coordinator, --coordinator.enableActiveStandby, "true"]
   environment:
     <<: *node-settings
@@ -46,9 +48,19 @@ x-coordinator: &coordinator
     MINIMILVUS__MetaType: Etcd
     MINIMILVUS__Etcd__Endpoints: etcd:2379
 
+x-logstore: &logstore
+  <<: *node
+  depends_on: [coordinator-1, coordinator-2]
+  command: [--roles, logstore]
+
+x-worker: &worker
+  <<: *node
+  depends_on: [logstore-1, logstore-2, logstore-3]
+
 # Docker cannot publish ports from an internal network, so proxies join the default one too. They open no role port.
 x-proxy: &proxy
   <<: *node
+  depends_on: [streamingnode-1, streamingnode-2, querynode-1, querynode-2, datanode-1, datanode-2]
   command: [--roles, proxy]
   environment: { <<: *settings }
   networks: [cluster, default]
@@ -63,6 +75,7 @@ services:
       - "127.0.0.1:9091:9091"
     volumes:
       - data:/data
+    healthcheck: *node-check
     stop_grace_period: 30s
     restart: unless-stopped
 
@@ -99,15 +112,15 @@ services:
 
   coordinator-1: { <<: *coordinator }
   coordinator-2: { <<: *coordinator }
-  logstore-1: { <<: *node, command: [--roles, logstore], volumes: ["logstore-1:/data"] }
-  logstore-2: { <<: *node, command: [--roles, logstore], volumes: ["logstore-2:/data"] }
-  logstore-3: { <<: *node, command: [--roles, logstore], volumes: ["logstore-3:/data"] }
-  streamingnode-1: { <<: *node, command: [--roles, streamingnode] }
-  streamingnode-2: { <<: *node, command: [--roles, streamingnode] }
-  querynode-1: { <<: *node, command: [--roles, querynode] }
-  querynode-2: { <<: *node, command: [--roles, querynode] }
-  datanode-1: { <<: *node, command: [--roles, datanode] }
-  datanode-2: { <<: *node, command: [--roles, datanode] }
+  logstore-1: { <<: *logstore, volumes: ["logstore-1:/data"] }
+  logstore-2: { <<: *logstore, volumes: ["logstore-2:/data"] }
+  logstore-3: { <<: *logstore, volumes: ["logstore-3:/data"] }
+  streamingnode-1: { <<: *worker, command: [--roles, streamingnode] }
+  streamingnode-2: { <<: *worker, command: [--roles, streamingnode] }
+  querynode-1: { <<: *worker, command: [--roles, querynode] }
+  querynode-2: { <<: *worker, command: [--roles, querynode] }
+  datanode-1: { <<: *worker, command: [--roles, datanode] }
+  datanode-2: { <<: *worker, command: [--roles, datanode] }
   proxy-1: { <<: *proxy, ports: ["127.0.0.1:19531:19530", "127.0.0.1:9092:9091"] }
   proxy-2: { <<: *proxy, ports: ["127.0.0.1:19532:19530", "127.0.0.1:9093:9091"] }
 
