@@ -2,6 +2,7 @@
 # Installs tools, builds, runs the tests and prints one summary line.
 #   ./test.sh --quick [PROJECT…]
 #   ./test.sh [--install] [--require-all] [--analyzers] [--native|--composite] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
+#   ./test.sh [--install] --containers
 #   PROJECT        a folder of tests/, such as Proxy.Tests, or just Proxy
 #   --quick        the engine's in-process tests, except those marked slow; needs only the .NET SDK
 #   --install      install missing tools, which CONTRIBUTING.md lists; implied when run as root
@@ -12,6 +13,7 @@
 #   --long         add the long tests, and more seeds and rows (MINIMILVUS_LONG=1); takes hours
 #   --arm          also run the index tests on an emulated Arm processor, in a quarter of an hour; =ci: only the kernels
 #   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
+#   --containers   only build the image and run both Compose profiles, with Docker or else with Podman (tests/Containers)
 set -uo pipefail
 # This script must work in bash 3.2 (macOS) and Git Bash (Windows), which lack timeout and pkill respectively.
 # In braces: bash reads all of it before it runs any of it, so an edit during a run changes nothing.
@@ -19,7 +21,7 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 # The limits only end what hangs. They leave room for a machine that is three times as slow as a usual one.
-quick=0 projects='' install=0 require_all=0 analyzers=false server='' mutations=0 arm=0 project_limit=2700 test_limit=10min
+quick=0 projects='' install=0 require_all=0 analyzers=false server='' mutations=0 arm=0 containers=0 project_limit=2700 test_limit=10min
 [ "$(id -u)" = 0 ] && install=1
 # The longest projects start first.
 all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
@@ -40,7 +42,8 @@ for argument in "$@"; do
     --mutations=ci) mutations=ci ;;
     --arm) arm=all ;;
     --arm=ci) arm=ci ;;
-    -h | --help) sed -n '2,14s/^# \{0,1\}//p' test.sh; exit 0 ;;
+    --containers) containers=1 ;;
+    -h | --help) sed -n '2,16s/^# \{0,1\}//p' test.sh; exit 0 ;;
     -*) usage_error "unknown option '$argument' (see --help)" ;;
     *)
       name=$(basename "$argument" .csproj)
@@ -49,6 +52,8 @@ for argument in "$@"; do
       [[ "$projects " = *" $name "* ]] || projects+=" $name" ;;
   esac
 done
+[ "$containers" = 0 ] || [ "$projects$server$quick$mutations$arm$analyzers" = 000false ] ||
+  usage_error "--containers cannot be combined with other tests"
 filter=''
 if [ "$quick" = 1 ]; then
   [ "${MINIMILVUS_LONG:-}" != 1 ] || usage_error "--quick cannot be combined with --long or MINIMILVUS_LONG=1"
@@ -110,6 +115,18 @@ finish() {
 }
 fail() { failed=$((failed + 1)); echo "$1" >> "$results/failures"; echo "FAILED: $1"; }
 pass() { passed=$((passed + 1)); echo "passed: $1"; }
+
+report_script() { # name, exit code; the script's last line is "N passed, N failed, N skipped"
+  local log=$results/$1.out good bad left
+  if read -r good bad left < <(tail -1 "$log" | sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p'); then
+    passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left))
+    sed -n "s/^FAILED: /$1: /p" "$log" >> "$results/failures"
+    [ "$left" = 0 ] || sed -n "s/^needs /$1: &/p" "$log" >> "$results/skips"
+    if [ "$2" != 0 ] && [ "$bad" = 0 ]; then fail "$1: exit code $2"; fi
+  else
+    fail "$1: no result (exit code $2)"
+  fi
+}
 
 # ---- what the tests need ----------------------------------------------------------------------------------------
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
@@ -184,7 +201,25 @@ set_up_node_packages() {
     || { echo "npm ci failed:"; tail -5 "$results/npm.log"; }
 }
 
+set_up_containers() {
+  local packages='curl jq'
+  if [ "$(tests/Containers/run.sh --engine)" = podman ] && [ "$(id -u)" = 0 ]; then
+    set_up_dotnet
+    set_up_from_conda minio minio-server
+    packages+=' podman crun netavark aardvark-dns catatonit iptables iproute2 mmdebstrap debian-archive-keyring docker-compose'
+  fi
+  [ "$install" = 0 ] || dpkg -s $packages > /dev/null 2>&1 || install_packages $packages
+}
+
 begin_stage "Set up"
+if [ "$containers" = 1 ]; then
+  set_up_containers
+  begin_stage "Containers"
+  tests/Containers/run.sh 2>&1 | tee "$results/Containers.out"
+  report_script Containers $?
+  grep '^Engine: ' "$results/Containers.out"
+  finish
+fi
 set_up_dotnet
 if [ "$quick" = 0 ]; then
   set_up_tools; set_up_from_conda minio minio-server; set_up_from_conda actionlint actionlint; set_up_kubernetes; set_up_node_packages
@@ -291,19 +326,6 @@ report_tests() { # project, exit code
   return 0
 }
 
-report_script() { # name, exit code; the script's last line is "N passed, N failed, N skipped"
-  local log=$results/$1.out good bad left
-  cat "$log"
-  if read -r good bad left < <(tail -1 "$log" | sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p'); then
-    passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left))
-    sed -n "s/^FAILED: /$1: /p" "$log" >> "$results/failures"
-    [ "$left" = 0 ] || sed -n "s/^needs /$1: &/p" "$log" >> "$results/skips"
-    if [ "$2" != 0 ] && [ "$bad" = 0 ]; then fail "$1: exit code $2"; fi
-  else
-    fail "$1: no result (exit code $2)"
-  fi
-}
-
 run_job() { # a folder of tests/, or Spec
   local TIMEFORMAT="$1 %0R %0U %0S" nice='nice -n 5'
   export DOTNET_TC_CallCountThreshold=0x1000 # Most processes live for seconds, so the JIT optimizes only the hottest code.
@@ -335,7 +357,7 @@ collect() { # Reports finished jobs until at most $1 are running, or at most $2 
       status=$?
       step "$name, $((SECONDS - begun)) s"
       case "$name" in
-        Arm | Mutations | Spec) report_script "$name" "$status" ;;
+        Arm | Mutations | Spec) cat "$results/$name.out"; report_script "$name" "$status" ;;
         *) report_tests "$name" "$status" ;;
       esac
       running=${running/ $job/}

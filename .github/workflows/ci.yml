@@ -45,13 +45,9 @@ jobs:
         if: matrix.os == 'macos-latest'
         run: dotnet test tests/Index.Tests -c Release
 
-  image:
+  containers:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
-      - run: docker compose build
-      - run: docker compose up --detach
-      - name: The server is healthy
-        run: for i in $(seq 60); do curl -fsS http://127.0.0.1:9091/healthz && exit 0; sleep 1; done; docker compose logs; exit 1
-      - run: docker compose down
+      - run: ./test.sh --containers
