@@ -20,7 +20,8 @@ internal sealed class Engine(RoleHost roles) : IAsyncDisposable
     {
         InstructionSets.Choose(options.SimdType);
         var memoryBytes = MemoryShares.BytesMax(options, ProcessMemory.AvailableBytes);
-        var roles = new RoleHost(MemoryShares.Fit(options, memoryBytes), showsNames: true, new MemoryBudget(memoryBytes), traces: null);
+        var roles = new RoleHost(
+            MemoryShares.Fit(options, memoryBytes), Platform.Real, showsNames: true, new MemoryBudget(memoryBytes), traces: null);
         var engine = new Engine(roles);
         try
         {

@@ -123,7 +123,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
         var processBytes = MemoryShares.ProcessBytesMax(options, ProcessMemory.AvailableBytes);
         MemoryBudget? budget = null;
         budget = new MemoryBudget(processBytes, () => process.UsedBytes(budget!.ReservedBytes)) { Messages = messages.Room };
-        var roles = new RoleHost(options, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
+        var roles = new RoleHost(options, Platform.Real, own.IsLoopback, budget, builder.AddTelemetry(hooks.ExportsTelemetry), roleTls)
         {
             Hooks = hooks with { WarmUpStandby = hooks.WarmUpStandby ?? (StandbyWarmUp.IsEnabled ? StandbyWarmUp.RunAsync : null) },
         };

@@ -121,7 +121,8 @@ internal sealed class AnyOfInvoker(ImmutableArray<CallInvoker> all, Func<CallInv
     {
         while (true)
         {
-            await reply.WaitAsync(TransportLimits.CoordinatorProbeInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await reply.WaitAsync(TransportLimits.CoordinatorProbeInterval, time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (reply.IsCompleted)
             {
                 return;

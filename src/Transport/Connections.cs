@@ -16,12 +16,21 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
     /// <summary>Carries the secret that the roles of a cluster share.</summary>
     public const string SecretHeader = "minimilvus-role-secret";
 
-    private readonly Dictionary<CallInvoker, GrpcChannel> _channels = [];
+    private readonly Dictionary<CallInvoker, IDisposable> _channels = [];
 
     /// <param name="secret">Empty if the cluster has none.</param>
     /// <param name="tls">Null if the cluster uses plaintext.</param>
-    public static Connections ToRoles(string secret, IRoleTls? tls = null) =>
-        new(secret.Length == 0 ? null : new Metadata.Entry(SecretHeader, secret)) { Tls = tls };
+    /// <param name="openChannel">Replaces gRPC's channels with other disposable ones.</param>
+    public static Connections ToRoles(
+        string secret, IRoleTls? tls = null, TimeProvider? time = null, Func<Uri, SocketsHttpHandler, ChannelBase>? openChannel = null) =>
+        new(secret.Length == 0 ? null : new Metadata.Entry(SecretHeader, secret))
+        {
+            Tls = tls, Time = time ?? TimeProvider.System, OpenChannel = openChannel,
+        };
+
+    private TimeProvider Time { get; init; } = TimeProvider.System;
+
+    private Func<Uri, SocketsHttpHandler, ChannelBase>? OpenChannel { get; init; }
 
     public IRoleTls? Tls { get; private init; }
 
@@ -38,7 +47,7 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
     {
         handler.KeepAlivePingDelay = TransportLimits.CoordinatorPingDelay;
         handler.KeepAlivePingTimeout = TransportLimits.CoordinatorPingTimeout;
-        var dialer = new CoordinatorDialer(address, TimeProvider.System);
+        var dialer = new CoordinatorDialer(address, Time);
         handler.ConnectCallback = (context, ct) => dialer.ConnectAsync(context.DnsEndPoint, ct);
     });
 
@@ -46,7 +55,7 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
     {
         if (address.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) is { Length: > 1 } several)
         {
-            return new AnyOfInvoker([.. several.Select(a => Connect(a, configure))], CoordinatorDialer.IsActiveAsync, TimeProvider.System);
+            return new AnyOfInvoker([.. several.Select(a => Connect(a, configure))], c => CoordinatorDialer.IsActiveAsync(c, Time), Time);
         }
 
         if (!Uri.TryCreate(address.Contains("://", StringComparison.Ordinal) ? address : $"http://{address}", UriKind.Absolute, out var uri)
@@ -61,7 +70,7 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
         handler.PlaintextStreamFilter = Tls is { } tls ? (context, ct) => tls.ConnectAsync(context.PlaintextStream, ct) : null;
         handler.ConnectCallback = PeerDialer.Default.ConnectCallback;
         configure(handler);
-        var channel = GrpcChannel.ForAddress(uri, new GrpcChannelOptions
+        var channel = OpenChannel?.Invoke(uri, handler) ?? GrpcChannel.ForAddress(uri, new GrpcChannelOptions
         {
             HttpHandler = handler,
             DisposeHttpClient = true,
@@ -74,7 +83,7 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
         var invoker = channel.Intercept(new PeerNames(address)).Intercept(Identify);
         lock (_channels)
         {
-            _channels[invoker] = channel;
+            _channels[invoker] = (IDisposable)channel;
         }
 
         return invoker;
@@ -104,7 +113,7 @@ internal sealed class Connections(Metadata.Entry? shown, SslStreamCertificateCon
             Close(one);
         }
 
-        GrpcChannel? channel;
+        IDisposable? channel;
         lock (_channels)
         {
             _channels.Remove(connection, out channel);

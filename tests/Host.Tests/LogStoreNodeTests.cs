@@ -60,7 +60,7 @@ public sealed class LogStoreNodeTests
         using var stop = new CancellationTokenSource();
         await using (var owned = new OwnedResources())
         {
-            var node = await LogStoreNode.OpenAsync(options, meta, TimeProvider.System, owned, _ => { }, NullLogger.Instance, default);
+            var node = await LogStoreNode.OpenAsync(options, meta, Platform.Real, owned, _ => { }, NullLogger.Instance, default);
             var former = await meta.GrantLeaseAsync(TimeSpan.FromSeconds(0.5), default);
             await PutAsync($"woodpecker/storesessions/{node.Id}", "elsewhere/1/life", former);
             var running = node.RunAsync("host:1", stop.Token);

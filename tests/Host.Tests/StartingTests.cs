@@ -16,7 +16,8 @@ public sealed class StartingTests
     [InlineData(typeof(QueryNodeGrpcService))]
     public async Task Call_that_comes_before_the_role_has_started_is_to_be_made_again(Type service)
     {
-        await using var roles = new RoleHost(new HostOptions(), showsNames: false, new MemoryBudget(1000, () => 0), traces: null);
+        await using var roles = new RoleHost(
+            new HostOptions(), Platform.Real, showsNames: false, new MemoryBudget(1000, () => 0), traces: null);
         var services = new ServiceCollection();
         roles.AddServices(services);
         await using var provider = services.BuildServiceProvider();

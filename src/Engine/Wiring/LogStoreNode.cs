@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
@@ -47,27 +46,35 @@ internal sealed class LogStoreNode
     public static async Task<LogStoreNode> OpenAsync(
         HostOptions options,
         IMetaStore meta,
-        TimeProvider time,
+        Platform platform,
         OwnedResources owned,
         Action<Exception> failed,
         ILogger logger,
         CancellationToken ct)
     {
-        var folder = Path.Combine(Path.GetFullPath(options.DataFolder), "logstore");
-        var disk = new RealDisk(folder);
-        owned.Add(await FolderOwner.AcquireAsync(folder, disk.IsRemote, options.AllowUnlockedDataFolder, time, failed, ct));
-        var identity = await IdentifyAsync(disk, meta, time, ct);
+        var time = platform.Time;
+        var disk = platform.LogStoreDisk ?? await OwnFolderAsync();
+        var identity = await IdentifyAsync(disk, meta, platform, ct);
         return new(identity, owned.Add(new DiskLogStore(disk, options.Woodpecker, time)), meta, options.LogStore, time, logger);
+
+        async Task<IDisk> OwnFolderAsync()
+        {
+            var path = Path.Combine(Path.GetFullPath(options.DataFolder), "logstore");
+            var folder = new RealDisk(path);
+            owned.Add(await FolderOwner.AcquireAsync(path, folder.IsRemote, options.AllowUnlockedDataFolder, time, failed, ct));
+            return folder;
+        }
     }
 
     /// <summary>The server may be starting too.</summary>
-    private static async Task<StoreIdentity> IdentifyAsync(RealDisk disk, IMetaStore meta, TimeProvider time, CancellationToken ct)
+    private static async Task<StoreIdentity> IdentifyAsync(IDisk disk, IMetaStore meta, Platform platform, CancellationToken ct)
     {
+        var time = platform.Time;
         for (var began = time.GetTimestamp(); ;)
         {
             try
             {
-                return await StoreIdentity.OpenAsync(disk, meta, RandomNumberGenerator.GetHexString(12, lowercase: true), ct);
+                return await StoreIdentity.OpenAsync(disk, meta, platform.RandomHex(12), ct);
             }
             catch (MiniMilvusException e)
                 when (e.Kind == ErrorKind.Unavailable && time.GetElapsedTime(began) < s_startTimeMax)

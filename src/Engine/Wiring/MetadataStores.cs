@@ -91,7 +91,7 @@ internal sealed class MetadataStores(
 
     /// <summary>A store that loses its ownership fails its next transaction, so the notification is not needed.</summary>
     private Stores Open(HostOptions settings) =>
-        new(settings, hooks, time, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
+        new(settings, hooks, Platform.Real with { Time = time }, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
 
     private async Task<IMetaStore> OwnBucketAsync(Stores stores, CancellationToken ct)
     {

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using System.Security.Cryptography;
 using Grpc.Core;
 using MiniMilvus.Coordinator;
 using MiniMilvus.Coordinator.Channels;
@@ -11,6 +10,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode;
 using MiniMilvus.Host.ClusterView;
 using MiniMilvus.Host.Http;
@@ -49,12 +49,13 @@ namespace MiniMilvus.Host.Wiring;
 /// <param name="showsNames">Whether whoever watches the event stream may be told collections' names.</param>
 /// <param name="traces">Null when nobody collects traces.</param>
 internal sealed partial class RoleHost(
-    HostOptions options, bool showsNames, MemoryBudget memory, StationTraces? traces, IRoleTls? tls = null) : IAsyncDisposable
+    HostOptions options, Platform platform, bool showsNames, MemoryBudget memory, StationTraces? traces, IRoleTls? tls = null)
+    : IAsyncDisposable
 {
-    private readonly TimeProvider _time = TimeProvider.System;
-    private readonly EventHub _events = new(TimeProvider.System, showsNames);
+    private readonly TimeProvider _time = platform.Time;
+    private readonly EventHub _events = new(platform.Time, showsNames);
     private readonly OwnedResources _owned = new();
-    private readonly Connections _connections = Connections.ToRoles(options.RoleSecret, tls);
+    private readonly Connections _connections = Connections.ToRoles(options.RoleSecret, tls, platform.Time, platform.OpenChannel);
     private RoleRunner? _runner;
     private ILoggerFactory _logs = null!;
     private IMetaStore _meta = null!;
@@ -139,7 +140,7 @@ internal sealed partial class RoleHost(
         _ = ForwardFailureAsync(_runner);
         _connections.Cluster = options.Has(Roles.Coordinator) ? null : await ClusterJoin.RunAsync(ToCoordinator, _time, ct);
         var stores = new Stores(
-            options, Hooks, _time, Stations, _owned, e => StopFor("metadata store", e), logs.CreateLogger("MiniMilvus.Host"))
+            options, Hooks, platform, Stations, _owned, e => StopFor("metadata store", e), logs.CreateLogger("MiniMilvus.Host"))
         {
             Ping = Pings.PingAsync,
         };
@@ -155,7 +156,7 @@ internal sealed partial class RoleHost(
         if (options.Has(Roles.LogStore))
         {
             _logStore = await LogStoreNode.OpenAsync(
-                options, _meta, _time, _owned, e => StopFor("log store", e), logs.CreateLogger("MiniMilvus.Host"), ct);
+                options, _meta, platform, _owned, e => StopFor("log store", e), logs.CreateLogger("MiniMilvus.Host"), ct);
         }
 
         _owned.Add(new Meter("MiniMilvus.Memory")).CreateObservableGauge(
@@ -180,7 +181,12 @@ internal sealed partial class RoleHost(
         _address = ownAddress;
         if (_logStore is { } logStore)
         {
-            runner.Start("log store appends", _owned.Add(logStore.Listen(AdvertisedAddress.LocalOf(options, ownAddress), tls)).RunAsync);
+            if (platform.OpenChannel is null)
+            {
+                var port = _owned.Add(logStore.Listen(AdvertisedAddress.LocalOf(options, ownAddress), tls));
+                runner.Start("log store appends", port.RunAsync);
+            }
+
             runner.Start("log store", token => logStore.RunAsync(ownAddress, token));
             if (await Task.WhenAny(logStore.Registered, Failed).WaitAsync(ct) == Failed)
             {
@@ -188,7 +194,7 @@ internal sealed partial class RoleHost(
             }
         }
 
-        var client = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) | 1;
+        var client = BitConverter.ToInt64(platform.RandomBytes(8)) | 1;
         if (options.Roles == Roles.LogStore)
         {
             StartHealth(client, isAlone: false);
@@ -211,7 +217,7 @@ internal sealed partial class RoleHost(
                 streaming,
                 options.Coordinator with { PChannels = channels, Compaction = options.DataCoord, Retention = options.Common },
                 _ownership!,
-                new PortProbe(_time),
+                platform.PortProbe,
                 _time,
                 _logs.CreateLogger<CoordinatorRole>());
             await role.StartAsync(ct);
@@ -263,11 +269,11 @@ internal sealed partial class RoleHost(
         var queryReads = new TailingLogReader(_woodpecker, resolver, _time, Stations);
         var dataReads = new TailingLogReader(_woodpecker, resolver, _time, Stations);
         Cluster.Observe(_streamingNode, queryReads);
-        var searching = (ThreadComputePool?)null;
+        var searching = (IComputePool?)null;
         if (options.Has(Roles.QueryNode))
         {
-            searching = _owned.Add(new ThreadComputePool("query", Environment.ProcessorCount + 1));
-            var building = _owned.Add(new ThreadComputePool("graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs, searching));
+            searching = platform.CreatePool(_owned, "query", Environment.ProcessorCount + 1);
+            var building = platform.CreatePool(_owned, "graph", options.QueryNode.GraphWorkers, BackgroundThread.Graphs, searching);
             var cache = await new QueryCache(options, _owned, _logs.CreateLogger("MiniMilvus.Cache"))
                 .OpenAsync(files, _meta, memory, _time, ct);
             Cluster.Cache = cache;
@@ -282,7 +288,7 @@ internal sealed partial class RoleHost(
             };
             if (options.QueryNode.MeasuresRecall)
             {
-                var scanning = _owned.Add(new ThreadComputePool("recall", 1, BackgroundThread.Graphs));
+                var scanning = platform.CreatePool(_owned, "recall", 1, BackgroundThread.Graphs);
                 Cluster.Recall = _owned.Add(_queryNode.MeasureRecall(scanning, new Random(client.GetHashCode())));
             }
 
@@ -291,8 +297,8 @@ internal sealed partial class RoleHost(
 
         if (options.Has(Roles.DataNode))
         {
-            var flushing = _owned.Add(new ThreadComputePool("flush", 1));
-            var compute = _owned.Add(new ThreadComputePool("data", Environment.ProcessorCount, BackgroundThread.Files, searching));
+            var flushing = platform.CreatePool(_owned, "flush", 1);
+            var compute = platform.CreatePool(_owned, "data", Environment.ProcessorCount, BackgroundThread.Files, searching);
             var dataNode = _dataNode = _owned.Add(new DataNodeRole(
                 dataReads, _coordinator, _catalog, _objects, flushing, compute, new LogSealRequester(streaming),
                 isAlone ? _queryNode! : new ReplicaGraphs(
@@ -321,7 +327,7 @@ internal sealed partial class RoleHost(
                     ReadClusterVersion = token => Storage.DeploymentMark.FindVersionAsync(_meta, token),
                     Imports = new ImportPlace(
                         Hooks.Imports(await Stores.OpenImportsAsync(options, files, ct)),
-                        _owned.Add(new ThreadComputePool("import", 1)), isAlone),
+                        platform.CreatePool(_owned, "import", 1), isAlone),
                     Subscriptions = new SubscriptionSources(
                         new TailingLogReader(_woodpecker, resolver, _time, NoStations.Instance) { StartsAnywhere = true }, _meta,
                         memory.Messages)

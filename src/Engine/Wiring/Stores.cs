@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
@@ -26,12 +25,10 @@ namespace MiniMilvus.Host.Wiring;
 /// Opens what the process keeps its state in, by configuration: a folder, a bucket, an etcd, or the coordinator of another process.
 /// </summary>
 internal sealed class Stores(
-    HostOptions options, ServerHooks hooks, TimeProvider time, IStationSink stations, OwnedResources resources, Action<Exception> failed,
+    HostOptions options, ServerHooks hooks, Platform platform, IStationSink stations, OwnedResources resources, Action<Exception> failed,
     ILogger logger)
 {
-    /// <summary>Containers share names and process ids, so something of its own comes with them.</summary>
-    private static readonly string Self =
-        $"{Environment.MachineName}/{Environment.ProcessId}/{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+    private readonly TimeProvider _time = platform.Time;
     private RealDisk? _disk = options.StorageType == StorageType.Local ? new RealDisk(Path.GetFullPath(options.DataFolder)) : null;
     private IObjectStore? _bucket;
     private IObjectStore? _objects;
@@ -75,15 +72,15 @@ internal sealed class Stores(
         {
             _disk ??= new RealDisk(Path.GetFullPath(options.DataFolder));
             await TakeAsync(async () => Ownership = await OwnAsync("meta", ct), WhenUnlockedAsync, ct);
-            var embedded = await EmbeddedMetaStore.OpenAsync(_disk, "meta", time, new() { JournalReserveBytes = 4 << 20 }, ct);
+            var embedded = await EmbeddedMetaStore.OpenAsync(_disk, "meta", _time, new() { JournalReserveBytes = 4 << 20 }, ct);
             resources.Add(embedded);
             _ = ForwardFailureAsync(embedded);
             return embedded;
         }
 
-        var etcd = hooks.SharedMeta ?? resources.Add(await EtcdMetaStore.OpenAsync(options.Etcd, time, ct));
+        var etcd = hooks.SharedMeta ?? resources.Add(await EtcdMetaStore.OpenAsync(options.Etcd, _time, ct));
         OwnerLease lease = null!; // until it is taken
-        var candidate = hooks.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, time);
+        var candidate = hooks.Candidate ?? new Candidate(options.Etcd.SessionTimeToLive, isAlone: false, _time);
         await TakeAsync(
             async () => Ownership = lease = resources.Add(await candidate.AcquireAsync(etcd, failed, ct)),
             async token =>
@@ -105,8 +102,8 @@ internal sealed class Stores(
         var objects = options.StorageType == StorageType.Remote
             ? await ConnectAsync(mayCreate: true, ct)
             : throw MiniMilvusException.Invalid("MetaType Bucket requires StorageType Remote");
-        var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, time);
-        return await new BucketMetadata(options, hooks, time, failed, logger).OpenAsync(
+        var journal = new BucketJournal(objects, BucketJournal.ServerPrefix, _time);
+        return await new BucketMetadata(options, hooks, _time, failed, logger).OpenAsync(
             journal, () => FindMetadataProblemAsync(journal, objects, ct), async () => _probed = await ProbeAsync(ct), ct);
     }
 
@@ -128,7 +125,7 @@ internal sealed class Stores(
                     hooks.StandingBy();
                     Log.StandingBy(logger, e.Message.Split(": expected")[0]); // The rest advises whoever did not want to wait.
                     resources.Add(new BackgroundTask(token =>
-                        hooks.WarmUpStandby?.Invoke(options, time, logger, token) ?? Task.CompletedTask)).Start();
+                        hooks.WarmUpStandby?.Invoke(options, _time, logger, token) ?? Task.CompletedTask)).Start();
                 }
             }
 
@@ -139,12 +136,12 @@ internal sealed class Stores(
     /// <summary>Returns when the metadata folder appears to be free, or after a bound: the check is cheap but not conclusive.</summary>
     private async Task WhenUnlockedAsync(CancellationToken ct)
     {
-        var (folder, began) = (Path.Combine(options.DataFolder, "meta"), time.GetTimestamp());
+        var (folder, began) = (Path.Combine(options.DataFolder, "meta"), _time.GetTimestamp());
         do
         {
-            await Task.Delay(HostLimits.LockPoll, time, ct);
+            await Task.Delay(HostLimits.LockPoll, _time, ct);
         }
-        while (FolderLock.FindOwner(folder) is not null && time.GetElapsedTime(began) < HostLimits.StandbyPause);
+        while (FolderLock.FindOwner(folder) is not null && _time.GetElapsedTime(began) < HostLimits.StandbyPause);
     }
 
     public async Task<IObjectStore> OpenObjectsAsync(IMetaStore meta, CancellationToken ct)
@@ -165,7 +162,7 @@ internal sealed class Stores(
         }
 
         _probed ??= _bucket is not null && options.Has(Roles.StreamingNode) ? await ProbeAsync(ct) : null;
-        await DeploymentMark.RequireAsync(meta, store, Place, RandomNumberGenerator.GetHexString(32, lowercase: true), LacksLogsAsync, ct);
+        await DeploymentMark.RequireAsync(meta, store, Place, platform.RandomHex(32), LacksLogsAsync, ct);
         return store;
 
         async ValueTask<bool> LacksLogsAsync(CancellationToken token) =>
@@ -181,21 +178,21 @@ internal sealed class Stores(
         if (options.StorageType == StorageType.Remote && meta is EmbeddedMetaStore)
         {
             Ownership = lease = resources.Add(new BucketLease(
-                RetryingObjectStore.ForReaders(objects, time), Ownership!, ProcessMark.Self, ProcessMark.IsAlive, time, failed)
+                RetryingObjectStore.ForReaders(objects, _time), Ownership!, ProcessMark.Self, ProcessMark.IsAlive, _time, failed)
             {
                 Expires = !options.Woodpecker.IsReplicated,
                 Waiting = holder => Log.WaitingForBucket(logger, BucketLease.TakeoverDelay.TotalSeconds, holder),
             });
         }
 
-        var owner = RandomNumberGenerator.GetHexString(16, lowercase: true);
-        return resources.Add(await MarkedMetaStore.OpenAsync(meta, objects, owner, lease, time, failed, ct));
+        var owner = platform.RandomHex(16);
+        return resources.Add(await MarkedMetaStore.OpenAsync(meta, objects, owner, lease, _time, failed, ct));
     }
 
     public Task<string?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
     {
         var folder = options.StorageType == StorageType.Local ? new ReadOnlyDisk(_disk!) : null;
-        var logs = folder is null ? new LogInspector(objects, ReadAsync, options.Woodpecker, time) : new LogInspector(folder, ReadAsync);
+        var logs = folder is null ? new LogInspector(objects, ReadAsync, options.Woodpecker, _time) : new LogInspector(folder, ReadAsync);
         return new MetadataAge(Place, objects, folder, logs, ReadAsync).FindProblemAsync(ct);
 
         async ValueTask<MetaRange?> ReadAsync(CancellationToken token) => await meta.RangeAsync("", token);
@@ -211,7 +208,7 @@ internal sealed class Stores(
         _bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(mayCreate, ct);
         return _objects = hooks.Objects(_bucket is null
             ? await LocalObjectStore.OpenAsync(_disk!, "objects", ProcessMark.Self, ProcessMark.IsRunning, ct)
-            : Bucket = new ProbedBucket(resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), time));
+            : Bucket = new ProbedBucket(resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), _time));
     }
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>
@@ -224,15 +221,15 @@ internal sealed class Stores(
             client = client with { ConnectionsMax = client.ConnectionsMax + CachingObjectStore.RequestsMax };
         }
 
-        return hooks.Bucket ?? resources.Add(await S3ObjectStore.OpenAsync(client, time, ct));
+        return hooks.Bucket ?? resources.Add(await S3ObjectStore.OpenAsync(client, _time, ct));
     }
 
     public async Task<StoreCapabilities> ProbeAsync(CancellationToken ct)
     {
-        var random = new Random(HashCode.Combine(Environment.MachineName, Environment.ProcessId, time.GetTimestamp()));
+        var random = new Random(BitConverter.ToInt32(platform.RandomBytes(sizeof(int))));
         var probe = _bucket is S3ObjectStore s3
-            ? new ConditionalPutProbe(s3, random, time)
-            : new ConditionalPutProbe(_bucket!, "the injected bucket", "if absent", random, time);
+            ? new ConditionalPutProbe(s3, random, _time)
+            : new ConditionalPutProbe(_bucket!, "the injected bucket", "if absent", random, _time);
         return (await probe.RunAsync(ct)).RequireSafe();
     }
 
@@ -254,6 +251,7 @@ internal sealed class Stores(
         IMetaStore meta, IObjectStore objects, ILogStores stores, MemoryBudget memory, ILogger logger, CancellationToken ct)
     {
         IWoodpecker log;
+        var self = platform.ProcessName;
         var settings = options.Woodpecker.CountedIn(memory) with { IsSingleProcess = (options.Roles & Roles.All) == Roles.All };
         var isLocal = options.StorageType == StorageType.Local;
         var fence = isLocal
@@ -268,16 +266,16 @@ internal sealed class Stores(
 
         if (options.Woodpecker.IsReplicated || (await stores.ListAsync(ct)).Count > 0)
         {
-            log = new QuorumWoodpecker(stores, objects, isLocal ? _disk : null, meta, settings, time, stations, Self,
+            log = new QuorumWoodpecker(stores, objects, isLocal ? _disk : null, meta, settings, _time, stations, self,
                 fence ?? ObjectFence.ConditionalPut, logger);
         }
         else if (!isLocal)
         {
-            log = new ObjectWoodpecker(objects, meta, settings, time, stations, Self, fence ?? ObjectFence.ConditionalPut, logger);
+            log = new ObjectWoodpecker(objects, meta, settings, _time, stations, self, fence ?? ObjectFence.ConditionalPut, logger);
         }
         else
         {
-            log = new LocalWoodpecker(_disk!, meta, settings, time, stations, Self, logger);
+            log = new LocalWoodpecker(_disk!, meta, settings, _time, stations, self, logger);
         }
 
         resources.Add(log);
@@ -303,7 +301,7 @@ internal sealed class Stores(
     private async Task<FolderOwner> OwnAsync(string folder, CancellationToken ct)
     {
         var path = Path.Combine(Path.GetFullPath(options.DataFolder), folder);
-        return resources.Add(await FolderOwner.AcquireAsync(path, _disk!.IsRemote, options.AllowUnlockedDataFolder, time, failed, ct));
+        return resources.Add(await FolderOwner.AcquireAsync(path, _disk!.IsRemote, options.AllowUnlockedDataFolder, _time, failed, ct));
     }
 
     private async Task ForwardFailureAsync(EmbeddedMetaStore store)

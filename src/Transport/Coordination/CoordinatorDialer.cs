@@ -22,9 +22,9 @@ internal sealed class CoordinatorDialer(string addresses, TimeProvider time)
     private long _closedSince;
 
     /// <summary>Whether the coordinator at an address is the active one. Only the holder of the lease grants timestamps (T8).</summary>
-    public static async Task<bool> IsActiveAsync(CallInvoker coordinator)
+    public static async Task<bool> IsActiveAsync(CallInvoker coordinator, TimeProvider time)
     {
-        using var limit = new CancellationTokenSource(TransportLimits.CoordinatorProbeTimeout, TimeProvider.System);
+        using var limit = new CancellationTokenSource(TransportLimits.CoordinatorProbeTimeout, time);
         try
         {
             using var call = new CoordinatorService.CoordinatorServiceClient(coordinator)
