@@ -2,7 +2,7 @@ using MiniMilvus.Core.Catalog;
 
 namespace MiniMilvus.Coordinator.Health;
 
-/// <summary>The latest report of each process. Ages are counted in ticks, so a stall of the coordinator ages nothing. Thread-safe.</summary>
+/// <summary>The latest report of each process. Ages are counted in ticks, so a stall of the leader ages nothing. Thread-safe.</summary>
 internal sealed class LinkTable
 {
     private const int FreshTicks = 3, KeptTicks = 600;
@@ -46,7 +46,7 @@ internal sealed class LinkTable
     {
         lock (_lock)
         {
-            return [.. _reports.Values.Where(r => _now - r.At <= FreshTicks == isFresh).Select(r => r.Report)];
+            return [.. _reports.Values.Where(r => (_now - r.At <= FreshTicks) == isFresh).Select(r => r.Report)];
         }
     }
 }

@@ -42,17 +42,23 @@ internal sealed class NodeHealth(
         while (true)
         {
             await Task.Delay(Link.Tick, time, ct);
-            try
+            await AdvanceAsync(ct);
+        }
+    }
+
+    /// <summary>Counts one tick. A change that cannot be stored is repeated on the next one.</summary>
+    public async Task AdvanceAsync(CancellationToken ct)
+    {
+        try
+        {
+            foreach (var (node, exclusion) in Decide())
             {
-                foreach (var (node, exclusion) in Decide())
-                {
-                    await nodes.SetExclusionAsync(node, exclusion, ct);
-                }
+                await nodes.SetExclusionAsync(node, exclusion, ct);
             }
-            catch (MiniMilvusException e)
-            {
-                Log.ExclusionPostponed(logger, e.Message);
-            }
+        }
+        catch (MiniMilvusException e)
+        {
+            Log.ExclusionPostponed(logger, e.Message);
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed class Succession(TimeProvider time)
     /// <summary>Holds one line per peer: its role, a space and its address.</summary>
     public const string Key = "session/succession";
 
-    /// <summary>A peer that has just recovered must have time to answer the leader too, so the standby probes it on several ticks.</summary>
+    /// <summary>A peer that has just recovered must have time to answer the leader too, so the standby probes it repeatedly.</summary>
     private const int Confirmations = 4;
 
     private readonly Probation _probation = new(time);

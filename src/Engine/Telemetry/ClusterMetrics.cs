@@ -18,8 +18,8 @@ internal sealed class ClusterMetrics : IDisposable
 
         // Instruments are observed in the order of their creation, so the first one takes the snapshot for all.
         _meter.CreateObservableGauge(Prefix + "leader", TakeSnapshot, "", "1 while this coordinator holds the leadership");
-        Gauge("node_up", "1 if the node answers and is not excluded", s => s.Nodes.Select(
-            n => Of(n.State is NodeView.Unreachable or NodeView.Down or NodeView.Excluded ? 0 : 1, [.. Tags(n), new("version", n.Version)])));
+        Gauge("node_up", "1 if the node answers and is not excluded", s => s.Nodes.Select(n => Of(
+            n.State is NodeView.Unreachable or NodeView.Down or NodeView.Excluded ? 0 : 1, [.. Tags(n), new("version", n.Version)])));
         Gauge("broken_links", "Links that a process reports as broken", s => s.Leader is null ? [] : [Of(s.BrokenLinks?.Count ?? 0)]);
         Gauge("channel_owner", "The node id of the channel's owner", s => s.Channels.Select(c => Of(c.Owner.Id ?? 0, Tag(c))));
         Gauge("channel_term", "The term of the channel's owner", s => s.Channels.Select(c => Of(c.Term, Tag(c))));
