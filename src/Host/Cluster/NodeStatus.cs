@@ -14,6 +14,6 @@ internal enum NodeState
 }
 
 /// <param name="ProcessId">Null if the node has no process.</param>
-/// <param name="Detail">What a starting node is waiting for, or why a node is unready or has exited; otherwise empty.</param>
+/// <param name="Detail">What a starting node is waiting for, or why a node is degraded, is unready or has exited; otherwise empty.</param>
 internal sealed record NodeStatus(
     string Name, int? ProcessId, NodeState State, int Restarts, string Address, string HttpAddress, string Detail);

@@ -46,7 +46,7 @@ internal sealed class ProcessLauncher(ClusterFolder folder) : INodeLauncher, IDi
         {
             using var response = await _http.GetAsync(node.Health, ct);
             var body = await response.Content.ReadAsStringAsync(ct);
-            return response.IsSuccessStatusCode ? (NodeState.Ready, "")
+            return response.IsSuccessStatusCode ? (NodeState.Ready, body.StartsWith("degraded", StringComparison.Ordinal) ? body : "")
                 : body.StartsWith("standby", StringComparison.Ordinal) ? (NodeState.Standby, "")
                 : node.Stage == Stage.Storage || body is "starting" or "waiting" ? (NodeState.Starting, "")
                 : (NodeState.Unready, body.Trim());

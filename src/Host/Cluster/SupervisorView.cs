@@ -49,11 +49,13 @@ internal sealed class SupervisorView
             NodeState.Ready when role == NodeIdentity.Coordinator => NodeView.Unknown,
             NodeState.Ready => hasSession && snapshot.Leader is not null ? "unregistered" : NodeView.Up,
             NodeState.Starting when isRegistered && node!.State is NodeView.Leader or NodeView.Unreachable => node.State,
+            NodeState.Unready when isRegistered && node!.State == NodeView.Excluded => node.State,
             var other => other.ToString().ToLowerInvariant(),
         };
         return (node ?? new(role, process.Address, state)) with
         {
             State = state, Name = process.Name, ProcessId = process.ProcessId, Restarts = process.Restarts,
+            Problem = process is { State: NodeState.Ready or NodeState.Unready, Detail.Length: > 0 } ? process.Detail : node?.Problem,
         };
     }
 }

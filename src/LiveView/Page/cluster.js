@@ -2,6 +2,7 @@
 
 import { drawDemo } from './demo.js';
 import { drawEvents } from './history.js';
+import { drawLinks } from './links.js';
 import { drawNodes, idleChannels, lagText, nameOf, stateLabel } from './nodes.js';
 import { drawRecall } from './recall.js';
 import { duration, element, plural } from './text.js';
@@ -25,6 +26,7 @@ function draw(cluster) {
   at('unassigned').textContent = `${plural(unassigned, 'loaded shard')} without a query node`;
   drawDemo(at('demo'), cluster);
   drawNodes(at('roles'), cluster, control);
+  drawLinks(at('links'), cluster, control);
   drawEvents(at('events'), cluster);
   drawRecall(at('recall'), cluster);
   at('subscriptions').hidden = !cluster.subscribers;
@@ -54,16 +56,18 @@ async function request(path, options) {
   return response;
 }
 
-async function control(node, verb) {
+async function control(node, verb, peer) {
   at('rejection').textContent = '';
   try {
+    const path = ['nodes', node, verb, peer].filter(Boolean).map(encodeURIComponent).join('/');
     // Under the page's own referrer policy, some browsers would send "Origin: null".
-    await request(`nodes/${encodeURIComponent(node)}/${verb}`, { method: 'POST', referrerPolicy: 'same-origin' });
+    await request(path, { method: 'POST', referrerPolicy: 'same-origin' });
+    if (peer) return;
     // The next snapshot may take a second, because the leader waits for a paused node.
     shown.nodes.find(other => other.name === node).state = STATE_AFTER[verb];
     draw(shown);
   } catch (error) {
-    at('rejection').textContent = `Could not ${verb} ${node}: ${error.message}`;
+    at('rejection').textContent = `Could not ${peer ? 'change the link' : `${verb} ${node}`}: ${error.message}`;
   }
 }
 

@@ -13,7 +13,7 @@ export function drawDemo(host, cluster) {
   host.hidden = !demo;
   if (!demo) return;
   const { fault } = demo;
-  const since = fault ? `since ${nameOf(cluster, fault.node)} was ${fault.kind}` : 'kill or pause a node to measure it';
+  const since = fault ? `since ${fault.subject ? 'the link' : nameOf(cluster, fault.node)} was ${fault.kind}` : 'kill a node or cut a link to measure it';
   const pause = (title, client) => {
     const isStalled = client.waiting_seconds >= STALLED_SECONDS;
     return figure(isStalled ? 'busy' : '', title, fault ? `${client.longest_pause_seconds.toFixed(2)} s` : '–',

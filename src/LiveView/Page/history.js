@@ -1,9 +1,9 @@
 // The event list of the cluster page, newest first. Events that follow an injected fault show the time since that fault.
 
-import { channelLabel, idleChannels, nameOf, shardLabel } from './nodes.js';
+import { channelLabel, idleChannels, nameOf, shardLabel, withNames } from './nodes.js';
 import { clock, duration, element, plural } from './text.js';
 
-const FAULTS = ['killed', 'paused', 'resumed'];
+const FAULTS = ['killed', 'paused', 'resumed', 'cut', 'repaired'];
 const EFFECT_MS = 60_000;
 const FOLD_MS = 5000;
 const SHOWN = 60;
@@ -54,6 +54,10 @@ function describe(event, cluster) {
   switch (event.kind) {
     case 'killed': case 'paused': return ['bad', `${node} was ${event.kind}`];
     case 'resumed': return ['good', `${node} was resumed`];
+    case 'cut': return ['bad', `The link from ${event.subject} was cut`];
+    case 'repaired': return ['good', `The link from ${event.subject} was repaired`];
+    case 'node excluded': return ['bad', `${node} was excluded: ${withNames(cluster, event.subject)}`];
+    case 'node readmitted': return ['good', `${node} was readmitted`];
     case 'node joined': return ['good', `${node} joined`];
     case 'node reconnected': return ['good', `${node} reconnected`];
     case 'node leaving': return ['quiet', `${node} is leaving`];

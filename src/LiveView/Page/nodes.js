@@ -8,7 +8,7 @@ const ROLES = {
 };
 const TONES = {
   good: ['leader', 'up', 'open', 'ready'],
-  bad: ['exited', 'paused', 'unreachable', 'down', 'full', 'unowned'],
+  bad: ['exited', 'paused', 'unreachable', 'down', 'full', 'unowned', 'excluded', 'unready'],
   quiet: ['standby', 'unknown'],
 };
 const WORK_SHOWN = 8;
@@ -22,6 +22,10 @@ export const lagText = lag => !lag ? '–' : lag.bytes === 0 ? '0' : `${duration
 
 export const nameOf = (cluster, node) => !node ? '–'
   : cluster.nodes.find(other => other.address === node.address)?.name ?? `${node.role} ${node.id ?? node.address}`;
+
+// "cannot reach querynode 127.0.0.1:19536" becomes "cannot reach querynode-1".
+export const withNames = (cluster, text) =>
+  text.replace(/\w+ [\d.]+:\d+/g, match => cluster.nodes.find(node => `${node.role} ${node.address}` === match)?.name ?? match);
 
 // "by-dev-rootcoord-dml_0" becomes "dml_0".
 export const channelLabel = name => name.slice(name.lastIndexOf('-') + 1);
@@ -57,11 +61,11 @@ export function drawNodes(host, cluster, control) {
 
 function createCard(node, control) {
   const title = node.name ?? `${node.role} ${node.id ?? ''}`;
-  const card = { state: element('span', { className: 'state' }), address: element('small'), work: element('ul') };
+  const card = { state: element('span', { className: 'state' }), address: element('small'), problem: element('p'), work: element('ul') };
   card.buttons = control ? [element('button', { value: 'kill' }), element('button')] : [];
   card.buttons.forEach(button => button.addEventListener('click', () => control(node.name, button.value)));
   card.root = element('article', {}, element('h4', {}, title), card.state, card.address,
-    element('div', { className: 'controls' }, ...card.buttons), card.work);
+    element('div', { className: 'controls' }, ...card.buttons), card.problem, card.work);
   return card;
 }
 
@@ -70,6 +74,7 @@ function updateCard(card, node, cluster) {
   card.root.title = [node.id && `node ${node.id}`, node.process_id && `process ${node.process_id}`,
     node.restarts && plural(node.restarts, 'restart')].filter(Boolean).join(', ');
   card.state.textContent = node.state;
+  card.problem.textContent = withNames(cluster, node.problem ?? '');
   card.address.textContent = [node.address || cluster.leader, node.version && `v${node.version}`].filter(Boolean).join(' · ');
   card.buttons.forEach((button, i) => {
     const verb = i === 0 ? 'kill' : node.state === 'paused' ? 'resume' : 'pause';
