@@ -1,5 +1,3 @@
-using MiniMilvus.Client;
-
 namespace MiniMilvus.Recovery;
 
 /// <summary>Injects each <see cref="Fault"/> into one cluster, while one client inserts and another reads.</summary>
@@ -14,31 +12,14 @@ internal sealed class FailoverRun
     private readonly OwnCluster _cluster;
     private readonly Caller[] _callers;
 
-    public FailoverRun(Trial trial, OwnCluster cluster, TestCollection collection)
-    {
-        long lastKey = 0;
-        (_trial, _cluster, _callers) = (trial, cluster, [new(trial.Clock, InsertAsync), new(trial.Clock, ReadAsync)]);
-
-        async Task InsertAsync(CancellationToken ct) => Volatile.Write(ref lastKey, (await collection.InsertAsync(1, ct)).Key);
-
-        async Task ReadAsync(CancellationToken ct)
-        {
-            var key = Volatile.Read(ref lastKey);
-            if (!await collection.FindsAsync(key, ConsistencyLevel.Strong, 0, ct))
-            {
-                trial.Violation($"a Strong read missed the acknowledged row {key}");
-            }
-        }
-    }
+    public FailoverRun(Trial trial, OwnCluster cluster, TestCollection collection) =>
+        (_trial, _cluster, _callers) = (trial, cluster, Caller.WriterAndReader(trial, collection, Caller.Pause));
 
     private double Now => _trial.Clock.Now;
 
-    public async Task RunAsync(CancellationToken ct)
-    {
-        using var finish = new CancellationTokenSource();
-        using var abort = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var calling = Task.WhenAll(_callers.Select(caller => caller.RunAsync(finish.Token, abort.Token)));
-        try
+    public Task RunAsync(CancellationToken ct) => Caller.RunDuringAsync(
+        _callers,
+        async () =>
         {
             await _trial.WarmUpAsync(_cluster, round => Array.ConvertAll(_callers, caller => caller.ObserveAsync(round, ct)), ct);
             Failover.Record(_trial, Failover.NoFault, await WatchAsync(Failover.NoFault, Now, WatchSeconds, ct), []);
@@ -46,16 +27,8 @@ internal sealed class FailoverRun
             {
                 await (fault.Kind == FaultKind.Outage ? OutageAsync(fault, ct) : FailAsync(fault, ct));
             }
-
-            await finish.CancelAsync();
-            await calling;
-        }
-        finally
-        {
-            await abort.CancelAsync();
-            await calling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        }
-    }
+        },
+        ct);
 
     private bool Applies(Fault fault)
     {
@@ -110,15 +83,10 @@ internal sealed class FailoverRun
     private async Task<Gap> WatchAsync(string name, double since, double seconds, CancellationToken ct)
     {
         await Task.Delay(TimeSpan.FromSeconds(seconds), ct);
-        for (var end = Now; Array.Find(_callers, c => !c.Responses.Any(r => r.IsSuccess && r.Start >= end)) is { } waiting;)
+        if (await Caller.FindStalledAsync(_callers, _trial.Clock, RecoverySecondsMax, ct) is [var stalled, ..])
         {
-            if (Now - end > RecoverySecondsMax)
-            {
-                throw new TimeoutException(
-                    $"{name}: expected a successful call within {RecoverySecondsMax} s, found none; last error: {waiting.LastError}");
-            }
-
-            await Task.Delay(Caller.Pause * 5, ct);
+            throw new TimeoutException(
+                $"{name}: expected a successful call within {RecoverySecondsMax} s, found none; last error: {stalled.LastError}");
         }
 
         return _callers.Select(caller => Gap.Longest(caller.Responses, since)).MaxBy(gap => gap.Ms);

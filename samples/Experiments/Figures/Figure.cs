@@ -70,3 +70,12 @@ internal sealed record Events(string Label, IReadOnlyList<double> Times) : Mark(
 
 /// <summary>Shaded periods of a timeline.</summary>
 internal sealed record Bands(string Label, IReadOnlyList<(double From, double To)> Periods) : Mark(Label);
+
+/// <summary>One column of a matrix, with a cell for each of the Y axis's categories. Its panel has no other kinds of marks.</summary>
+/// <param name="Limit">Larger values are red.</param>
+internal sealed record Cells(string Group, string Header, IReadOnlyList<MatrixCell?> Values, double Limit) : Mark("");
+
+internal sealed record MatrixCell(double Value, bool IsLowerBound)
+{
+    public override string ToString() => IsLowerBound ? $">{(long)Value}" : FormattableString.Invariant($"{Value:0.0}");
+}

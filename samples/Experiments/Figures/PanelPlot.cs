@@ -30,6 +30,11 @@ internal sealed class PanelPlot
             (_y, Height) = (new(panel.Y, _points.Select(p => p.Y)) { Position = AxisPosition.Left }, height);
             _y.ChooseTicks(height);
         }
+        else if (panel.Marks is [Cells, ..])
+        {
+            _y = Scale.OfCategories(panel.Y, panel.Y.Categories.Select(name => categoryWidth == 0 ? "" : name));
+            Height = MatrixPlot.RowHeight * (panel.Y.Categories.Count + MatrixPlot.HeaderRows);
+        }
         else
         {
             var names = panel.Y.Categories.Select(name => categoryWidth == 0 ? "" : SvgCanvas.Wrap(name, categoryWidth)).ToList();
@@ -59,6 +64,12 @@ internal sealed class PanelPlot
 
     public void Draw(SvgCanvas canvas, OxyRect area)
     {
+        if (_panel.Marks is [Cells, ..])
+        {
+            MatrixPlot.Draw(canvas, area, [.. _y.Labels.Values], [.. _panel.Marks.Cast<Cells>()], _palette);
+            return;
+        }
+
         _x.ChooseTicks(area.Width);
         (_x.Title, _y.Title) = (SvgCanvas.Wrap(_panel.X.Label, area.Width + 30), SvgCanvas.Wrap(_panel.Y.Label, Height + 40));
         var model = new PlotModel

@@ -118,6 +118,7 @@ internal static class Report
             .. run.Set.Select(s => ($"--set {s.Key}", s.Value)),
             .. run.Sweep.Select(s => ($"--sweep {s.Key}", string.Join(", ", s.Value))),
             .. run.Options.Select(s => (s.Key, string.Join(", ", s.Value))),
+            .. run.Names.Select(s => (s.Key, string.Join(", ", s.Value))),
             .. record.ExperimentSettings.Select(s => ($"set by {s.Key}", string.Join(", ", s.Value))),
         ];
         return new(all.Where(p => p.Value is not null).DistinctBy(p => p.Name)

@@ -4,8 +4,17 @@ using MiniMilvus.Core.Errors;
 
 namespace MiniMilvus.Experiments;
 
+/// <summary>An option that takes some of the known names, separated by commas.</summary>
+internal sealed class NamesOption : Option<string>
+{
+    public NamesOption(string name, string description, string[] known)
+        : base(name) => (HelpName, Description, Known) = ("NAMES", description, known);
+
+    public string[] Known { get; }
+}
+
 /// <summary>The options that both sample programs have, and their validation.</summary>
-/// <param name="own">The program's own options. Each takes whole numbers, separated by commas.</param>
+/// <param name="own">The program's own options. Each is a <see cref="NamesOption"/> or takes a list of whole numbers.</param>
 internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnlyList<Option<string>> own)
 {
     private const int RepeatsMax = 100;
@@ -57,7 +66,9 @@ internal sealed class RunOptions(IReadOnlyList<Experiment> experiments, IReadOnl
             BucketLatencyMs = Number(parsed, _latency, 0, 1000) ?? new RunSettings().BucketLatencyMs,
             Set = Assignments(parsed, _set),
             Sweep = Assignments(parsed, _sweep).ToDictionary(s => s.Key, s => s.Value.Split(',').Distinct().ToArray()),
-            Options = own.Where(option => parsed.GetValue(option) is not null).ToDictionary(
+            Names = own.OfType<NamesOption>().Where(option => parsed.GetValue(option) is not null)
+                .ToDictionary(option => option.Name, option => Names(parsed, option, option.Known)),
+            Options = own.Where(option => option is not NamesOption && parsed.GetValue(option) is not null).ToDictionary(
                 option => option.Name,
                 option => parsed.GetValue(option)!.Split(',').Select(text => Number(option, text, 0, int.MaxValue)).ToArray()),
         };

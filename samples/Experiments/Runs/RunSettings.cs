@@ -36,4 +36,7 @@ internal sealed record RunSettings
 
     /// <summary>The options that only one of the sample programs has, such as <c>--probes</c>, if they were given.</summary>
     public IReadOnlyDictionary<string, int[]> Options { get; init; } = new Dictionary<string, int[]>();
+
+    /// <summary>The same for each <see cref="NamesOption"/>.</summary>
+    public IReadOnlyDictionary<string, string[]> Names { get; init; } = new Dictionary<string, string[]>();
 }

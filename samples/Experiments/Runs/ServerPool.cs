@@ -30,10 +30,10 @@ internal sealed class ServerPool(RunSettings run, string backend, IReadOnlyDicti
         return await OwnServer.StartAsync(run, backend, all, folder, ct);
     }
 
-    public async Task<OwnCluster> StartClusterAsync(CancellationToken ct)
+    public async Task<OwnCluster> StartClusterAsync(bool cutsLinks, CancellationToken ct)
     {
         await DisposeAsync();
-        return await OwnCluster.StartAsync(run, backend, settings, folder, ct);
+        return await OwnCluster.StartAsync(run, backend, settings, folder, cutsLinks, ct);
     }
 
     public async ValueTask DisposeAsync()

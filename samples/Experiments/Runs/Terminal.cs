@@ -15,6 +15,10 @@ internal static class Terminal
                 return work((share, trial) => (bar.Value, bar.Description) = (share, Markup.Escape(trial)));
             });
 
+    /// <summary>Prints above the progress bar.</summary>
+    public static void WriteLine(string line) =>
+        (Console.IsOutputRedirected ? Console.WriteLine : (Action<string>)AnsiConsole.WriteLine)(line);
+
     public static void Summarize(RunRecord record, IEnumerable<Figure> figures)
     {
         foreach (var violation in record.Violations)

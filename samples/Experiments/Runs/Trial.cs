@@ -59,7 +59,7 @@ internal sealed class Trial(Experiment experiment, Setup setup, int repeat, RunS
     }
 
     /// <summary>A new cluster with two processes of each role. The experiment disposes of it.</summary>
-    public Task<OwnCluster> StartClusterAsync(CancellationToken ct) => servers.StartClusterAsync(ct);
+    public Task<OwnCluster> StartClusterAsync(CancellationToken ct, bool cutsLinks = false) => servers.StartClusterAsync(cutsLinks, ct);
 
     /// <param name="stream">Distinguishes loads that run at the same time, which would otherwise send at the same moments.</param>
     public Task<LoadResult> LoadAsync(Schedule schedule, Func<Request, Task<bool>> send, CancellationToken ct, int stream = 0) =>

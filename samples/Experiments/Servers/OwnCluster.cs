@@ -1,11 +1,10 @@
-using System.Net.Http.Json;
-using System.Text.Json;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 using MiniMilvus.Host.Cluster;
 using MiniMilvus.Launcher;
+using MiniMilvus.LiveView.Cluster;
 
 namespace MiniMilvus.Experiments;
 
@@ -17,24 +16,32 @@ internal sealed class OwnCluster : Server
 {
     private static readonly TimeSpan s_readyTimeMax = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly JsonSerializerOptions s_json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+    private static readonly TimeSpan s_quietTime = TimeSpan.FromSeconds(3);
 
     private readonly HostOptions _options;
     private readonly IReadOnlyList<NodeSpec> _nodes;
     private readonly ProcessLauncher _launcher;
     private readonly Dictionary<string, INodeProcess> _processes = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private readonly LinkCuts _cuts;
+    private readonly LinkRelay? _relay;
     private bool _hasObjectsElsewhere;
 
-    private OwnCluster(HostOptions options, IReadOnlyList<NodeSpec> nodes)
-        : base(ClusterLayout.AddressOf(options.GrpcPort)) =>
+    private OwnCluster(HostOptions options, IReadOnlyList<NodeSpec> nodes, bool cutsLinks)
+        : base(ClusterLayout.AddressOf(options.GrpcPort))
+    {
         (_options, _nodes, _launcher) = (options, nodes, new(new ClusterFolder(options.DataFolder)));
+        _cuts = new(nodes);
+        _relay = cutsLinks ? new(nodes, _cuts) : null;
+    }
 
     public static bool CanStartMinio => ChildProcess.Find("minio") is not null;
 
     /// <summary>Keeps the metadata in etcd if it is on the PATH. Without <c>--s3</c>, a bucket is a MinIO from the PATH.</summary>
+    /// <param name="cutsLinks">Adds the relay, which costs latency. Keeps the flush budget, and adds MinIO to log stores.</param>
     public static async Task<OwnCluster> StartAsync(
-        RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, CancellationToken ct)
+        RunSettings run, string backend, IReadOnlyDictionary<string, string> settings, string parentFolder, bool cutsLinks,
+        CancellationToken ct)
     {
         var (name, port) = ($"data-{Guid.NewGuid():N}", ReservedPorts.Take(ClusterLayout.PortCount + 1));
         var all = new Dictionary<string, string>(settings, StringComparer.OrdinalIgnoreCase)
@@ -44,8 +51,12 @@ internal sealed class OwnCluster : Server
             ["HttpPort"] = $"{port + ClusterLayout.PortCount}",
             ["Woodpecker:Storage:Type"] = backend == Backends.Quorum ? "Quorum" : "Default",
         };
-        OwnServer.DisableFlushBudget(all);
-        var s3 = backend == Backends.Quorum ? null : run.S3 ?? "";
+        if (!cutsLinks)
+        {
+            OwnServer.DisableFlushBudget(all);
+        }
+
+        var s3 = backend != Backends.Quorum ? run.S3 ?? "" : cutsLinks && CanStartMinio ? "" : null;
         if (s3 is { Length: > 0 })
         {
             OwnServer.UseBucket(all, s3, name);
@@ -55,8 +66,8 @@ internal sealed class OwnCluster : Server
         var server = ServerProgram.Command(run.Native ?? ServerProgram.Own);
         var nodes = new ClusterLayout(options, server, []) { Etcd = ChildProcess.Find("etcd") is null ? null : "", S3 = s3 }.Build();
         var variables = all.ToDictionary(s => $"MINIMILVUS__{s.Key.Replace(":", "__", StringComparison.Ordinal)}", s => s.Value);
-        var cluster = new OwnCluster(
-            options, [.. nodes.Select(n => n with { Environment = n.Environment.UnionBy(variables, v => v.Key).ToDictionary() })]);
+        nodes = [.. nodes.Select(n => n with { Environment = n.Environment.UnionBy(variables, v => v.Key).ToDictionary() })];
+        var cluster = new OwnCluster(options, nodes, cutsLinks);
         try
         {
             new ClusterFolder(options.DataFolder).Acquire().Dispose();
@@ -87,6 +98,7 @@ internal sealed class OwnCluster : Server
         var address = role switch
         {
             "coordinator" => view.Leader,
+            "proxy" => Address,
             NodeSession.StreamingNode => channel.Owner.Address,
             NodeSession.QueryNode => shard.Node!.Address,
             NodeSession.DataNode => channel.DataNode!.Address,
@@ -109,6 +121,42 @@ internal sealed class OwnCluster : Server
 
     public void Pause(string node) => _processes[node].Send(NodeSignal.Pause);
 
+    /// <summary>As <c>minimilvus cluster cut</c>.</summary>
+    public void Cut(string node, string peer, bool isRefused) => _cuts.Cut(node, peer, isRefused);
+
+    public void Repair() => _cuts.Clear();
+
+    /// <summary>Acts as a load balancer: if the clients' proxy is unready and the other is ready, drops their calls and switches.</summary>
+    public async Task ChooseProxyAsync(CancellationToken ct)
+    {
+        var proxies = _nodes.Where(n => n.Stage == Stage.Proxies).OrderBy(n => n.Address != Address).ToList();
+        if (await _launcher.ProbeAsync(proxies[0], ct) is (NodeState.Unready, _)
+            && await _launcher.ProbeAsync(proxies[1], ct) is (NodeState.Ready, _))
+        {
+            Address = proxies[1].Address;
+            Reconnect();
+        }
+    }
+
+    /// <summary>Waits until every node is ready and in use, and no work has moved for some seconds.</summary>
+    public async Task WaitUntilSettledAsync(CancellationToken ct)
+    {
+        const int MinutesMax = 6; // The probation of a node that fails repeatedly lasts up to five minutes.
+        for (var began = Clock.Real.Now; Clock.Real.Now - began < MinutesMax * 60;)
+        {
+            await Task.Delay(s_quietTime / 2, ct);
+            var view = await ViewAsync(ct);
+            if (view.BrokenLinks is null && view.Nodes.All(n => n.State is NodeView.Up or NodeView.Leader)
+                && view.Shards.All(s => s.State == "ready") && view.Events.All(e => view.Time - e.Time > s_quietTime))
+            {
+                await WaitUntilReadyAsync(ct);
+                return;
+            }
+        }
+
+        throw new TimeoutException($"the cluster did not settle within {MinutesMax} minutes");
+    }
+
     /// <summary>Resumes a paused node, or starts one that is not running, and returns when it is ready.</summary>
     public Task RestoreAsync(string node, CancellationToken ct)
     {
@@ -118,7 +166,7 @@ internal sealed class OwnCluster : Server
         }
         else
         {
-            _processes[node] = _launcher.Start(Find(node));
+            _processes[node] = _launcher.Start(_relay?.Attach(Find(node)) ?? Find(node));
         }
 
         return WaitUntilReadyAsync(Find(node), ct);
@@ -130,6 +178,7 @@ internal sealed class OwnCluster : Server
     {
         await base.DisposeAsync();
         await Task.WhenAll(_processes.Keys.ToList().Select(KillAsync));
+        await (_relay?.DisposeAsync() ?? ValueTask.CompletedTask);
         _launcher.Dispose();
         ReservedPorts.Release(_options.GrpcPort, ClusterLayout.PortCount + 1);
         _http.Dispose();
@@ -171,12 +220,12 @@ internal sealed class OwnCluster : Server
     }
 
     /// <summary>The cluster view, as soon as there is a leader.</summary>
-    private async Task<View> ViewAsync(CancellationToken ct)
+    private async Task<ClusterSnapshot> ViewAsync(CancellationToken ct)
     {
         var uri = new Uri(Find("proxy-1").Health, "/webui/cluster.json");
         for (var began = Clock.Real.Now; ; await Task.Delay(s_pollInterval, ct))
         {
-            var view = (await _http.GetFromJsonAsync<View>(uri, s_json, ct))!;
+            var view = ClusterSnapshot.Parse(await _http.GetByteArrayAsync(uri, ct));
             if (view.Leader is not null)
             {
                 return view;
@@ -188,10 +237,4 @@ internal sealed class OwnCluster : Server
             }
         }
     }
-
-    private sealed record View(string? Leader, string? Error, Channel[] Channels, Shard[] Shards, ClusterEvent[] Events);
-
-    private sealed record Channel(string Name, NodeIdentity Owner, NodeIdentity? DataNode);
-
-    private sealed record Shard(string Name, string State, NodeIdentity? Node);
 }
