@@ -25,7 +25,7 @@ quick=0 projects='' install=0 require_all=0 analyzers=false server='' mutations=
 [ "$(id -u)" = 0 ] && install=1
 # The longest projects start first.
 all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
-  awk '/EndToEnd|Simulation|Conformance/{print 0, $0; next} /Book|Course|DataNode|Experiments|Fuzzing|Host|Index|QueryNode|Rag/{print 1, $0; next}
+  awk '/^(EndToEnd|Simulation|Conformance)/{print 0, $0; next} /Book|Cluster|Course|DataNode|Experiments|Fuzzing|Host|Index|QueryNode|Rag/{print 1, $0; next}
     {print 2, $0}' | sort | cut -d' ' -f2)
 quick_projects=$(grep -vE 'EndToEnd|Simulation|Conformance|Fuzzing|Book|Course|Experiments|Rag' <<< "$all_projects")
 usage_error() { echo "test.sh: $*" >&2; exit 2; }
@@ -332,7 +332,7 @@ run_job() { # a folder of tests/, or Spec
   case "$1" in
     # It computes for minutes on one thread, which would get too small a share of the cores at equal priority.
     Simulation) nice=''; export DOTNET_TC_CallCountThreshold=0x400 DOTNET_TC_CallCountingDelayMs=0 DOTNET_gcConcurrent=0 ;;
-    Index.Tests) DOTNET_TC_CallCountThreshold=0x400 ;;
+    ClusterSimulation | Index.Tests) DOTNET_TC_CallCountThreshold=0x400 ;;
   esac
   time case "$1" in
     Arm) $nice timeout --kill-after=30 7200 tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;

@@ -166,7 +166,7 @@ public sealed class MiniMilvusServer : IAsyncDisposable
                 RestEndpoint.Map(app, roles);
             }
 
-            MapHttp(app, roles, failure => hooks.Candidate is not null && Cli.Outage.Explains(options, failure));
+            MapHttp(app, roles, failure => hooks.Candidate is not null && Outage.Explains(options, failure));
             app.MapTelemetry();
             app.MapGet(CacheMetrics.JsonPath, context => context.Response.WriteAsync(roles.Cluster.CacheJson, context.RequestAborted));
             app.MapGet(RecallReports.JsonPath, context => context.Response.WriteAsync(roles.Cluster.RecallJson, context.RequestAborted));

@@ -3,8 +3,8 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Http;
+using MiniMilvus.Host.Wiring;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -107,9 +107,9 @@ internal sealed class ChannelRebalancer(
     {
         while (true)
         {
-            // Wait until the backoff expires or is reset.
+            // Wait until the backoff expires or is reset. A delay of less than a millisecond would return at once, and spin.
             for (var reset = _backoffReset.Next;
-                !ct.IsCancellationRequested && BackoffRemaining() is { Ticks: > 0 } left;
+                !ct.IsCancellationRequested && BackoffRemaining() is { TotalMilliseconds: >= 1 } left;
                 reset = _backoffReset.Next)
             {
                 using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ct);

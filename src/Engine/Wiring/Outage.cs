@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
 
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Host.Wiring;
 
 /// <summary>Distinguishes an unreachable coordinator, etcd or bucket, which a process waits for, from failures that end it.</summary>
 internal static class Outage

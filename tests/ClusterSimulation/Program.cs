@@ -1,0 +1,50 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using MiniMilvus.ClusterSimulation.Scenarios;
+using MiniMilvus.ClusterSimulation.World;
+using MiniMilvus.Simulation.Scheduling;
+
+namespace MiniMilvus.ClusterSimulation;
+
+/// <summary>Runs scenarios in a process of their own, because the simulation parks the thread pool.</summary>
+internal static class Program
+{
+    private const string Usage = "FIRST-SEED COUNT short|REGEX [--log]: runs the short selection, or the scenarios whose names match";
+
+    public static int Main(string[] args)
+    {
+        CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
+        if (args is not [var firstText, var countText, var selection, .. ([] or ["--log"]) and var flags]
+            || !int.TryParse(firstText, out var first) || !int.TryParse(countText, out var count))
+        {
+            Console.WriteLine(Usage);
+            return 2;
+        }
+
+        using var gate = new ThreadPoolGate();
+        var results = (from seed in Enumerable.Range(first, count)
+                       from run in selection == "short" ? Selection.Short() : Selection.All().Where(r => Regex.IsMatch($"{r}", selection))
+                       select Passes(gate, run, seed, printsLog: flags.Length > 0)).ToList();
+        Console.WriteLine($"{results.Count(passed => passed)} of {results.Count} passed");
+        return results.Count > 0 && results.TrueForAll(passed => passed) ? 0 : 1;
+    }
+
+    private static bool Passes(ThreadPoolGate gate, Run run, int seed, bool printsLog)
+    {
+        using var world = new ClusterWorld(seed, run.HasLogStores);
+        var summary = "";
+        try
+        {
+            world.Run(gate, async () => summary = await run.Scenario.RunAsync(world));
+        }
+        catch (SimulationHangException e)
+        {
+            world.Violations.Add(e.Message);
+        }
+
+        (printsLog ? world.Log.Lines : []).ForEach(Console.WriteLine);
+        Console.WriteLine($"seed {seed}  {run,-48} {summary,-42} trace {world.Scheduler.Trace:x16}");
+        world.Violations.Take(5).ToList().ForEach(violation => Console.WriteLine($"    FAILED {violation}"));
+        return world.Violations.Count == 0;
+    }
+}
