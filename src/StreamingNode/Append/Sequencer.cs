@@ -206,8 +206,9 @@ internal sealed class Sequencer(
             return false; // The caller deduplicates this request by its idempotency key (S14).
         }
 
-        // For a first attempt, since is null, so the comparison is false.
-        return since < recent.CompleteAbove && request.Done.TrySetException(MiniMilvusException.OutcomeUnknown(
+        // For a first attempt, since is null, so the comparison is false. NotRetained tells the proxy that retrying cannot help.
+        return since < recent.CompleteAbove && request.Done.TrySetException(new MiniMilvusException(
+            ErrorKind.OutcomeUnknown, ErrorReason.NotRetained,
             $"pchannel {channel}: cannot deduplicate a retried append first sent at {since}: "
             + $"only appends above {recent.CompleteAbove} are remembered"));
     }
