@@ -27,7 +27,7 @@ public sealed class ConsistencyTests
         await using var world = new Harness();
         await world.LoadedAsync(Create("c"));
         var written = (await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp;
-        Assert.Equal(Now(world).Minus(TimeSpan.FromSeconds(5)), await GuaranteeOf(world, ConsistencyLevel.Bounded, written));
+        Assert.Equal(Now(world).UnixMilliseconds - 2500, (await GuaranteeOf(world, ConsistencyLevel.Bounded, written)).UnixMilliseconds);
         Assert.True(await GuaranteeOf(world, ConsistencyLevel.Strong, 0) > new Timestamp(written));
         Assert.Equal(Timestamp.Eventually, await GuaranteeOf(world, ConsistencyLevel.Eventually, written));
         Assert.Equal(new Timestamp(written), await GuaranteeOf(world, ConsistencyLevel.Session, written));
@@ -42,7 +42,7 @@ public sealed class ConsistencyTests
         await world.LoadedAsync(Create("c"));
         var written = (await world.Service.Insert(Rows("c", 1, 1), world.Call())).Timestamp;
         Assert.Equal(Timestamp.Eventually, await GuaranteeOf(world, ConsistencyLevel.Strong, 1));
-        Assert.Equal(Now(world).Minus(TimeSpan.FromSeconds(5)), await GuaranteeOf(world, ConsistencyLevel.Strong, 2));
+        Assert.Equal(Now(world).UnixMilliseconds - 2500, (await GuaranteeOf(world, ConsistencyLevel.Strong, 2)).UnixMilliseconds);
         Assert.Equal(new Timestamp(written), await GuaranteeOf(world, ConsistencyLevel.Strong, written));
     }
 
@@ -216,8 +216,26 @@ public sealed class ConsistencyTests
         var granted = new Timestamp(written);
         world.Coordinator.Oracle = () => granted;
         world.Time.WallStep = TimeSpan.FromHours(hours);
-        Assert.Equal(granted.UnixMilliseconds - 5000, (await GuaranteeOf(world, ConsistencyLevel.Bounded, 0)).UnixMilliseconds);
+        Assert.Equal(granted.UnixMilliseconds - 2500, (await GuaranteeOf(world, ConsistencyLevel.Bounded, 0)).UnixMilliseconds);
         Assert.Equal(granted, await GuaranteeOf(world, ConsistencyLevel.Session, written));
+    }
+
+    /// <summary>The oracle jumps ahead by its window of 3 s after ten seconds, and then runs at half speed (Q1).</summary>
+    [Theory, InlineData(1), InlineData(7), InlineData(60)]
+    public async Task Bounded_read_covers_the_writes_of_five_seconds_ago_across_a_coordinator_failover(int stepsPerRead)
+    {
+        await using var world = new Harness();
+        await world.LoadedAsync(Create("c"));
+        var start = Now(world).UnixMilliseconds;
+        for (var step = 0; step < 300; step += stepsPerRead)
+        {
+            world.Coordinator.Oracle = () => Timestamp.FromUnixMilliseconds(OracleAt(step));
+            var floor = (await GuaranteeOf(world, ConsistencyLevel.Bounded, 0)).UnixMilliseconds;
+            Assert.InRange(floor, OracleAt(step - 50), OracleAt(step) - 2000);
+            world.Time.Advance(TimeSpan.FromMilliseconds(100 * stepsPerRead));
+        }
+
+        long OracleAt(int step) => start + Math.Max(100L * step, step < 100 ? long.MinValue : 13_000 + (50L * (step - 100)));
     }
 
     [Fact]

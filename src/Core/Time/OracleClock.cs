@@ -14,22 +14,20 @@ public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
     /// <summary>Now, in whole milliseconds.</summary>
     /// <param name="reckonedFor">How old the grant may be that it is reckoned from. An older one serves only while the oracle does not
     /// answer.</param>
-    public async ValueTask<Timestamp> NowAsync(TimeSpan reckonedFor, CancellationToken ct)
-    {
-        var known = Volatile.Read(ref _newest);
-        if (known is null || time.GetElapsedTime(known.At) > reckonedFor)
-        {
-            try
-            {
-                known = await AskAsync(ct);
-            }
-            catch (MiniMilvusException e) when (known is not null && e.Kind == ErrorKind.Unavailable)
-            {
-                return NowBy(known);
-            }
-        }
+    public async ValueTask<Timestamp> NowAsync(TimeSpan reckonedFor, CancellationToken ct) => NowBy(await RecentAsync(reckonedFor, ct));
 
-        return NowBy(known);
+    /// <summary>
+    /// A timestamp that covers all that the oracle granted more than <paramref name="age"/> ago. Subtracting the age from the present would
+    /// not do: a new coordinator starts seconds ahead of its predecessor, and then runs at half speed until the wall clock has caught up.
+    /// So this counts back at half speed, from the first grant after that moment.
+    /// </summary>
+    internal async ValueTask<Timestamp> CoveringAsync(TimeSpan age, CancellationToken ct)
+    {
+        var began = time.GetTimestamp();
+        var newest = await RecentAsync(age / 2, ct);
+        var grant = newest.Previous is { } previous && time.GetElapsedTime(previous.At, began) <= age ? previous : newest;
+        var distance = age - time.GetElapsedTime(grant.At, began);
+        return distance > TimeSpan.Zero ? grant.Timestamp.Minus(distance / 2) : grant.Timestamp.Plus(-distance);
     }
 
     /// <summary>
@@ -59,13 +57,29 @@ public sealed class OracleClock(ITimestampOracle oracle, TimeProvider time)
     private Timestamp NowBy(Grant known) =>
         Timestamp.FromUnixMilliseconds(known.Timestamp.UnixMilliseconds).Plus(time.GetElapsedTime(known.At));
 
+    /// <summary>Returns an older grant only if the oracle does not answer.</summary>
+    private async ValueTask<Grant> RecentAsync(TimeSpan ageMax, CancellationToken ct)
+    {
+        var known = Volatile.Read(ref _newest);
+        try
+        {
+            return known is null || time.GetElapsedTime(known.At) > ageMax ? await AskAsync(ct) : known;
+        }
+        catch (MiniMilvusException e) when (known is not null && e.Kind == ErrorKind.Unavailable)
+        {
+            return known;
+        }
+    }
+
     private async ValueTask<Grant> AskAsync(CancellationToken ct)
     {
+        var (at, previous) = (time.GetTimestamp(), Volatile.Read(ref _newest));
         var granted = (await oracle.AllocateTimestampsAsync(1, ct)).First;
-        var grant = new Grant(granted, time.GetTimestamp());
+        var grant = new Grant(granted, at, previous is null ? null : previous with { Previous = null });
         Volatile.Write(ref _newest, grant);
         return grant;
     }
 
-    private sealed record Grant(Timestamp Timestamp, long At);
+    /// <param name="At">When it was requested, so it is above every timestamp granted before then.</param>
+    private sealed record Grant(Timestamp Timestamp, long At, Grant? Previous);
 }

@@ -153,7 +153,7 @@ internal sealed class ReadTimestampResolver(
         switch (level)
         {
             case ConsistencyLevel.Bounded:
-                return (await _clock.NowAsync(options.GracefulTime / 2, ct)).Minus(options.GracefulTime);
+                return await _clock.CoveringAsync(options.GracefulTime, ct);
             case ConsistencyLevel.Eventually:
                 return Timestamp.Eventually;
             case ConsistencyLevel.Session or ConsistencyLevel.Customized:
