@@ -36,6 +36,20 @@ public sealed class ObjectReadTests : IDisposable
         }
     }
 
+    /// <summary>A node that is about to take over a log reads it in rounds, and writers wait for the last one.</summary>
+    [Fact]
+    public async Task Read_that_resumes_near_an_earlier_one_searches_from_there()
+    {
+        await WriterAfterAsync(300);
+        var (log, previous) = (Start(), 0);
+        foreach (var from in new[] { 280, 281, 283, 278, 298, 1, 2, 200 })
+        {
+            var gets = await GetsAsync(async () => Assert.Equal([from], await TestLog.ReadAsync(log, new(0, from), new(0, from + 1))));
+            Assert.InRange(gets, 1, 6 + (2 * Math.Log2(Math.Abs(from - previous))));
+            previous = from;
+        }
+    }
+
     [Fact]
     public async Task Confirmed_position_is_found_with_few_requests()
     {

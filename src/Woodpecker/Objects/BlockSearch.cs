@@ -9,8 +9,9 @@ namespace MiniMilvus.Woodpecker.Objects;
 internal static class BlockSearch
 {
     /// <summary>Returns a block at or before the one that holds the entry, or block 0 if no probed header is valid.</summary>
+    /// <param name="near">The first block to probe. It affects only the number of requests.</param>
     public static async ValueTask<(long Number, long FirstEntry)> FindAsync(
-        BlockObjects objects, BlockKeys keys, long entry, CancellationToken ct)
+        BlockObjects objects, BlockKeys keys, long entry, long near, CancellationToken ct)
     {
         var low = (Number: 0L, FirstEntry: 0L);
         if (entry == 0)
@@ -18,23 +19,10 @@ internal static class BlockSearch
             return low;
         }
 
-        long high;
-        for (high = 1; await ProbeAsync(high) is { } found; high *= 2)
+        for (long next = Math.Max(1, near), high = long.MaxValue, step = 1; high - low.Number > 1; step *= 2)
         {
-            low = found;
-        }
-
-        while (high - low.Number > 1)
-        {
-            var middle = low.Number + ((high - low.Number) / 2);
-            if (await ProbeAsync(middle) is { } found)
-            {
-                low = found;
-            }
-            else
-            {
-                high = middle;
-            }
+            (low, high, next) = await ProbeAsync(next) is { } found ? (found, high, next + step) : (low, next, next - step);
+            next = low.Number < next && next < high ? next : low.Number + ((high - low.Number) / 2);
         }
 
         return low;

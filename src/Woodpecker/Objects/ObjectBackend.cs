@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
@@ -30,6 +31,7 @@ internal sealed class ObjectBackend : ILogBackend
     private readonly LogMetadata _metadata;
     private readonly WoodpeckerOptions _options;
     private readonly LockFence? _lockFence;
+    private readonly ConcurrentDictionary<string, (long Segment, long Block)> _lastRead = [];
 
     public ObjectBackend(IObjectStore store, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time, ObjectFence fence)
     {
@@ -203,6 +205,7 @@ internal sealed class ObjectBackend : ILogBackend
 
     public async ValueTask DeleteLogAsync(DeletedLog log, CancellationToken ct)
     {
+        _lastRead.TryRemove(log.Name, out _);
         if (_lockFence is not null)
         {
             await _metadata.RemoveLockAsync(log, ct); // Fence first, so that the writer cannot ack deleted data.
@@ -216,7 +219,10 @@ internal sealed class ObjectBackend : ILogBackend
 
     private ObjectSegmentReader NewReader(BlockKeys keys, bool isFinished) =>
         new(_objects, keys,
-            source => new BlockPrefetch(source, _readAhead, _options.ReadsAheadMax, isFinished ? _options.ReadsAheadMax : 1, units: 0));
+            source => new BlockPrefetch(source, _readAhead, _options.ReadsAheadMax, isFinished ? _options.ReadsAheadMax : 1, units: 0))
+        {
+            LastRead = _lastRead,
+        };
 
     /// <summary>
     /// Checks in the metadata that the writer still owns the log. Conditional puts already detect a new writer, whose footer causes a

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using MiniMilvus.Core;
 using MiniMilvus.Woodpecker.Backends;
@@ -28,6 +29,14 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
 
     public long NextEntry { get; private set; }
 
+    /// <summary>
+    /// The block that this process last read in each log. A search starts there, because a reader usually resumes where the last one
+    /// stopped, and during a handover writers wait for each request of that search.
+    /// </summary>
+    public ConcurrentDictionary<string, (long Segment, long Block)>? LastRead { get; init; }
+
+    private long Near => LastRead?.GetValueOrDefault(_keys.Log) is var (segment, block) && segment == _keys.Segment ? block : 0;
+
     public void SetConfirmed(LogPosition confirmed) => _confirmed = confirmed;
 
     /// <summary>
@@ -37,7 +46,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     public async ValueTask SkipConfirmedAsync(CancellationToken ct)
     {
         _isPositioned = true;
-        var (last, _) = await BlockSearch.FindAsync(_objects, _keys, long.MaxValue, ct);
+        var (last, _) = await BlockSearch.FindAsync(_objects, _keys, long.MaxValue, Near, ct);
         if (last <= TailBlocksMin || await BlockSearch.ReadHeaderAsync(_objects, _keys, last, ct) is not { } newest)
         {
             return;
@@ -58,7 +67,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
     {
         if (!_isPositioned)
         {
-            (BlockNumber, NextEntry) = await BlockSearch.FindAsync(_objects, _keys, fromEntry, ct);
+            (BlockNumber, NextEntry) = await BlockSearch.FindAsync(_objects, _keys, fromEntry, Near, ct);
             _isPositioned = true;
         }
 
@@ -89,6 +98,7 @@ internal sealed class ObjectSegmentReader : ISegmentReader, IPrefetchSource
         }
 
         _recentEntriesMax = Math.Max(header.EntryCount, _recentEntriesMax - (_recentEntriesMax / 8));
+        LastRead?[_keys.Log] = (_keys.Segment, BlockNumber);
         BlockNumber++;
         NextEntry = header.EndEntry;
         return header.EndEntry <= fromEntry
