@@ -1,4 +1,6 @@
 using System.Net;
+using System.Text.Json;
+using MiniMilvus.Core;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd.Chaos;
@@ -18,10 +20,15 @@ internal sealed class ChaosCluster : IAsyncDisposable
     [
         "--streamingNode.segmentRowsMax", "200", "--streamingNode.truncationInterval", "00:00:02",
         "--dataCoord.compaction.mix.triggerInterval", "00:00:05", "--woodpecker.segmentAgeMax", "00:00:20",
-        "--woodpecker.logstore.retentionPolicy.ttl", "00:00:05", "--coordinator.pChannels", "2",
+        "--woodpecker.logstore.retentionPolicy.ttl", "00:00:05",
     ];
 
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
+    private readonly HttpClient _http = new()
+    {
+        Timeout = TimeSpan.FromSeconds(5),
+        DefaultRequestHeaders = { Authorization = new("Bearer", $"{ClusterWorkload.Root.User}:{ClusterWorkload.Root.Password}") },
+    };
+
     private readonly int _etcdPort = ReservedPorts.Take();
     private readonly int _minioPort = ReservedPorts.Take();
     private readonly int[] _coordinatorPorts = [ReservedPorts.Take(), ReservedPorts.Take()];
@@ -47,50 +54,76 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     public IReadOnlyList<ChaosNode> Nodes => _nodes;
 
-    /// <summary>The client addresses, which no partition cuts.</summary>
-    public List<Uri> Proxies { get; } = [];
+    /// <summary>No partition cuts the client addresses.</summary>
+    public Target Target => new([.. _nodes.Where(node => node.Role == "proxy").Select(ClientAddressOf)])
+    {
+        Login = ClusterWorkload.Root,
+        ProcessAt = proxy => _nodes.Single(node => node.Port == proxy.Port).Process,
+    };
+
+    public static Uri ClientAddressOf(ChaosNode proxy) => new($"http://127.0.0.1:{proxy.Port}");
 
     /// <returns>The nodes that are not ready, except for one standby coordinator.</returns>
     public async Task<List<string>> NotReadyAsync()
     {
-        _nodes.ForEach(node => Assert.True(node.ExitCode is null, $"{node.Name} exited with code {node.ExitCode}"));
-        var states = await Task.WhenAll(_nodes.Select(async node => (node.Name, State: await node.StateAsync(_http))));
+        var nodes = _nodes.FindAll(node => !node.IsAbandoned);
+        nodes.ForEach(node => Assert.True(node.ExitCode is null, $"{node.Name} exited with code {node.ExitCode}"));
+        var states = await Task.WhenAll(nodes.Select(async node => (node.Name, State: await node.StateAsync(_http))));
         var waiting = states.Where(s => s.State != "ready").ToList();
         return waiting is [{ State: "standby" }] ? []
-            : waiting is [] ? ["both coordinators are ready"]
+            : waiting is [] && nodes.Count(node => node.Role == "coordinator") == 2 ? ["both coordinators are ready"]
             : waiting.ConvertAll(s => $"{s.Name}: {s.State}");
     }
 
-    public async Task<ChaosNode> TargetOfAsync(Fault fault)
+    /// <returns>Null while no node of the role serves the fault's shard.</returns>
+    public async Task<ChaosNode?> FindVictimAsync(Fault fault)
     {
         var nodes = _nodes.FindAll(node => node.Role == fault.Role);
+        if (fault.Role is "streamingnode" or "querynode" or "datanode")
+        {
+            var address = await FindServerAsync(fault.Role, fault.Index);
+            return nodes.Find(node => address?.EndsWith($":{node.Port}", StringComparison.Ordinal) == true);
+        }
+
         return fault.Role != "coordinator" ? nodes[fault.Index % nodes.Count]
             : await nodes[0].StateAsync(_http) == "ready" ? nodes[0] : nodes[1];
     }
 
-    /// <summary>Injects a fault, waits for its duration, and repairs it.</summary>
-    public static async Task InjectAsync(Fault fault, ChaosNode node)
+    /// <summary>Returns when the fault is in effect, which for SIGTERM is when the node has exited.</summary>
+    public static async Task InjectAsync(FaultKind kind, ChaosNode node)
     {
-        switch (fault.Kind)
+        switch (kind)
         {
             case FaultKind.Kill or FaultKind.Terminate:
-                await node.SignalAsync(fault.Kind == FaultKind.Kill ? "KILL" : "TERM");
-                await Task.Delay(fault.Duration);
+                await node.SignalAsync(kind == FaultKind.Kill ? "KILL" : "TERM");
                 var code = await node.WaitForExitAsync(s_exitTimeMax);
-                Assert.True(code == 0 || fault.Kind == FaultKind.Kill, $"{node.Name} exited with code {code} after SIGTERM");
-                node.Start();
+                Assert.True(code == 0 || kind == FaultKind.Kill, $"{node.Name} exited with code {code} after SIGTERM");
                 break;
             case FaultKind.Pause:
                 await node.SignalAsync("STOP");
-                await Task.Delay(fault.Duration);
+                break;
+            default:
+                Assert.NotEmpty(node.Links[kind]);
+                node.Links[kind].ToList().ForEach(relay => relay.Cut());
+                break;
+        }
+    }
+
+    public static async Task RepairAsync(Fault fault, ChaosNode node)
+    {
+        switch (fault.Kind)
+        {
+            case var _ when fault.IsPermanent:
+                node.IsAbandoned = true;
+                break;
+            case FaultKind.Kill or FaultKind.Terminate:
+                node.Start();
+                break;
+            case FaultKind.Pause:
                 await node.SignalAsync("CONT");
                 break;
             default:
-                var relays = node.Links[fault.Kind].ToList();
-                Assert.NotEmpty(relays);
-                relays.ForEach(relay => relay.Cut());
-                await Task.Delay(fault.Duration);
-                relays.ForEach(relay => relay.Heal());
+                node.Links[fault.Kind].ToList().ForEach(relay => relay.Heal());
                 break;
         }
     }
@@ -106,15 +139,39 @@ internal sealed class ChaosCluster : IAsyncDisposable
         _http.Dispose();
     }
 
+    /// <returns>The address of the node of a role that serves a shard of the workload, according to the cluster view.</returns>
+    private async Task<string?> FindServerAsync(string role, int index)
+    {
+        try
+        {
+            var page = new Uri(_nodes.First(node => node.Role == "proxy").Health, "/webui/cluster.json");
+            var view = JsonElement.Parse(await _http.GetStringAsync(page));
+            var shard = view.GetProperty("shards").EnumerateArray().FirstOrDefault(s => Text(s, "collection") == ChaosClient.Collection
+                && Text(s, "name")!.EndsWith($"v{index % ChaosClient.Shards}", StringComparison.Ordinal) && Text(s, "state") == "ready");
+            var name = new VChannel(Text(shard, "name") ?? "").PChannel.Name;
+            var log = view.GetProperty("channels").EnumerateArray()
+                .FirstOrDefault(c => Text(c, "name") == name && Text(c, "state") == "open");
+            return role == "querynode" ? Text(shard, "node", "address") : Text(log, role == "datanode" ? "data_node" : "owner", "address");
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        {
+            return null;
+        }
+
+        static string? Text(JsonElement json, params string[] path) => path is [] ? json.GetString()
+            : json.ValueKind == JsonValueKind.Object && json.TryGetProperty(path[0], out var member) ? Text(member, path[1..])
+            : null;
+    }
+
     private void AddStorage()
     {
         var (client, peer) = ($"http://127.0.0.1:{_etcdPort}", $"http://127.0.0.1:{ReservedPorts.Take()}");
-        Add("etcd", "etcd", $"{client}/health", [],
+        Add("etcd", "etcd", _etcdPort, $"{client}/health", [],
         [
             "etcd", "--data-dir", Path.Combine(_folder, "etcd"), "--initial-cluster", $"default={peer}", "--listen-client-urls", client,
             "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
         ]);
-        Add("minio", "minio", $"http://127.0.0.1:{_minioPort}/minio/health/cluster", [],
+        Add("minio", "minio", _minioPort, $"http://127.0.0.1:{_minioPort}/minio/health/cluster", [],
             ["minio", "server", Path.Combine(_folder, "minio"), "--address", $"127.0.0.1:{_minioPort}", "--certs-dir", "certs"],
             ("MINIO_ROOT_USER", AccessKey), ("MINIO_ROOT_PASSWORD", SecretKey), ("MINIO_BROWSER", "off"), ("MINIO_UPDATE", "off"));
     }
@@ -130,6 +187,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
             "--data", Path.Combine(_folder, name),
             "--http-port", $"{health}", "--storageType", "remote", "--minio.cloudProvider", "minio", "--minio.accessKeyId", AccessKey,
             "--minio.secretAccessKey", SecretKey, "--minio.address", $"http://{Link(FaultKind.CutFromBucket, new(_minioPort)).Address}",
+            .. ClusterWorkload.LoginSettings, .. ClusterWorkload.RoleSecret,
             .. s_settings, .. _hasLogStores ? ["--woodpecker.storage.type", "quorum"] : Array.Empty<string>(),
             .. role == "proxy" ? ["--grpc-port", $"{port}"] : new[] { "--grpc-port", "0", "--rolePort", $"{port}" },
         ];
@@ -158,12 +216,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
             command.AddRange(["--logStore.appendPort", $"{appends}"]);
         }
 
-        if (role == "proxy")
-        {
-            Proxies.Add(new Uri($"http://127.0.0.1:{port}"));
-        }
-
-        Add(role, name, $"http://127.0.0.1:{health}/healthz", links, command);
+        Add(role, name, port, $"http://127.0.0.1:{health}/healthz", links, command);
 
         Relay Link(FaultKind kind, Relay relay)
         {
@@ -172,14 +225,15 @@ internal sealed class ChaosCluster : IAsyncDisposable
         }
     }
 
-    private void Add(string role, string name, string health, List<(FaultKind Kind, Relay Relay)> links, List<string> command,
+    private void Add(string role, string name, int port, string health, List<(FaultKind Kind, Relay Relay)> links, List<string> command,
         params (string Name, string Value)[] environment)
     {
-        var start = Tools.StartInfo(command[0], command.Skip(1), _folder);
+        var start = ClusterWorkload.WithDefaultEnvironment(Tools.StartInfo(command[0], command.Skip(1), _folder));
         start.RedirectStandardInput = true;
         Array.ForEach(environment, variable => start.Environment[variable.Name] = variable.Value);
         _nodes.Add(new ChaosNode(role, name, start, new Uri(health), Path.Combine(_folder, $"{name}.log"))
         {
+            Port = port,
             Links = links.ToLookup(link => link.Kind, link => link.Relay),
         });
     }

@@ -9,10 +9,22 @@ internal sealed class ChaosNode(string role, string name, ProcessStartInfo start
 {
     private readonly TextWriter _log = TextWriter.Synchronized(new StreamWriter(logFile) { AutoFlush = true });
     private readonly List<BackgroundProcess> _runs = [];
+    private int _starts;
 
     public string Role => role;
 
     public string Name => name;
+
+    /// <summary>The client port of a proxy, or the role port of another node.</summary>
+    public int Port { get; init; }
+
+    /// <summary>Whether the test has given up the node, and no longer expects it to run.</summary>
+    public bool IsAbandoned { get; set; }
+
+    public Uri Health => health;
+
+    /// <summary>Changes before each start.</summary>
+    public string Process => $"{name}#{Volatile.Read(ref _starts)}";
 
     /// <summary>The relays that each kind of partition cuts.</summary>
     public required ILookup<FaultKind, Relay> Links { get; init; }
@@ -20,7 +32,11 @@ internal sealed class ChaosNode(string role, string name, ProcessStartInfo start
     /// <summary>Null while it runs.</summary>
     public int? ExitCode => _runs[^1] is { HasExited: true } run ? run.Process.ExitCode : null;
 
-    public void Start() => _runs.Add(new BackgroundProcess(name, start, linesMax: 20, onLine: _log.WriteLine));
+    public void Start()
+    {
+        Interlocked.Increment(ref _starts);
+        _runs.Add(new BackgroundProcess(name, start, linesMax: 20, onLine: _log.WriteLine));
+    }
 
     public async Task SignalAsync(string signal)
     {

@@ -4,42 +4,46 @@ using Xunit.Abstractions;
 namespace MiniMilvus.EndToEnd.Chaos;
 
 /// <summary>
-/// The whole cluster under a concurrent workload and a seeded schedule of faults. After each step, every node must become ready and every
-/// client must succeed again. At the end the history must be linearizable (W1, W14, Q1, Q6).
+/// The whole cluster under a concurrent workload and a seeded schedule of faults. Clients must succeed while a fault lasts, and every node
+/// must become ready after its repair. At the end the history must satisfy each consistency level (W1, W14, Q1, Q6, Q12).
 /// </summary>
 [Collection(nameof(WholeCluster))]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan s_recoveryTimeMax = TimeSpan.FromSeconds(90);
+    /// <summary>A restarted node may rehearse for two minutes before it becomes ready.</summary>
+    private static readonly TimeSpan s_readyTimeMax = TimeSpan.FromMinutes(3);
     private readonly int _seed = Setting("MINIMILVUS_CHAOS_SEED") ?? 1;
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly DateTime _began = DateTime.UtcNow;
 
     [ToolFact("etcd", "minio")]
-    public Task History_is_linearizable_when_the_leader_dies_and_a_log_owner_freezes() => RunAsync(hasLogStores: false,
+    public Task Clients_progress_and_stay_consistent_while_nodes_are_dead_frozen_or_cut_off() => RunAsync(hasLogStores: false,
     [
-        [new(FaultKind.Kill, "coordinator", 0, TimeSpan.FromSeconds(1)), new(FaultKind.Kill, "querynode", 0, TimeSpan.FromSeconds(1))],
-        [new(FaultKind.Pause, "streamingnode", 0, TimeSpan.FromSeconds(6))],
+        [
+            new(FaultKind.CutFromBucket, "streamingnode", 0), new(FaultKind.Pause, "querynode", 1),
+            new(FaultKind.CutFromCoordinators, "proxy", 1), new(FaultKind.Kill, "coordinator", 0) { IsPermanent = true },
+        ],
     ]);
 
     [LongFact("etcd", "minio")]
-    public Task History_is_linearizable_under_faults_with_the_log_in_the_bucket() => RunAsync(hasLogStores: false);
+    public Task History_is_consistent_under_faults_with_the_log_in_the_bucket() => RunAsync(hasLogStores: false);
 
     [LongFact("etcd", "minio")]
-    public Task History_is_linearizable_under_faults_with_the_log_on_log_stores() => RunAsync(hasLogStores: true);
+    public Task History_is_consistent_under_faults_with_the_log_on_log_stores() => RunAsync(hasLogStores: true);
 
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text) : null;
 
     private async Task RunAsync(bool hasLogStores, List<Fault[]>? schedule = null)
     {
         var folder = new DataFolder();
-        var (failures, history) = (new List<string>(), (IReadOnlyCollection<Operation>)[]);
+        var failures = new List<string>();
+        ClusterWorkload workload;
         await using (var cluster = new ChaosCluster(folder.Path, hasLogStores))
         {
             schedule ??= [.. FaultSchedule.Create(_seed, cluster.Nodes.Select(node => node.Role))
                 .Skip((Setting("MINIMILVUS_CHAOS_FIRST") ?? 1) - 1).Take(Setting("MINIMILVUS_CHAOS_STEPS") ?? int.MaxValue)];
-            await using var workload = new Workload(cluster.Proxies, _seed, _clock);
-            history = workload.History;
+            await using var clients = workload = new ClusterWorkload(cluster.Target, _seed, _clock);
+
             // The history is checked even if the cluster does not recover.
             if (await Record.ExceptionAsync(() => RunScheduleAsync(cluster, workload, schedule)) is { } failure)
             {
@@ -47,13 +51,9 @@ public sealed class ChaosTests(ITestOutputHelper output)
             }
         }
 
-        failures.AddRange(HistoryChecker.Check(history));
-        foreach (var group in history.GroupBy(o => (o.Verb, o.Outcome)).OrderBy(g => g.Key))
-        {
-            output.WriteLine($"{group.Count(),7} {group.Key.Verb} {group.Key.Outcome}");
-        }
-
-        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "history.log"), history.OrderBy(o => o.Begin).Select(o => o.ToString()));
+        failures.AddRange(workload.Violations());
+        output.WriteLine(string.Join('\n', workload.Summary));
+        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "history.log"), workload.History);
         Assert.True(failures.Count == 0, $"""
             MINIMILVUS_CHAOS_SEED={_seed}: {failures.Count} failures. Times count from {_began:O}; logs are kept in {folder.Path}
             {string.Join('\n', failures.Take(10))}
@@ -63,41 +63,65 @@ public sealed class ChaosTests(ITestOutputHelper output)
         folder.Dispose();
     }
 
-    private async Task RunScheduleAsync(ChaosCluster cluster, Workload workload, List<Fault[]> schedule)
+    private async Task RunScheduleAsync(ChaosCluster cluster, ClusterWorkload workload, List<Fault[]> schedule)
     {
         foreach (var node in cluster.Nodes)
         {
             node.Start();
         }
 
-        await UntilEmptyAsync("nodes are not ready", cluster.NotReadyAsync);
-        await ChaosClient.CreateCollectionAsync(cluster.Proxies[0]);
-        workload.Start();
-        await RecoverAsync(cluster, workload);
+        await UntilEmptyAsync("nodes are not ready", cluster.NotReadyAsync, s_readyTimeMax);
+        Report("the nodes are ready");
+        await workload.StartAsync();
+        await RecoverAsync(cluster, workload, includesUsers: true);
         foreach (var step in schedule)
         {
-            var faults = step.Zip(await Task.WhenAll(step.Select(cluster.TargetOfAsync)), (fault, node) => (fault, node)).ToList();
-            Report(string.Join(" and ", faults.Select(f => $"{f.fault} ({f.node.Name})")));
-            await Task.WhenAll(faults.Select(f => ChaosCluster.InjectAsync(f.fault, f.node)));
-            await RecoverAsync(cluster, workload);
+            var nodes = new ChaosNode?[step.Length];
+            await UntilEmptyAsync("no node serves the workload", async () =>
+            {
+                nodes = await Task.WhenAll(step.Select(cluster.FindVictimAsync));
+                return [.. step.Where((_, i) => nodes[i] is null).Select(fault => fault.Role)];
+            });
+            var faults = step.Zip(nodes, (fault, node) => (Fault: fault, Node: node!)).ToList();
+            Report(string.Join(" and ", faults.Select(f => $"{f.Fault} ({f.Node.Name})")));
+            await (step[0].Duration is null ? OutlastAsync(workload, faults) : Task.WhenAll(faults.Select(async f =>
+            {
+                await Task.WhenAll(ChaosCluster.InjectAsync(f.Fault.Kind, f.Node), Task.Delay(f.Fault.Duration!.Value));
+                await ChaosCluster.RepairAsync(f.Fault, f.Node);
+            })));
+            await RecoverAsync(cluster, workload, includesUsers: step[0].Duration is not null);
         }
 
-        await workload.FinishAsync(s_recoveryTimeMax);
+        await workload.FinishAsync();
     }
 
-    private async Task RecoverAsync(ChaosCluster cluster, Workload workload)
+    /// <summary>Repairs the faults only after a flush and every client of a healthy proxy have succeeded.</summary>
+    private async Task OutlastAsync(ClusterWorkload workload, List<(Fault Fault, ChaosNode Node)> faults)
+    {
+        await Task.WhenAll(faults.Select(f => ChaosCluster.InjectAsync(f.Fault.Kind, f.Node)));
+        var injected = _clock.Elapsed;
+        var faultyProxy = faults.Where(f => f.Node.Role == "proxy").Select(f => ChaosCluster.ClientAddressOf(f.Node)).SingleOrDefault();
+        await UntilEmptyAsync(
+            "no progress during the fault", () => Task.FromResult(workload.Stalled(injected, includesUsers: true, faultyProxy)));
+        await workload.FlushAsync(faultyProxy);
+        Report($"    progressed in {(_clock.Elapsed - injected).TotalSeconds:0.0} s");
+        await Task.WhenAll(faults.Select(f => ChaosCluster.RepairAsync(f.Fault, f.Node)));
+    }
+
+    private async Task RecoverAsync(ChaosCluster cluster, ClusterWorkload workload, bool includesUsers)
     {
         var repaired = _clock.Elapsed;
-        await UntilEmptyAsync(
-            "the cluster has not recovered", async () => [.. await cluster.NotReadyAsync(), .. workload.Stalled(repaired)]);
+        await UntilEmptyAsync("the cluster has not recovered",
+            async () => [.. await cluster.NotReadyAsync(), .. workload.Stalled(repaired, includesUsers)], s_readyTimeMax);
         Report($"    recovered in {(_clock.Elapsed - repaired).TotalSeconds:0.0} s");
     }
 
-    private async Task UntilEmptyAsync(string failure, Func<Task<List<string>>> pending)
+    private async Task UntilEmptyAsync(string failure, Func<Task<List<string>>> pending, TimeSpan? limit = null)
     {
+        limit ??= ClusterWorkload.ProgressTimeMax;
         for (var began = _clock.Elapsed; await pending() is { Count: > 0 } left; await Task.Delay(500))
         {
-            Assert.True(_clock.Elapsed - began < s_recoveryTimeMax, $"{failure} after {s_recoveryTimeMax}:\n  {string.Join("\n  ", left)}");
+            Assert.True(_clock.Elapsed - began < limit, $"{failure} after {limit}:\n  {string.Join("\n  ", left)}");
         }
     }
 

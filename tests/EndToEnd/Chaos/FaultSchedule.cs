@@ -18,13 +18,20 @@ internal enum FaultKind
     CutFromBucket,
 }
 
-/// <param name="Index">Which node of the role, modulo their number. A fault of a coordinator always hits the leader.</param>
-internal sealed record Fault(FaultKind Kind, string Role, int Index, TimeSpan Duration)
+/// <param name="Index">
+/// Selects a shard of the workload, and the fault hits the node that serves it. For proxies and log stores, it selects the node itself. A
+/// fault of a coordinator always hits the leader.
+/// </param>
+/// <param name="Duration">Null if the fault lasts until the clients have made progress in spite of it.</param>
+internal sealed record Fault(FaultKind Kind, string Role, int Index, TimeSpan? Duration = null)
 {
-    public override string ToString() => $"{Kind} {Role} for {Duration.TotalSeconds:0.0} s";
+    /// <summary>Whether the node stays down for the rest of the test, which saves the time of a restart.</summary>
+    public bool IsPermanent { get; init; }
+
+    public override string ToString() => $"{Kind} {Role}{(Duration is { } time ? $" for {time.TotalSeconds:0.0} s" : "")}";
 }
 
-/// <summary>Every fault of every role once, in seeded order, in steps of one or two simultaneous faults.</summary>
+/// <summary>Every fault of every role, in seeded order, in steps of one or two simultaneous faults.</summary>
 internal static class FaultSchedule
 {
     private static readonly FaultKind[] s_signals = [FaultKind.Kill, FaultKind.Terminate, FaultKind.Pause];
@@ -41,7 +48,10 @@ internal static class FaultSchedule
         ["minio"] = [FaultKind.Kill, FaultKind.Pause],
     };
 
-    /// <summary>Faults last 1 to 13 s, so that some end before they are detected and others outlast every lease.</summary>
+    /// <summary>
+    /// Faults last 1 to 13 s, so that some end before they are detected and others outlast every lease. Each step is then repeated with
+    /// lasting faults, except those of etcd and MinIO, which have no replacement.
+    /// </summary>
     public static List<Fault[]> Create(int seed, IEnumerable<string> roles)
     {
         var random = new Random(seed);
@@ -55,6 +65,9 @@ internal static class FaultSchedule
             steps.Add(faults[i..(i + (isPair ? 2 : 1))]);
         }
 
-        return steps;
+        return [.. steps.SelectMany(step => new[] { step, Lasting(step) }).Where(step => step.Length > 0)];
+
+        static Fault[] Lasting(Fault[] step) =>
+            [.. step.Where(f => f.Role is not ("etcd" or "minio")).Select(f => f with { Duration = null })];
     }
 }

@@ -1,17 +1,22 @@
+using MiniMilvus.Client;
+using MiniMilvus.Core.Rows;
+
 namespace MiniMilvus.EndToEnd.Chaos;
 
 /// <summary>
-/// Checks that every key of a history is a linearizable register, that queries are causally consistent across keys, and that counts agree
-/// with the keys.
+/// Checks each read against its consistency level (docs/consistency.md): for Strong reads, every key is a linearizable register. At all
+/// levels, queries must be causally consistent across keys and atomic within a shard, and counts must agree with the keys.
 /// </summary>
 /// <remarks>
 /// Each key has one writer, which never writes it again after an unknown outcome. The states of a key therefore form a sequence: no row,
-/// then one state per write that was not rejected. A read must return a state that is no older than the last write acknowledged before it
-/// began, no older than what an earlier read returned, and no newer than the last write begun before it ended. Choosing the oldest such
-/// state for each read never rules out a later read, so no search is needed.
+/// then one state per write that was not rejected. A read must return a state that is no older than its level allows, and no newer than
+/// the last write begun before it ended. Choosing the oldest such state for each read never rules out a later read, so no search is needed.
 /// </remarks>
 internal static class HistoryChecker
 {
+    /// <summary>The default of Proxy:GracefulTime.</summary>
+    private static readonly TimeSpan s_gracefulTime = TimeSpan.FromSeconds(5);
+
     /// <returns>One description per violation, with the operations that prove it.</returns>
     public static List<string> Check(IEnumerable<Operation> operations)
     {
@@ -19,37 +24,74 @@ internal static class HistoryChecker
         var registers = history.Where(o => o.IsWrite).SelectMany(write => write.Keys, (write, key) => (write, key))
             .GroupBy(p => p.key, p => p.write).ToDictionary(g => g.Key, g => new Register(g.Key, [.. g]));
         var violations = history.Where(o => o.Outcome == Outcome.Unexpected).Select(o => $"unexpected error: {o}").ToList();
-        foreach (var read in history.Where(o => o is { IsWrite: false, Outcome: Outcome.Succeeded }))
+        var lastWrites = new Dictionary<string, Operation>();
+        foreach (var operation in history.Where(o => o.Outcome == Outcome.Succeeded))
         {
-            var keys = read.Keys.Select(key => registers.GetValueOrDefault(key) ?? new Register(key, [])).ToList();
-            violations.AddRange(read.Verb == Verb.Count ? CheckCount(read, keys) : CheckQuery(read, keys));
+            if (operation.IsWrite)
+            {
+                lastWrites[operation.Client] = operation;
+                continue;
+            }
+
+            var promise = PromiseOf(operation, lastWrites.GetValueOrDefault(operation.Client));
+            var keys = operation.Keys.Select(key => registers.GetValueOrDefault(key) ?? new Register(key, [])).ToList();
+            violations.AddRange(operation.Verb == Verb.Count ? CheckCount(operation, promise, keys) : CheckQuery(operation, promise, keys));
         }
 
         return violations;
     }
 
-    private static IEnumerable<string> CheckQuery(Operation query, List<Register> registers)
+    public static int ShardOf(long key) => (int)(new PrimaryKey(key).StableHash() % ChaosClient.Shards);
+
+    /// <param name="own">The client's last acknowledged write. Before the first, the .NET client asks for nothing.</param>
+    private static Promise PromiseOf(Operation read, Operation? own) => read.Level switch
+    {
+        ConsistencyLevel.Eventually => new(_ => false, _ => false),
+        ConsistencyLevel.BoundedStaleness =>
+            new(write => write.End < read.Begin - s_gracefulTime, process => process is not null && process == read.Process),
+        ConsistencyLevel.Session when !read.UsesRest => new(write => ReferenceEquals(write, own) || write.End < own?.Begin, _ => false),
+        _ => new(write => write.End < read.Begin, _ => true),
+    };
+
+    private static List<string> CheckQuery(Operation query, Promise promise, List<Register> registers)
     {
         var rows = query.Rows.ToLookup(row => row.Key, row => (long?)row.Version);
-        return rows.Where(row => row.Count() > 1).Select(row => $"duplicate row: key {row.Key} appears {row.Count()} times in {query}")
-            .Concat(rows.Where(row => !query.Keys.Contains(row.Key)).Select(row => $"row outside the filter: key {row.Key} in {query}"))
-            .Concat(registers.Select(register => register.Observe(query, rows[register.Key].FirstOrDefault())).OfType<string>())
-            .Concat(CheckCausality(query, registers, rows));
+        List<string> violations =
+        [
+            .. rows.Where(row => row.Count() > 1).Select(row => $"duplicate row: key {row.Key} appears {row.Count()} times in {query}"),
+            .. rows.Where(row => !query.Keys.Contains(row.Key)).Select(row => $"row outside the filter: key {row.Key} in {query}"),
+            .. registers.Select(register => register.Observe(query, promise, rows[register.Key].FirstOrDefault())).OfType<string>(),
+        ];
+        return violations.Count > 0 ? violations : [.. CheckSnapshot(query, registers, rows)];
     }
 
-    /// <summary>A query that sees a write also sees every write acknowledged before that one began, on any shard (Q1).</summary>
-    private static IEnumerable<string> CheckCausality(Operation query, List<Register> registers, ILookup<long, long?> rows)
+    /// <summary>
+    /// A query that sees a write also sees every write acknowledged before that one began, on any shard, and the write's other rows on the
+    /// same shard (Q1).
+    /// </summary>
+    private static IEnumerable<string> CheckSnapshot(Operation query, List<Register> registers, ILookup<long, long?> rows)
     {
-        var effect = registers.SelectMany(r => r.Writes.Where(w => rows[r.Key].Contains(w.Value))).MaxBy(w => w.Begin);
-        return effect is null || effect.Begin <= query.Begin || effect.Begin > query.End ? [] : registers
-            .Where(r => !r.ValuesSince(effect.Begin, query).Contains(rows[r.Key].FirstOrDefault()))
-            .Select(r => $"effect without its cause: key {r.Key} in {query}{Lines(r.Writes.Append(effect))}");
+        var seen = registers.SelectMany(r => r.Writes.Where(w => rows[r.Key].Contains(w.Value)), (r, write) => (write, r.Key)).ToList();
+        var effect = seen.Select(s => s.write).MaxBy(write => write.Begin);
+        foreach (var register in registers)
+        {
+            var (key, found) = (register.Key, rows[register.Key].FirstOrDefault());
+            if (!register.ValuesSince(w => w.Outcome == Outcome.Succeeded && w.End < effect?.Begin, query).Contains(found))
+            {
+                yield return $"effect without its cause: key {key} in {query}{Lines(register.Writes.Append(effect!))}";
+            }
+            else if (!register.ValuesSince(w => seen.Exists(s => ReferenceEquals(s.write, w) && ShardOf(s.Key) == ShardOf(key)), query)
+                .Contains(found))
+            {
+                yield return $"partial write: key {key} in {query}{Lines(register.Writes)}";
+            }
+        }
     }
 
     /// <summary>A query returns each key once (Q5), so only a count reveals an insert that was applied twice.</summary>
-    private static IEnumerable<string> CheckCount(Operation count, List<Register> registers)
+    private static IEnumerable<string> CheckCount(Operation count, Promise promise, List<Register> registers)
     {
-        var states = registers.ConvertAll(register => register.ValuesFor(count).ToList());
+        var states = registers.ConvertAll(register => register.ValuesFor(count, promise).ToList());
         var (min, max) = (states.Count(s => s.All(value => value is not null)), states.Count(s => s.Any(value => value is not null)));
         if (count.Count < min || count.Count > max)
         {
@@ -61,18 +103,22 @@ internal static class HistoryChecker
 
     private static string Lines(IEnumerable<Operation> operations) => string.Concat(operations.Select(o => $"\n    {o}"));
 
+    /// <summary>What a read must include.</summary>
+    /// <param name="IncludesWrite">Selects among the acknowledged writes.</param>
+    /// <param name="IncludesReadsOf">Selects the proxy processes whose earlier results count.</param>
+    private sealed record Promise(Predicate<Operation> IncludesWrite, Predicate<string?> IncludesReadsOf);
+
     /// <summary>One key. State 0 is "no row", and state n follows the nth write that was not rejected.</summary>
     private sealed class Register
     {
         private readonly List<Operation> _applicable;
 
-        /// <summary>For each state, the query that proved it first.</summary>
-        private readonly Operation?[] _seenBy;
+        /// <summary>For each state and proxy process, the query that proved it first.</summary>
+        private readonly Dictionary<(int State, string? Process), Operation> _seenBy = [];
 
         public Register(long key, List<Operation> writes)
         {
             (Key, Writes, _applicable) = (key, writes, writes.FindAll(w => w.Outcome != Outcome.Rejected));
-            _seenBy = new Operation?[_applicable.Count + 1];
             if (_applicable.Zip(_applicable.Skip(1)).Any(p => p.First.Outcome != Outcome.Succeeded || p.First.End > p.Second.Begin))
             {
                 throw new ArgumentException($"key {key}: expected one write at a time, found{Lines(writes)}", nameof(writes));
@@ -83,41 +129,45 @@ internal static class HistoryChecker
 
         public List<Operation> Writes { get; }
 
-        public IEnumerable<long?> ValuesFor(Operation read) => StatesFor(read).Select(ValueOf);
+        public IEnumerable<long?> ValuesFor(Operation read, Promise promise) => StatesFor(read, promise).Select(ValueOf);
 
-        /// <summary>The values from the last write acknowledged before a time to the last one begun before the read ended.</summary>
-        public IEnumerable<long?> ValuesSince(TimeSpan time, Operation read) =>
-            Enumerable.Range(0, Begun(read) + 1).Skip(Acknowledged(read with { Begin = time })).Select(ValueOf);
+        /// <summary>The values from the last required write to the last one begun before the read ended.</summary>
+        public IEnumerable<long?> ValuesSince(Predicate<Operation> isRequired, Operation read) =>
+            Enumerable.Range(0, Begun(read) + 1).Skip(_applicable.FindLastIndex(isRequired) + 1).Select(ValueOf);
 
         /// <summary>Must be called in the order in which the queries began.</summary>
         /// <returns>The violation, if any.</returns>
-        public string? Observe(Operation query, long? found)
+        public string? Observe(Operation query, Promise promise, long? found)
         {
-            var state = StatesFor(query).FirstOrDefault(s => ValueOf(s) == found, -1);
+            var state = StatesFor(query, promise).FirstOrDefault(s => ValueOf(s) == found, -1);
             if (state >= 0)
             {
-                _seenBy[state] = _seenBy[state]?.End < query.End ? _seenBy[state] : query;
+                var earlier = _seenBy.GetValueOrDefault((state, query.Process));
+                _seenBy[(state, query.Process)] = earlier?.End < query.End ? earlier : query;
                 return null;
             }
 
             var kind = found is not null && !_applicable.Exists(w => w.Value == found && w.Begin <= query.End) ? "phantom write"
-                : ValuesSince(query.Begin, query).Contains(found) ? "flip back"
+                : Enumerable.Range(0, Begun(query) + 1).Skip(Required(promise)).Any(s => ValueOf(s) == found) ? "flip back"
                 : found is null ? "lost write"
-                : ValueOf(Acknowledged(query)) is null ? "resurrected row"
+                : ValueOf(Required(promise)) is null ? "resurrected row"
                 : "stale read";
-            return $"{kind}: key {Key}: expected {string.Join(" or ", ValuesFor(query).Select(Text))}, found {Text(found)} in {query}"
-                + Lines(Writes.Concat(_seenBy.OfType<Operation>()).OrderBy(o => o.Begin));
+            var expected = string.Join(" or ", ValuesFor(query, promise).Select(Text));
+            return $"{kind}: key {Key}: expected {expected}, found {Text(found)} in {query}"
+                + Lines(Writes.Concat(_seenBy.Values).OrderBy(o => o.Begin));
         }
 
         private static string Text(long? value) => value is null ? "no row" : $"version {value}";
 
-        private IEnumerable<int> StatesFor(Operation read)
+        private IEnumerable<int> StatesFor(Operation read, Promise promise)
         {
-            var oldest = Math.Max(Acknowledged(read), Array.FindLastIndex(_seenBy, query => query?.End < read.Begin));
+            var oldest = _seenBy.Where(seen => seen.Value.End < read.Begin && promise.IncludesReadsOf(seen.Key.Process))
+                .Select(seen => seen.Key.State).Append(Required(promise)).Max();
             return Enumerable.Range(oldest, Begun(read) - oldest + 1);
         }
 
-        private int Acknowledged(Operation read) => _applicable.Count(w => w.Outcome == Outcome.Succeeded && w.End < read.Begin);
+        private int Required(Promise promise) =>
+            _applicable.FindLastIndex(w => w.Outcome == Outcome.Succeeded && promise.IncludesWrite(w)) + 1;
 
         private int Begun(Operation read) => _applicable.Count(w => w.Begin <= read.End);
 

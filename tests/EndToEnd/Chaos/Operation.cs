@@ -1,3 +1,5 @@
+using MiniMilvus.Client;
+
 namespace MiniMilvus.EndToEnd.Chaos;
 
 internal enum Verb
@@ -32,6 +34,13 @@ internal sealed record Operation(string Client, Verb Verb, IReadOnlyList<long> K
 
     public Outcome Outcome { get; init; }
 
+    public ConsistencyLevel Level { get; init; } = ConsistencyLevel.Strong;
+
+    public bool UsesRest { get; init; }
+
+    /// <summary>The proxy process that answered, if it is known and keeps Bounded reads monotonic.</summary>
+    public string? Process { get; init; }
+
     /// <summary>The result of a query.</summary>
     public IReadOnlyList<(long Key, long Version)> Rows { get; init; } = [];
 
@@ -45,7 +54,8 @@ internal sealed record Operation(string Client, Verb Verb, IReadOnlyList<long> K
     /// <summary>What a read finds after this write: its version, or null for no row.</summary>
     public long? Value => Verb == Verb.Delete ? null : Version;
 
-    public override string ToString() => $"{Begin.TotalSeconds:0.000}-{End.TotalSeconds:0.000} s, {Client}: {Verb} "
+    public override string ToString() => $"{Begin.TotalSeconds:0.000}-{End.TotalSeconds:0.000} s, {Client}: "
+        + (Level == ConsistencyLevel.Strong ? $"{Verb} " : $"{Level} {Verb} ")
         + (IsWrite ? $"[{string.Join(", ", Keys)}]{(Value is null ? "" : $" = {Version}")}" : $"[{Keys[0]}..{Keys[^1]}]")
         + $" {Outcome} {Error}".TrimEnd();
 }

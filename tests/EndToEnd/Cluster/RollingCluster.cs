@@ -1,21 +1,37 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using MiniMilvus.Client;
+using MiniMilvus.EndToEnd.Chaos;
 using MiniMilvus.Launcher;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>A cluster on log stores and a local folder, whose nodes are restarted one at a time while a client writes and reads.</summary>
-internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposable
+/// <summary>A cluster on log stores and a local folder, whose nodes are restarted one at a time under the chaos workload.</summary>
+internal sealed class RollingCluster : IAsyncDisposable
 {
-    private const int Rows = 20;
+    private readonly ITestOutputHelper _output;
     private readonly DataFolder _folder = new();
     private readonly ConcurrentDictionary<string, BackgroundProcess> _running = [];
-    private readonly ConcurrentDictionary<string, string> _executables = [];
+    private readonly ConcurrentDictionary<string, (bool IsCurrent, int Starts)> _launched = [];
     private readonly int _firstPort = ReservedPorts.Take(Nodes.Length);
-    private readonly Ledger _ledger = new("rolling");
-    private long _next;
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly ClusterWorkload _workload;
+    private volatile string? _restarting;
+
+    public RollingCluster(ITestOutputHelper output)
+    {
+        var target = new Target([.. Nodes.Where(IsProxy).Select(proxy => new Uri($"http://{AddressOf(proxy)}"))])
+        {
+            Login = ClusterWorkload.Root,
+            ProcessAt = proxy => LaunchAt(proxy) is (true, var starts) ? $"{proxy}#{starts}" : null,
+            HasCatalogLeases = () => _launched.Values.All(launch => launch.IsCurrent),
+
+            // A proxy of release 0.4.0 or earlier fails a call if a stopping streaming node rejects its new stream.
+            IsKnownBug = (proxy, error) => _restarting == "streamingnode-1" && !LaunchAt(proxy).IsCurrent
+                && error.Contains("unexpected HttpRequestException: The request was aborted", StringComparison.Ordinal),
+        };
+        (_output, _workload) = (output, new ClusterWorkload(target, seed: 1, _clock));
+    }
 
     /// <summary>In the order of an upgrade.</summary>
     public static string[] Nodes { get; } =
@@ -30,9 +46,6 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
 
     public string LogOf(string node) => _running[node].Log;
 
-    public MilvusClient Connect(string proxy) =>
-        new(new Uri($"http://{AddressOf(proxy)}"), new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
-
     public string[] Command(string node, string executable, string[] settings) =>
     [
         executable, "run", "--roles", node[..^2], "--http-port", "0", "--woodpecker.storage.type", "quorum",
@@ -41,50 +54,34 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
         .. node.StartsWith("coordinator", StringComparison.Ordinal)
             ? ["--coordinator.enableActiveStandby", "true"]
             : new[] { "--coordinator", Coordinators },
-        .. settings,
+        .. ClusterWorkload.LoginSettings, .. settings.Contains("--roleSecret") ? [] : ClusterWorkload.RoleSecret, .. settings,
     ];
 
     public async Task StartAsync(string executable, params string[] settings)
     {
         await LaunchAsync("coordinator-1", executable, settings);
         await Task.WhenAll([.. Nodes.Except(["coordinator-1"]).Select(node => LaunchAsync(node, executable, settings))]);
-        using var client = Connect("proxy-1");
-        await _ledger.CreateAsync(client);
+        await _workload.StartAsync();
+        await ProgressAsync("start", includesUsers: true);
     }
 
-    /// <summary>Stops the node with SIGTERM and starts it again under load, then checks every row through that load's proxy.</summary>
+    /// <summary>Stops the node with SIGTERM and starts it again under load. Every client must then succeed.</summary>
     public async Task RestartAsync(string node, string executable, params string[] settings)
     {
-        // The other nodes alternate between the proxies, which may run different releases.
-        var proxy = node == "proxy-1" || (!IsProxy(node) && PortOf(node) % 2 == 0) ? "proxy-2" : "proxy-1";
-        var hasGoAwayBug = node == "streamingnode-1" && _executables[proxy] != ServerProcess.Executable;
-        using var client = Connect(proxy);
-        var restart = ReplaceAsync();
-        var (gap, longestGap, failures) = (Stopwatch.StartNew(), 0.0, 0);
-        for (var isDone = false; !isDone; await Task.Delay(100))
-        {
-            var isRestarted = restart.IsCompleted;
-            if (await TryWriteAndReadAsync(client, e => Ledger.IsNoAnswer(e) || (hasGoAwayBug && IsGoAwayError(e))))
-            {
-                (isDone, longestGap) = (isRestarted, Math.Max(longestGap, gap.Elapsed.TotalSeconds));
-                gap.Restart();
-                continue;
-            }
+        _restarting = node;
+        await StopAsync(node);
+        await LaunchAsync(node, executable, settings);
+        await ProgressAsync(node, includesUsers: node == Nodes[^1]);
+    }
 
-            failures++;
-            Assert.True(gap.Elapsed < TimeSpan.FromMinutes(1), $"No call succeeds:\n{string.Join('\n', _running.Values)}");
-        }
-
-        await restart;
-        await _ledger.AssertByQueryAsync(client);
-        Assert.DoesNotContain(_running.Values, process => process.HasExited);
-        output.WriteLine($"{node}: {_ledger.Acked} rows acknowledged so far, {failures} failed calls, longest gap {longestGap:0.0} s");
-
-        async Task ReplaceAsync()
-        {
-            await StopAsync(node);
-            await LaunchAsync(node, executable, settings);
-        }
+    /// <summary>Stops the clients and checks their history.</summary>
+    public async Task FinishAsync()
+    {
+        await _workload.FinishAsync();
+        _output.WriteLine($"{_clock.Elapsed.TotalSeconds,7:0.0} s final reads\n{string.Join('\n', _workload.Summary)}");
+        var violations = _workload.Violations();
+        Assert.True(violations.Count == 0,
+            $"{violations.Count} violations:\n{string.Join('\n', violations.Take(10))}\n{string.Join('\n', _running.Values)}");
     }
 
     public async Task StopAsync(string node)
@@ -95,11 +92,7 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
         await process.DisposeAsync();
     }
 
-    public async Task FlushAsync()
-    {
-        using var client = Connect("proxy-1");
-        await client.GetCollection(_ledger.Collection).FlushAsync();
-    }
+    public Task FlushAsync() => _workload.FlushAsync();
 
     public Task WaitForLogAsync(string text, params string[] nodes) => BackgroundProcess.WaitAsync(
         [.. nodes.Select(node => _running[node])],
@@ -107,6 +100,7 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
 
     public async ValueTask DisposeAsync()
     {
+        await _workload.DisposeAsync();
         foreach (var process in _running.Values)
         {
             await process.DisposeAsync();
@@ -117,37 +111,32 @@ internal sealed class RollingCluster(ITestOutputHelper output) : IAsyncDisposabl
 
     private static bool IsProxy(string node) => node.StartsWith("proxy", StringComparison.Ordinal);
 
-    /// <summary>A proxy of release 0.4.0 or earlier fails a call if a stopping streaming node rejects its new stream.</summary>
-    private static bool IsGoAwayError(Exception e) =>
-        e is MilvusException && e.Message.Contains("unexpected HttpRequestException: The request was aborted", StringComparison.Ordinal);
-
     private int PortOf(string node) => _firstPort + Array.IndexOf(Nodes, node);
+
+    private (bool IsCurrent, int Starts) LaunchAt(Uri proxy) => _launched[Nodes[proxy.Port - _firstPort]];
 
     private Task LaunchAsync(string node, string executable, string[] settings)
     {
-        _executables[node] = executable;
-        var process = _running[node] = new(
-            node, Tools.StartInfo(ServerProcess.RunnerOf(executable), Command(node, executable, settings), _folder.Path));
+        _launched[node] = (executable == ServerProcess.Executable, _launched.GetValueOrDefault(node).Starts + 1);
+        var start = Tools.StartInfo(ServerProcess.RunnerOf(executable), Command(node, executable, settings), _folder.Path);
+        var process = _running[node] = new(node, ClusterWorkload.WithDefaultEnvironment(start));
         string[] signs = [node.StartsWith("logstore", StringComparison.Ordinal) ? "is up at" : "MiniMilvus is ready", "standing by"];
         return BackgroundProcess.WaitAsync(
-            [process], () => Task.FromResult((signs.Any(process.Log.Contains) ? 0 : 1, $"expected {node} to be ready")));
+            [process], () => Task.FromResult((signs.Any(process.Log.Contains) ? 0 : 1, $"expected {node} to be ready")),
+            intervalMilliseconds: 100);
     }
 
-    private async Task<bool> TryWriteAndReadAsync(MilvusClient client, Predicate<Exception> isNoAnswer)
+    private async Task ProgressAsync(string step, bool includesUsers)
     {
-        try
-        {
-            if (!await _ledger.InsertAsync(client, _next += Rows, Rows, isNoAnswer))
-            {
-                return false;
-            }
+        var since = _clock.Elapsed;
+        await BackgroundProcess.WaitAsync([.. _running.Values], Check, (int)ClusterWorkload.ProgressTimeMax.TotalSeconds, 100);
+        Assert.DoesNotContain(_running.Values, process => process.HasExited);
+        _output.WriteLine($"{since.TotalSeconds,7:0.0} s {step}: progressed in {(_clock.Elapsed - since).TotalSeconds:0.0} s");
 
-            Assert.Equal(Rows, await client.GetCollection(_ledger.Collection).CountAsync($"id >= {_next}", ConsistencyLevel.Strong));
-            return true;
-        }
-        catch (Exception e) when (isNoAnswer(e))
+        Task<(int, string)> Check()
         {
-            return false;
+            var left = _workload.Stalled(since, includesUsers);
+            return Task.FromResult((left.Count, $"no progress after {step}:\n  {string.Join("\n  ", left)}"));
         }
     }
 }

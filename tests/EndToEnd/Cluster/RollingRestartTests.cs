@@ -1,5 +1,6 @@
 using MiniMilvus.Conformance.Etcd;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.EndToEnd.Chaos;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
@@ -7,15 +8,16 @@ namespace MiniMilvus.EndToEnd;
 [Collection(nameof(WholeCluster))]
 public sealed class RollingRestartTests(ITestOutputHelper output)
 {
-    private static readonly string[] s_shortDelay = ["--clusterVersionDelay", "00:00:08"];
+    /// <summary>ClusterVersionDelay. The test must wait for it twice, so only long runs use the default.</summary>
+    private static readonly TimeSpan s_versionDelay = TimeSpan.FromSeconds(Tools.IsLong ? 60 : 8);
 
     private static string Current => ServerProcess.Executable;
 
-    [HistoryFact("81b20938")]
-    public Task Cluster_of_81b20938_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("81b20938", old: 2);
+    [HistoryFact("5bf0dced")]
+    public Task Cluster_of_5bf0dced_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("5bf0dced", old: 3);
 
     [LongFact("git", "tar")]
-    public Task Cluster_of_5bf0dced_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("5bf0dced", old: 3);
+    public Task Cluster_of_81b20938_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("81b20938", old: 2);
 
     [LongFact("git", "tar")]
     public Task Cluster_of_299dc2ed_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("299dc2ed", old: 1);
@@ -42,12 +44,13 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
             await cluster.RestartAsync(coordinator, Current, [.. tls, "--roleSecret", "new"]);
         }
 
+        await cluster.FinishAsync();
         await cluster.StopAsync("proxy-2");
         await AssertRejectedAsync(cluster.Command("proxy-2", Current, [.. tls, "--roleSecret", "old"]), "expected the RoleSecret");
         await AssertRejectedAsync(cluster.Command("proxy-2", Current, ["--roleSecret", "new"]), "found a plaintext connection");
     }
 
-    /// <summary>MINIMILVUS_RELEASE_81b20938, for example, may name the folder of an existing build.</summary>
+    /// <summary>MINIMILVUS_RELEASE_5bf0dced, for example, may name the folder of an existing build.</summary>
     private async Task UpgradeAsync(string release, int old)
     {
         const int New = ProtocolVersion.Current;
@@ -59,11 +62,11 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         await cluster.StartAsync(previous);
         foreach (var node in RollingCluster.Nodes[..^1])
         {
-            await cluster.RestartAsync(node, Current, s_shortDelay);
+            await cluster.RestartAsync(node, Current, "--clusterVersionDelay", $"{s_versionDelay:c}");
             if (node == "logstore-2")
             {
-                var view = await Tools.RunAsync(
-                    TimeSpan.FromMinutes(1), ServerProcess.Runner, [Current, "inspect", "cluster", "--address", cluster.Coordinators]);
+                var view = await Tools.RunAsync(TimeSpan.FromMinutes(1), ServerProcess.Runner,
+                    [Current, "inspect", "cluster", "--address", cluster.Coordinators, .. ClusterWorkload.RoleSecret]);
                 foreach (var (name, version) in new[] { ("logstore-1", New), ("logstore-3", old), ("querynode-1", old) })
                 {
                     Assert.Matches($@"{cluster.AddressOf(name)} +\w+ +{version} ", view.Output);
@@ -79,16 +82,19 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         await cluster.FlushAsync();
 
         // Only a proxy, which has no session, still runs the previous release.
-        await Task.Delay(TimeSpan.FromSeconds(10));
+        await Task.Delay(s_versionDelay * 1.25);
+        Assert.DoesNotContain("cluster version is now", cluster.LogOf("coordinator-1") + cluster.LogOf("coordinator-2"));
         Assert.Contains(old < 3 ? $"expected cluster version 3, found {old}" : "\"code\":0", await CreateWithNewAnalyzerAsync());
 
         await cluster.RestartAsync("proxy-2", Current);
+        await cluster.FinishAsync();
         await cluster.WaitForLogAsync($"cluster version is now {New}", "coordinator-1", "coordinator-2");
         Assert.Contains("\"code\":0", await CreateWithNewAnalyzerAsync());
 
         await cluster.StopAsync("querynode-2");
-        await AssertRejectedAsync(cluster.Command("querynode-2", previous, []), $"expected protocol version {New} or later, found {old}");
-        await cluster.RestartAsync("logstore-1", Current); // The cluster is unaffected.
+        await AssertRejectedAsync(
+            cluster.Command("querynode-2", previous, []), $"expected protocol version {New} or later, found {old}");
+        await cluster.FlushAsync(); // The cluster is unaffected.
 
         await cluster.StopAsync("coordinator-1");
         await cluster.StopAsync("coordinator-2");
@@ -97,6 +103,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         async Task<string> CreateWithNewAnalyzerAsync()
         {
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            http.DefaultRequestHeaders.Authorization = new("Bearer", $"{ClusterWorkload.Root.User}:{ClusterWorkload.Root.Password}");
             using var request = new StringContent("""
                 {"collectionName": "texts", "schema": {"fields": [
                     {"fieldName": "id", "dataType": "Int64", "isPrimary": true},
@@ -116,7 +123,13 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         [
             ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), release],
             ["tar", "-xf", "release.tar"],
-            ["dotnet", "build", "src/Host", "-c", "Release", "-p:RunAnalyzers=false", "-p:BuildReadyToRun=false"],
+            [
+                "dotnet", "build", "src/Host", "-c", "Release", "-m:1", "-p:RunAnalyzers=false;BuildReadyToRun=false",
+                // A release needs no diagnostics, symbols or documentation, which take a third of the compiler's time.
+                "-p:Nullable=annotations;WarningLevel=0;TreatWarningsAsErrors=false;NuGetAudit=false;DiscoverEditorConfigFiles=false",
+                "-p:EnableNETAnalyzers=false;EnforceCodeStyleInBuild=false;EnableTrimAnalyzer=false;IsAotCompatible=false",
+                "-p:DebugType=none;ProduceReferenceAssembly=false;GenerateDocumentationFile=false",
+            ],
         ];
         foreach (var step in steps)
         {

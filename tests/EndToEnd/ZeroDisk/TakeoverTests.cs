@@ -51,7 +51,7 @@ public sealed class TakeoverTests(SharedMinio minio, ITestOutputHelper output) :
 
     private async Task RunAsync(int rounds, int latencyMs)
     {
-        await using var workload = new Workload(_addresses, seed: latencyMs, _clock) { IsInUse = address => address == _serving };
+        await using var workload = new Workload(new(_addresses) { IsInUse = address => address == _serving }, seed: latencyMs, _clock);
         var random = new Random(latencyMs);
         try
         {
@@ -92,7 +92,8 @@ public sealed class TakeoverTests(SharedMinio minio, ITestOutputHelper output) :
             await machine.Launch([.. s_settings, .. window], address.Port).ReadyAsync();
             if (round == 0)
             {
-                await ChaosClient.CreateCollectionAsync(address);
+                using var admin = new ChaosClient("admin", address, usesRest: false);
+                await admin.CreateCollectionAsync();
                 workload.Start();
             }
 
