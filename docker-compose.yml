@@ -33,7 +33,7 @@ x-node: &node
     <<: *settings
     MINIMILVUS_DETECT_ADDRESS: "1"
     MINIMILVUS__RolePort: "19540"
-  healthcheck: &node-check
+  healthcheck:
     <<: *check
     test: [CMD, /app/docker-healthcheck.sh]
 
@@ -75,7 +75,9 @@ services:
       - "127.0.0.1:9091:9091"
     volumes:
       - data:/data
-    healthcheck: *node-check
+    healthcheck:
+      <<: *check
+      test: [CMD, /app/docker-healthcheck.sh]
     stop_grace_period: 30s
     restart: unless-stopped
 
