@@ -1,43 +1,50 @@
-using System.Diagnostics;
+using MiniMilvus.ClusterSimulation.Scenarios;
 using MiniMilvus.Simulation;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.ClusterSimulation;
 
-public sealed class LivenessTests(ITestOutputHelper output)
+public sealed class LivenessTests(LivenessTests.Worker worker, ITestOutputHelper output) : IClassFixture<LivenessTests.Worker>
 {
-    public static TheoryData<string, int> Selections => WorldProcess.IsLong
-        ? new() { { "short", 1 }, { "^bucket", 1 }, { "^quorum", 1 }, { "random", 200 } }
-        : new() { { "short", 1 } };
+    /// <summary>Each link that carries traffic in a healthy cluster, and a few scenarios of the other types.</summary>
+    private static readonly string[] s_short =
+    [
+        "bucket proxy>coordinator Silent", "bucket proxy>streamingnode OneWay", "bucket proxy>querynode Refused",
+        "bucket streamingnode>coordinator OneWay", "quorum streamingnode>logstores Silent", "bucket streamingnode>bucket Silent",
+        "bucket querynode>coordinator OneWay", "bucket querynode>streamingnode Refused", "quorum querynode>logstore OneWay",
+        "bucket querynode>bucket Refused", "bucket datanode>coordinator Silent", "bucket datanode>streamingnode OneWay",
+        "quorum datanode>logstore Silent", "bucket datanode>bucket OneWay", "quorum logstore>coordinator Refused",
+        "bucket coordinator>etcd Silent", "bucket coordinator>streamingnode Refused", "bucket coordinator>bucket Silent",
+        "bucket all>streamingnode Silent", "bucket all<>coordinator OneWay", "bucket every node>bucket Silent",
+        "bucket every streamingnode>bucket Refused", "quorum stop coordinator", "quorum random",
+    ];
+
+    public static TheoryData<string> Scenarios => [.. WorldProcess.IsLong ? Selection.All().Select(run => $"{run}") : s_short];
 
     [Theory]
-    [MemberData(nameof(Selections))]
-    public async Task Cluster_makes_progress_while_faults_last(string selection, int seeds)
+    [MemberData(nameof(Scenarios))]
+    public void Cluster_makes_progress_while_faults_last(string scenario)
     {
-        var printed = await RunAsync(selection, seeds);
-        if (WorldProcess.IsLong && selection == "short")
-        {
-            Assert.Equal(printed, await RunAsync(selection, seeds)); // The output includes a hash of each schedule.
-        }
+        var seeds = WorldProcess.IsLong && scenario.EndsWith("random", StringComparison.Ordinal) ? 200 : 1;
+        Run(scenario, seeds);
     }
 
-    private async Task<string> RunAsync(string selection, int seeds)
-    {
-        using var process = Process.Start(
-            new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, "1", $"{seeds}", selection])
-            {
-                RedirectStandardOutput = true, RedirectStandardError = true,
-            })!;
+    [Fact]
+    public void Seed_replays_its_schedule() =>
+        Assert.Equal(Run("bucket proxy>coordinators Silent"), Run("bucket proxy>coordinators Silent"));
 
-        // A loop that never yields to the scheduler cannot be detected from inside.
-        using var limit = new CancellationTokenSource(WorldProcess.Patience);
-        using var kill = limit.Token.Register(process.Kill);
-        var printed = string.Concat(await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
-        await process.WaitForExitAsync();
+    private string Run(string scenario, int seeds = 1)
+    {
+        var (printed, exitCode) = worker.Process.Ask(WorldProcess.Patience, "1", $"{seeds}", $"^{scenario}$");
         output.WriteLine(printed);
-        var lines = printed.Split('\n');
-        var failures = lines.Where((_, i) => lines.Skip(i).Take(2).Any(line => line.Contains("FAILED", StringComparison.Ordinal)));
-        Assert.True(process.ExitCode == 0, $"exit code {process.ExitCode}\n{string.Join('\n', failures.Concat(lines.TakeLast(5)))}");
+        Assert.True(exitCode == 0, $"exit code {exitCode}\n{printed}\n{worker.Process.Errors}");
         return printed;
+    }
+
+    public sealed class Worker : IDisposable
+    {
+        internal WorldWorker Process { get; } = new(typeof(Program));
+
+        public void Dispose() => Process.Dispose();
     }
 }

@@ -9,11 +9,28 @@ namespace MiniMilvus.ClusterSimulation;
 /// <summary>Runs scenarios in a process of their own, because the simulation parks the thread pool.</summary>
 internal static class Program
 {
-    private const string Usage = "FIRST-SEED COUNT short|REGEX [--log]: runs the short selection, or the scenarios whose names match";
+    private const string Usage = "FIRST-SEED COUNT REGEX [--log]: runs the scenarios whose names match";
 
     public static int Main(string[] args)
     {
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
+        if (args is not ["serve"])
+        {
+            return Execute(args);
+        }
+
+        // The tests send one command after another, so that they share the compiled code.
+        while (Console.ReadLine() is { } command)
+        {
+            var exitCode = Execute(command.Split('\t'));
+            Console.WriteLine($"{Simulation.Console.Program.AnswerEnd}{exitCode}");
+        }
+
+        return 0;
+    }
+
+    private static int Execute(string[] args)
+    {
         if (args is not [var firstText, var countText, var selection, .. ([] or ["--log"]) and var flags]
             || !int.TryParse(firstText, out var first) || !int.TryParse(countText, out var count))
         {
@@ -23,7 +40,8 @@ internal static class Program
 
         using var gate = new ThreadPoolGate();
         var results = (from seed in Enumerable.Range(first, count)
-                       from run in selection == "short" ? Selection.Short() : Selection.All().Where(r => Regex.IsMatch($"{r}", selection))
+                       from run in Selection.All()
+                       where Regex.IsMatch($"{run}", selection)
                        select Passes(gate, run, seed, printsLog: flags.Length > 0)).ToList();
         Console.WriteLine($"{results.Count(passed => passed)} of {results.Count} passed");
         return results.Count > 0 && results.TrueForAll(passed => passed) ? 0 : 1;

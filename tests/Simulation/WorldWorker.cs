@@ -10,9 +10,10 @@ internal sealed class WorldWorker : IDisposable
     private readonly Process _process;
     private readonly StringBuilder _errors = new();
 
-    public WorldWorker()
+    /// <param name="program">A type of the program to start; by default, this one.</param>
+    public WorldWorker(Type? program = null)
     {
-        var start = new ProcessStartInfo("dotnet", [typeof(WorldWorker).Assembly.Location, "serve"])
+        var start = new ProcessStartInfo("dotnet", [(program ?? typeof(WorldWorker)).Assembly.Location, "serve"])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
