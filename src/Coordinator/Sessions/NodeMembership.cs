@@ -147,7 +147,7 @@ internal sealed class NodeMembership(
             Log.ExclusionChanged(logger, nodeId, exclusion is null ? "readmitted" : $"excluded: {exclusion}");
         }
 
-        await sessions.UpdateAsync(nodeId, record => record with { Exclusion = exclusion }, ct);
+        await sessions.SetExclusionAsync(nodeId, exclusion, ct);
         await assigner.SetExcludedAsync(nodeId, exclusion is not null, ct);
     }
 

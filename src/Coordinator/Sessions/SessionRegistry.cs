@@ -62,19 +62,23 @@ internal sealed class SessionRegistry(IMetaStore meta, ClusterHistory history)
     }
 
     /// <summary>Announces that the node is about to stop. Its session continues.</summary>
-    public ValueTask SetLeavingAsync(long nodeId, CancellationToken ct)
-    {
-        history.NodeLeaving(nodeId);
-        return UpdateAsync(nodeId, record => record with { IsLeaving = true }, ct);
-    }
-
-    /// <summary>Changes a session's record. It writes nothing if the result is known to be stored already.</summary>
-    public async ValueTask UpdateAsync(long nodeId, Func<NodeSession, NodeSession> change, CancellationToken ct)
+    public async ValueTask SetLeavingAsync(long nodeId, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
-        if (_records.TryGetValue(nodeId, out var record) && (change(record) != record || !_revisions.ContainsKey(nodeId)))
+        if (_records.TryGetValue(nodeId, out var record))
         {
-            await StoreAsync(change(record), ct);
+            history.NodeLeaving(nodeId);
+            await StoreAsync(record with { IsLeaving = true }, ct);
+        }
+    }
+
+    /// <summary>Called on every tick, so it writes nothing if the exclusion is known to be stored already.</summary>
+    public async ValueTask SetExclusionAsync(long nodeId, string? exclusion, CancellationToken ct)
+    {
+        using var turn = await _gate.EnterAsync(ct);
+        if (_records.TryGetValue(nodeId, out var record) && (record.Exclusion != exclusion || !_revisions.ContainsKey(nodeId)))
+        {
+            await StoreAsync(record with { Exclusion = exclusion }, ct);
         }
     }
 
