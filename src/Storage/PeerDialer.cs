@@ -20,7 +20,7 @@ internal sealed class PeerDialer(string? relay)
 
     public static PeerDialer Default { get; } = new(Environment.GetEnvironmentVariable(RelayVariable));
 
-    /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>. Null without a relay: the handler then dials by itself.</summary>
+    /// <summary>For <see cref="SocketsHttpHandler.ConnectCallback"/>. Null without a relay: the handler connects directly.</summary>
     public Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? ConnectCallback => string.IsNullOrEmpty(relay) ? null
         : async (context, ct) => new NetworkStream(await ConnectAsync(context.DnsEndPoint, ct), ownsSocket: true);
 
