@@ -12,6 +12,8 @@ internal abstract record Chapter(int Number, string Title, Link[] Shown)
         new FreshChapter(),
         new LifecycleChapter(),
         new ShardChapter(),
+        new BufferChapter(),
+        new DatabaseChapter(),
     ];
 
     /// <summary>A check runs the seeds from 0 to this one.</summary>

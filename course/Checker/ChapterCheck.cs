@@ -6,7 +6,7 @@ namespace MiniMilvus.Course.Checking;
 
 /// <param name="Seed">The seed that failed, or that was replayed.</param>
 /// <param name="Replay">Null if no run could be traced.</param>
-internal sealed record ChapterResult(Chapter Chapter, int Seed, Failure? Failure, Replay? Replay);
+internal sealed record ChapterResult(Chapter Chapter, int Seed, Failure? Failure, Replay? Replay, string? Figures = null);
 
 /// <summary>Checks one chapter on a thread of its own, and gives up on that thread if the learner's code never returns.</summary>
 internal sealed class ChapterCheck(Chapter chapter, Parts parts)
@@ -77,8 +77,9 @@ internal sealed class ChapterCheck(Chapter chapter, Parts parts)
     private ChapterResult Traced(int seed, List<Step> schedule, Failure? expected)
     {
         var world = Play(schedule, seed, isTraced: true);
+        var title = $"Chapter {chapter.Number}, seed {seed}: {chapter.Title}";
         return world.Failure?.Rule == expected?.Rule
-            ? new(chapter, seed, world.Failure, world.Trace.ToReplay($"Chapter {chapter.Number}, seed {seed}: {chapter.Title}"))
+            ? new(chapter, seed, world.Failure, world.Trace.ToReplay(title), world.Figures)
             : new(chapter, seed, new(Rules.Determinism, "The same schedule gave two results. Look for static state."), null);
     }
 

@@ -68,6 +68,7 @@ internal static class CheckCommand
         if (result.Failure is not { } failure)
         {
             output.WriteLine($"Chapter {result.Chapter.Number} passed ({runs}): {result.Chapter.Title}");
+            output.Write(result.Figures is null ? "" : $"\n{result.Figures}\n");
             output.Write(replay is null ? "" : $"Replay: {replay}\n");
             return;
         }

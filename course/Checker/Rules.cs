@@ -19,6 +19,9 @@ internal static class Rules
     public const string CatchUp = "catch-up";
     public const string Lease = "lease";
     public const string Load = "load";
+    public const string Price = "price";
+    public const string Policy = "policy";
+    public const string Contract = "contract";
     public const string Exception = "exception";
     public const string OwnWork = "own-work";
     public const string Loop = "loop";
@@ -69,6 +72,9 @@ internal static class Rules
         [CatchUp] = "a replica catches up from the files and the log",
         [Lease] = "a reader holds the log back while it has a lease, and no longer",
         [Load] = "replicas share the searches, and get no needless requests",
+        [Price] = "the log stays within its budgets of money and time",
+        [Policy] = "blocks and requests stay within the limits of the flush policy",
+        [Contract] = "each part is called as its contract requires",
         [Exception] = "your code throws only when it should",
         [OwnWork] = "your code uses neither the solution nor the checker's internals",
         [Loop] = "your code returns or awaits",

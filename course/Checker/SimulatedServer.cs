@@ -20,8 +20,10 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
     public bool IsDead { get; set; }
 
     /// <summary>Whether it has met a fault that no design could mask.</summary>
-    public bool MayFail => _failedLinks.Contains(Link.Disk) || _failedLinks.Distinct().Count(IsStore) > 1
+    public bool MayFail => _failedLinks.Contains(Link.Disk) || HasLostQuorum
         || _failedLinks.Count(link => link == Link.Bucket) >= BucketAttempts;
+
+    public bool HasLostQuorum => _failedLinks.Distinct().Count(IsStore) > 1;
 
     public bool MayFailToFlush => _failedLinks.Contains(Link.DataFiles) || _failedLinks.Contains(Link.QueryFiles);
 

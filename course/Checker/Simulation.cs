@@ -17,22 +17,23 @@ internal abstract class Simulation : IValues
     private const int WaitEventsMin = 40;
     private readonly Dictionary<string, string?> _values = [];
     private readonly List<Step> _losses = [];
-    private readonly RunOptions _options;
     private uint _jitter;
     private bool _hasWaited;
 
     protected Simulation(Chapter chapter, RunOptions options)
     {
-        (Chapter, _options) = (chapter, options);
+        (Chapter, Options) = (chapter, options);
         Scheduler = new(options.Progress, error => Fail(Rules.Exception, Errors.Describe(error)));
         Trace = new(this, options.Progress, options.IsTraced);
     }
 
     public virtual Chapter Chapter { get; }
 
-    public Parts Parts => _options.Parts;
+    public RunOptions Options { get; }
 
-    public bool IsStory => _options.IsStory;
+    public Parts Parts => Options.Parts;
+
+    public bool IsStory => Options.IsStory;
 
     public Scheduler Scheduler { get; }
 
@@ -49,6 +50,11 @@ internal abstract class Simulation : IValues
     public virtual bool IsOver => Failure is not null;
 
     public IEnumerable<KeyValuePair<string, string?>> Values => _values;
+
+    public IEnumerable<string> Keys => _values.Where(item => item.Value is not null).Select(item => item.Key);
+
+    /// <summary>What the run has measured, as lines to print.</summary>
+    public virtual string? Figures => null;
 
     /// <summary>What is still to happen, as the failure that it is if it never does.</summary>
     protected abstract Failure? Unfinished { get; }
@@ -112,7 +118,7 @@ internal abstract class Simulation : IValues
 
     public void Start(bool isInterrupted = false)
     {
-        _options.Progress.LastException = null;
+        Options.Progress.LastException = null;
         Scheduler.Run(Boot);
         if (isInterrupted)
         {
@@ -213,7 +219,7 @@ internal abstract class Simulation : IValues
     }
 
     /// <summary>With no fault left, every request must get an answer and every reader must catch up.</summary>
-    protected void Settle()
+    public void Settle()
     {
         var start = Scheduler.Now;
         RunWhile(() => Scheduler.Now < start + HangMs
@@ -228,7 +234,7 @@ internal abstract class Simulation : IValues
         }
         else if (Unfinished is { } hang)
         {
-            var cause = _options.Progress.LastException is { } error && Errors.ReachedLearner(error)
+            var cause = Options.Progress.LastException is { } error && Errors.ReachedLearner(error)
                 ? $" The last exception was: {Errors.Describe(error)}"
                 : "";
             Fail(hang.Rule, hang.Explanation + cause);
@@ -244,6 +250,16 @@ internal abstract class Simulation : IValues
         Scheduler.ExpireTimers();
         var now = Scheduler.Now;
         RunWhile(() => Scheduler.Runnable.Any(e => e.Time <= now));
+    }
+
+    /// <summary>Lets time pass with every timer punctual.</summary>
+    public void RunFor(int milliseconds)
+    {
+        if (milliseconds > 0)
+        {
+            var timer = new SimulatedServer(this, 1, new()).DelayAsync(milliseconds);
+            RunWhile(() => !timer.IsCompleted);
+        }
     }
 
     public void RunWhile(Func<bool> condition)

@@ -38,15 +38,18 @@ internal enum Act
     /// <summary>The only step of a <see cref="Checking.Drill"/>. The variant is its seed.</summary>
     Drill,
 
-    /// <summary>Lets time pass with every timer punctual (chapter 12). The variant is a number of milliseconds.</summary>
+    /// <summary>Lets time pass with every timer punctual. The variant is a number of milliseconds.</summary>
     Sleep,
     BuildIndexes,
     Compact,
     Collect,
     HandOff,
 
-    /// <summary>Adds many small seals to the final check of chapter 11, to measure write amplification.</summary>
+    /// <summary>Measures write amplification in the final check of chapter 11, or the price of a load in chapter 13.</summary>
     Workload,
+
+    /// <summary>As the first step in chapter 13, chooses the buffer and its policy.</summary>
+    Configure,
 }
 
 /// <summary>One step of a schedule: a request or a fault, and how far the system then runs before the next step.</summary>
@@ -59,7 +62,7 @@ internal sealed record Step(Act Act, Link Link = default, string Key = "", int E
     /// <summary>Seeds the latencies of the messages that are sent during this step. With 0 they are constant.</summary>
     public int Jitter { get; init; }
 
-    /// <summary>In chapters 9 to 11, how many inserts, deletes or searches the step stands for.</summary>
+    /// <summary>From chapter 9 on, how many inserts, deletes or searches the step stands for.</summary>
     public int Count { get; init; } = 1;
 
     /// <summary>In chapters 9 to 11, the vector of the first of them. By default the variant chooses it.</summary>
@@ -67,4 +70,7 @@ internal sealed record Step(Act Act, Link Link = default, string Key = "", int E
 
     /// <summary>For a loss, the number of requests that get through before it.</summary>
     public int After { get; init; }
+
+    /// <summary>In chapter 13, what to configure or measure.</summary>
+    public Load? Load { get; init; }
 }

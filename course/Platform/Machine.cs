@@ -73,5 +73,7 @@ internal interface IFileSystem
 /// <summary>The durable state of the remote services: bucket, metadata, catalog and log stores. Null means absent.</summary>
 internal interface IValues
 {
+    IEnumerable<string> Keys { get; }
+
     string? this[string key] { get; set; }
 }

@@ -31,6 +31,12 @@ internal abstract class Observer
     /// <summary>Returns what the query node gets in place of this new segment.</summary>
     public virtual ISegment Created(ISegment segment) => segment;
 
+    public virtual IGraphIndex Created(IGraphIndex index, Graph graph) => index;
+
+    public virtual ILifecycleDataNode Created(ILifecycleDataNode node) => node;
+
+    public virtual ILifecycleQueryNode Created(ILifecycleQueryNode node) => node;
+
     public virtual void Searching(IQueryNode node, long at) { }
 
     public virtual void Committed(CatalogState catalog) { }

@@ -6,7 +6,7 @@ namespace MiniMilvus.Course;
 /// <summary>Chooses, for each chapter, between the learner's classes and the solution's, and constructs them.</summary>
 internal sealed class Parts(IReadOnlyList<Type> learner, Func<int, bool> isLearners)
 {
-    public const int Chapters = 12;
+    public const int Chapters = 14;
     public static readonly IReadOnlyList<Type> Starter = In("MiniMilvus.Course.Starter");
 #if STUDENT_COPY
     public static readonly IReadOnlyList<Type> Solution = In("MiniMilvus.Course.Solution",

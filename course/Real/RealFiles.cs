@@ -7,6 +7,8 @@ namespace MiniMilvus.Course.Real;
 /// <summary>A real directory, with real syncs.</summary>
 internal sealed class RealFiles(string folder) : IFileSystem, IValues
 {
+    public IEnumerable<string> Keys => Directory.GetFiles(folder).Select(path => Path.GetFileName(path).Replace('+', '/'));
+
     /// <summary>A value is replaced atomically: written under another name, synced, and renamed.</summary>
     public string? this[string key]
     {

@@ -22,8 +22,9 @@ internal sealed class RunCommand(Server server, RealMachine machine, TextWriter 
         {
             using var machine = new RealMachine(folder);
             var stored = machine.Values["kind"] ??= name ?? "disk";
-            var kind = stored == (name ?? stored)
-                ? Enum.Parse<LogKind>(stored, ignoreCase: true)
+            var kind = !Enum.TryParse<LogKind>(stored, ignoreCase: true, out var parsed)
+                ? throw new UsageException($"expected a folder of this command, found {folder}, which holds {stored}")
+                : stored == (name ?? stored) ? parsed
                 : throw new UsageException($"--log: expected {stored}, which {folder} was created with, found {name}");
 
             // A single file has no fence, so a second process must be kept out.

@@ -68,7 +68,7 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
         Play(new(Act.Hold, stores[0]));
         Play(new(Act.Hold, stores[1]));
         Say($"calls AppendAsync({Segment}, 0)");
-        _ = CatchAsync(() => Server.CreateStore(owner, Parts, _kind).AppendAsync(Segment, 0, record));
+        _ = CatchAsync(() => StreamingNode.CreateStore(owner, Parts, _kind).AppendAsync(Segment, 0, record));
         Play(new(Act.Wait));
         Scheduler.Cancel(owner);
         Trace.Fault($"{owner.Name} crashes; only {SimulatedServer.ServiceOf(stores[2])} has received its request");
@@ -177,7 +177,7 @@ internal sealed class SegmentStoreDrill(LogChapter chapter, RunOptions options) 
 
     private string NewRecord() => Message.Encode([new(Operation.Insert, new('a', RecordLength), Timestamp: ++LastTimestamp)]);
 
-    private ISegmentStore NewStore() => Server.CreateStore(NewServer(), Parts, _kind);
+    private ISegmentStore NewStore() => StreamingNode.CreateStore(NewServer(), Parts, _kind);
 
     private sealed class Rival(SegmentStoreDrill drill, LogMetadata metadata, int moves, long epoch) : ISegmentStore
     {

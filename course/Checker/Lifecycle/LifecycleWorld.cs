@@ -101,7 +101,7 @@ internal sealed class LifecycleWorld(Chapter chapter, RunOptions options) : Simu
         _previous = step.Act;
     }
 
-    private static string RequestsOn(Link link) => link switch
+    public static string RequestsOn(Link link) => link switch
     {
         Link.DataFiles => "transfers of rows",
         Link.IndexFiles => "index uploads",

@@ -82,6 +82,8 @@ internal sealed class ShardStorage(ShardWorld world, SimulatedServer process, in
 
     public IValues Values => this;
 
+    public IEnumerable<string> Keys => throw new NotSupportedException("chapter 5 lists no files");
+
     /// <summary>The files that were downloaded, by their last timestamp.</summary>
     public SortedDictionary<long, IReadOnlyList<Message>> Downloads { get; } = [];
 
