@@ -5,7 +5,7 @@
 #   packages   the libraries and both tools
 #   server     the self-contained server for this platform
 #   native     the native server for this platform
-#   image      the container image; needs Docker
+#   image      the container image for this platform; needs Docker
 #   chart      the Helm chart; needs Helm
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -32,7 +32,8 @@ case "${1:-}" in
   native) publish minimilvus-native -p:Native=true "${@:2}" ;;
   image)
     docker build --tag "minimilvus:$version" --label "org.opencontainers.image.version=$version" "${@:2}" .
-    docker save "minimilvus:$version" | gzip > "$out/minimilvus-image-$version.tar.gz" ;;
+    platform=$(docker image inspect --format '{{.Os}}-{{.Architecture}}' "minimilvus:$version")
+    docker save "minimilvus:$version" | gzip > "$out/minimilvus-image-$version-$platform.tar.gz" ;;
   chart) helm package deploy/helm/minimilvus --destination "$out" "${@:2}" ;;
   *) sed -n '2,9s/^# //p' release.sh >&2; exit 2 ;;
 esac

@@ -12,8 +12,12 @@ jobs:
   build:
     strategy:
       matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm]
         step: [packages, server, native, image, chart]
-    runs-on: ubuntu-latest
+        exclude: # These files are the same on every processor.
+          - { runner: ubuntu-24.04-arm, step: packages }
+          - { runner: ubuntu-24.04-arm, step: chart }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
@@ -28,7 +32,7 @@ jobs:
       - run: ./release.sh ${{ matrix.step }}
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.step }}
+          name: ${{ matrix.step }}-${{ runner.arch }}
           path: out/release
           if-no-files-found: error
 
