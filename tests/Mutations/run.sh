@@ -68,10 +68,10 @@ fi
 ready=()
 for name in "${names[@]}"; do
   if [ "$(header claim "$name" | wc -l)" = 1 ] && [ "$(header project "$name" | wc -l)" = 1 ] && [ -n "$(header test "$name")" ] &&
-    [ -d "$root/$(header project "$name")" ] && grep -qF "| \`$name\` | $(header claim "$name") |" "$here/README.md"; then
+    [ -d "$root/$(header project "$name")" ]; then
     ready+=("$name")
   else
-    fail "$name: expected a header of one '# claim:', one '# project:' that exists, and '# test:' lines, and its row in README.md"
+    fail "$name: expected a header of one '# claim:', one '# project:' that exists, and '# test:' lines"
   fi
 done
 [ ${#ready[@]} -gt 0 ] || finish

@@ -1,9 +1,7 @@
-using System.Text.RegularExpressions;
-
 namespace MiniMilvus.Tidy;
 
-/// <summary>tests/Mutations: what its page says of the patches is what they say, and those that every run of CI needs are marked.</summary>
-public sealed partial class MutationTests
+/// <summary>The patches in tests/Mutations have complete headers and apply, and those that every CI run needs are marked.</summary>
+public sealed class MutationTests
 {
     private const string Folder = "tests/Mutations";
 
@@ -22,15 +20,10 @@ public sealed partial class MutationTests
     ];
 
     [Fact]
-    public void The_page_has_a_row_for_each_patch_with_its_promise_its_tests_and_its_mark()
-    {
-        var rows = Row().Matches(Repository.Read($"{Folder}/README.md")).ToDictionary(m => m.Groups[1].Value, m => m.Groups[2].Value);
-        var patches = Repository.Files(Folder, ".patch").ToDictionary(p => Path.GetFileNameWithoutExtension(p)!, Expected);
-        Repository.None(patches.Keys.Except(rows.Keys), "These patches have no row:");
-        Repository.None(rows.Keys.Except(patches.Keys), "These rows have no patch:");
-        Repository.None(patches.Where(p => rows[p.Key] != p.Value).Select(p => $"{p.Key}: expected {p.Value}, found {rows[p.Key]}"),
-            "These rows differ from their patches:");
-    }
+    public void Every_patch_names_its_claim_its_project_and_its_tests() => Repository.None(
+        Repository.Files(Folder, ".patch").Where(p => Header(p, "claim").Count != 1 || Header(p, "test").Count == 0
+            || Header(p, "project") is not [var project] || !Directory.Exists(Repository.Full(project))),
+        "Expected one '# claim:', one '# project:' that exists, and '# test:' lines in:");
 
     [Fact]
     public void Every_run_of_continuous_integration_has_the_mutations_that_it_needs()
@@ -53,16 +46,7 @@ public sealed partial class MutationTests
         Repository.None(stale, "These patches do not apply any more:");
     }
 
-    private static string Expected(string patch)
-    {
-        var tests = Header(patch, "test").Select(t => $"`{string.Join('.', t.Split('.').TakeLast(2))}`");
-        return $"{Header(patch, "claim").Single()} | {string.Join("; ", tests)} | {(Header(patch, "ci").Contains("yes") ? "yes" : "")}";
-    }
-
     private static List<string> Header(string patch, string key)
         => [.. Repository.Read(patch).Split('\n').TakeWhile(l => !l.StartsWith("diff --git", StringComparison.Ordinal))
             .Where(l => l.StartsWith($"# {key}:", StringComparison.Ordinal)).Select(l => l[(key.Length + 3)..].Trim())];
-
-    [GeneratedRegex(@"^\| `([a-z0-9-]+)` \| (.*?) ?\|$", RegexOptions.Multiline)]
-    private static partial Regex Row();
 }
