@@ -44,24 +44,26 @@ internal sealed class Player
             Math.Min(kept, replay.Steps.Count), added, now, _session.Notice);
     }
 
-    /// <summary>The reader may choose other points and still follow the guide.</summary>
+    /// <summary>The reader may choose other points, or click to search more often, and still follow the guide.</summary>
     private static int? HintFor(Script script)
     {
-        var guided = script with { Off = [], Moves = [] };
+        var (guided, place) = (script with { Off = [], Moves = [] }, default(int?));
         foreach (var (index, hint) in script.Scene.Guide.Index())
         {
-            if (guided.Off.SequenceEqual(script.Off) && Outline(guided).SequenceEqual(Outline(script)))
-            {
-                return index;
-            }
-
+            place = guided.Off.SequenceEqual(script.Off) && Follows(script.Moves, guided.Moves) ? index : place;
             guided = hint.Action is null ? guided : guided.After(hint.Action);
         }
 
-        return null;
-
-        static IEnumerable<(string, bool)> Outline(Script of) => of.Moves.Select(move => (move.Control.Id, move.IsManual));
+        return place;
     }
+
+    private static bool Follows(ReadOnlySpan<Move> moves, ReadOnlySpan<Move> guided) => moves switch
+    {
+        [] => guided.IsEmpty,
+        [var move, .. var rest] when guided is [var next, ..] && (move.Control, move.IsManual) == (next.Control, next.IsManual) =>
+            Follows(rest, guided[1..]),
+        [var move, .. var rest] => move is { Control.Step.Act: Act.Search, Point: not null } && Follows(rest, guided),
+    };
 
     private ControlView Show(Control control) => new(
         control.Id, _session.IsActive(control) ? control.Opposite!.Value.Label : control.Label, control.Group, control.TakesPoint,

@@ -116,7 +116,7 @@ internal static class Scenes
             new("search:70:30", "Click anywhere on layer 0 to search there, and note the number of distances."),
             new("many", "With 40 rows, the graph saves little. Add more."),
             new("search:70:30", "There are six times as many rows. Search again."),
-            new("measure", "The cost has grown far less: the upper layers cover most of the way. Measure the average."),
+            new("measure", "The cost has grown far less, because a search examines few rows on each layer. Measure the average."),
             new("graph", "Compare this with a scan."),
             new(null, "A scan computes one distance per row. Switch the graph on again, add more rows, and measure."),
         ]) { Setup = [new(Act.Insert) { Count = 40 }], RowsMax = 900 },
@@ -134,7 +134,8 @@ internal static class Scenes
             new("search:60:45", "The squares are the unindexed tail. No link leads to them. Search again."),
             new("pause", "The search scanned the tail, so it missed nothing, at one more distance per row."),
             new("search:60:45", "The tail is in the graph now. Search once more."),
-            new(null, "The search is cheap again. Now delete some rows, and watch a search pass through their tombstones."),
+            new("tail", "The search is cheap again. Replay this without the scan of the tail."),
+            new(null, "The second search missed acknowledged rows. Switch the scan on, delete some rows, and search among the tombstones."),
         ]),
         new(11, "segment-lifecycle", [Switch.Sealing],
         [

@@ -28,7 +28,7 @@ internal sealed record Switch(string Id, string Consequence, params Type[] Repla
         "Without the graph, a search computes the distance to every row.", typeof(Starter.GraphIndex));
 
     public static readonly Switch Tail = new("tail",
-        "Without an unindexed tail, each write waits until its row is in the graph.", typeof(Starter.IndexedSegment));
+        "Without the scan of the tail, a search misses the rows that are not in the graph yet.", typeof(SegmentWithoutTailScan));
 
     public static readonly Switch Sealing = new("sealing",
         "Without sealing, each restart rebuilds the graph from the whole log, deleted rows included.",
@@ -85,6 +85,19 @@ internal sealed record Switch(string Id, string Consequence, params Type[] Repla
         public Task<IReadOnlyList<string>> ReadAsync(string segment, int length) => _quorum.ReadAsync(segment, length);
 
         public Task DeleteAsync(string segment, int length) => _quorum.DeleteAsync(segment, length);
+    }
+
+    /// <summary>The solution's segment computes distances only for its tail. Here they are infinite, and such hits are dropped.</summary>
+    private sealed class SegmentWithoutTailScan(Graph graph, IGraphIndex index) : IIndexedSegment
+    {
+        private readonly Solution.IndexedSegment _segment = new(graph, index, (_, _) => float.PositiveInfinity);
+
+        public void Apply(Change change) => _segment.Apply(change);
+
+        public bool IndexSome() => _segment.IndexSome();
+
+        public IReadOnlyList<Hit> Search(VectorHandle query, int limit, long at) =>
+            [.. _segment.Search(query, limit, at).Where(hit => float.IsFinite(hit.Distance))];
     }
 
     /// <summary>The solution's tailer, with a backoff that never ends.</summary>

@@ -132,8 +132,11 @@ internal sealed class Book(Workspace workspace)
         }
 
         var (starter, solution) = (Replay("starter", Parts.Starter), Replay("solution", Parts.Solution));
-        return $"\n<iframe class=\"replay\" src=\"{starter}\" title=\"Replay of the starter's run\" loading=\"lazy\"></iframe>\n\n"
-            + $"Open [the starter's run]({starter}) on its own page, or watch [the solution in the same story]({solution}).\n";
+
+        // The starter of chapter 9 links nothing, so its replay has no graph to show.
+        var (shown, whose) = chapter is HnswChapter ? (solution, "solution") : (starter, "starter");
+        return $"\n<iframe class=\"replay\" src=\"{shown}\" title=\"Replay of the {whose}'s run\" loading=\"lazy\"></iframe>\n\n"
+            + $"This is the {whose}'s run. Open [the starter's]({starter}) or [the solution's]({solution}) on its own page.\n";
 
         string Replay(string name, IReadOnlyList<Type> types)
         {

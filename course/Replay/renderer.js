@@ -68,6 +68,7 @@ globalThis.Renderer = (() => {
 
   const nodesOf = step => [...step.states.map(state => state.node), ...step.inFlight.flatMap(({ from, to }) => [from, to])];
   const familyOf = node => node.split(/[ -]/)[0];
+  const rowsMax = 4;
 
   /** Messages on the same route share one arrow. */
   const arrowsOf = step => [...Map.groupBy(step.inFlight, message => [message.from, message.to, message.delivery].join()).values()]
@@ -82,11 +83,12 @@ globalThis.Renderer = (() => {
   }
 
   /** Each node has two grid columns, so an arrow runs from the middle of one node to the middle of another. */
-  function drawMessage({ from, to, text, delivery }, columns) {
+  function drawMessage({ from, to, text, delivery, when }, columns) {
     const [start, end] = [from, to].map(node => 2 * columns.findIndex(column => column.includes(node)) + 2);
     const mark = { lost: 'down', stalled: 'paused' }[delivery];
+    const label = element('span', '', [small(when), mark ? `${delivery}: ${text}` : text]);
     const arrow = element('div', ['arrow', delivery, start > end && 'left'],
-      [element('span', '', mark ? `${delivery}: ${text}` : text), element('div', 'track', element('i', '', mark && icon(mark)))],
+      [label, element('div', 'track', element('i', '', mark && icon(mark)))],
       { 'grid-column': start === end ? `${start - 1} / ${end + 1}` : `${start} / ${end}` });
     return element('li', '', [who(from), arrow, who(to)], { '--of': colorOf(from) });
   }
@@ -105,13 +107,23 @@ globalThis.Renderer = (() => {
     return columns;
   }
 
-  function drawNetwork(steps, index, nodes) {
+  /** The last messages that arrived. A sender that has been replaced is named, because its column now shows its successor. */
+  const recapOf = (steps, index, shown) => steps.slice(0, index)
+    .flatMap((step, i) => step.inFlight.filter(message => message.delivery === 'arrived')
+      .map(message => ({ ...message, when: `step ${i + 1}${shown.includes(message.from) ? '' : `, ${message.from}`}: ` })))
+    .slice(-rowsMax);
+
+  function drawNetwork(steps, index, nodes, isVerdict) {
     const [step, present] = [steps[index], steps.map(nodesOf)];
     const [columns, seen] = [columnsOf(nodes, present), new Set(present.slice(0, index + 1).flat())];
+    const shown = columns.map(column => column.findLast(node => seen.has(node)) ?? column[0]);
+
+    // A rule usually breaks when nothing is in flight any more.
+    const recap = isVerdict && !step.inFlight.length ? recapOf(steps, index, shown) : [];
     return region(['network', columns.length > 7 && 'crowded'], 'Nodes and messages', [
-      element('ul', 'nodes', columns.map(column => drawNode(column.findLast(node => seen.has(node)) ?? column[0], step, steps, seen))),
-      element('ul', 'messages', arrowsOf(step).map(message => drawMessage(message, columns))),
-    ], { '--nodes': columns.length, '--rows': Math.min(4, most(steps, other => arrowsOf(other).length)) });
+      element('ul', 'nodes', shown.map(node => drawNode(node, step, steps, seen))),
+      element('ul', 'messages', [...recap, ...arrowsOf(step)].map(message => drawMessage(message, columns))),
+    ], { '--nodes': columns.length, '--rows': isVerdict ? 0 : Math.min(rowsMax, most(steps, other => arrowsOf(other).length)) });
   }
 
   // The log
@@ -254,11 +266,11 @@ globalThis.Renderer = (() => {
     });
   }
 
-  /** The hops that led to the nearest point found so far. */
+  /** The hops that led to the nearest point found so far. There are none if the layer's search started at that point. */
   function routeOf(visits, points, query) {
-    const distance = visit => Math.hypot(points[visit.point].x - query.x, points[visit.point].y - query.y);
+    const distance = id => Math.hypot(points[id].x - query.x, points[id].y - query.y);
     const route = [];
-    let target = visits.filter(visit => 'from' in visit).sort((a, b) => distance(a) - distance(b))[0]?.point;
+    let [target] = visits.flatMap(({ from, point }) => points[from] ? [from, point] : []).sort((a, b) => distance(a) - distance(b));
     for (const { from, point } of visits.toReversed()) {
       if (point !== target || from === undefined) continue;
       route.push([from, point]);
@@ -359,8 +371,10 @@ globalThis.Renderer = (() => {
 
   // Views
 
-  const drawVerdict = ({ rule, ruleText, explanation }) => element('div', 'verdict',
-    [element('b', '', `Rule ${/\d/.test(rule) ? rule : `“${rule}”`} is broken: ${ruleText}`), element('p', '', explanation)]);
+  const drawVerdict = ({ rule, ruleText, explanation }) => element('div', 'verdict', [
+    element('b', '', `Rule ${/\d/.test(rule) ? rule : `“${rule}”`} is broken`),
+    element('p', '', explanation), small(`What should have held: ${ruleText}.`),
+  ]);
 
   const drawNotes = ({ output, note }) => (output || note) && element('div', 'notes', [
     output && region('output', 'Output', output),
@@ -388,7 +402,7 @@ globalThis.Renderer = (() => {
         index >= verdict?.step && drawVerdict(verdict),
       ]));
       scene.replaceChildren(...flat([
-        steps.some(other => nodesOf(other).length > 1) && drawNetwork(steps, index, nodes),
+        steps.some(other => nodesOf(other).length > 1) && drawNetwork(steps, index, nodes, index === verdict?.step),
         step.panels?.length && drawPanels(step, before, steps),
         drawLog(step, before, steps, nodes), drawNotes(step),
       ]));

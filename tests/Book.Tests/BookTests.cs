@@ -33,7 +33,7 @@ public sealed class BookTests(Site site)
     public void Every_chapter_has_its_replays_and_its_scene() => Assert.All(Enumerable.Range(1, 12), n =>
     {
         var page = File.ReadAllText(Directory.GetFiles(Path.Combine(site.Folder, "course/Chapters"), $"{n}-*.html").Single());
-        Assert.Contains($"src=\"../../replays/{n}-starter.html\"", page);
+        Assert.Contains($"src=\"../../replays/{n}-{(n == 9 ? "solution" : "starter")}.html\"", page);
         Assert.Contains($"href=\"../../replays/{n}-solution.html\"", page);
         Assert.Contains($"href=\"../../playground/index.html#scene={n}\"", page);
     });

@@ -15,6 +15,7 @@ public sealed class PlaygroundTests(Site site)
         await ClickAsync(page, "#switch-sync", "#do-insert", "#do-cut");
         await Expect(page.Locator(".verdict")).ToContainTextAsync("Rule W1 is broken");
         await Expect(page.Locator("#hint")).ToContainTextAsync("only in memory");
+        await Expect(page.Locator(".messages")).ToContainTextAsync("step ");
         var steps = await page.Locator("#steps li").AllTextContentsAsync();
 
         await page.ReloadAsync();
@@ -42,7 +43,8 @@ public sealed class PlaygroundTests(Site site)
         }
         while (await page.TextContentAsync("#follow") != "First scene");
 
-        Assert.Equal(["W1", "T4", "Q1", "W3", "W1", "W6", "distances", "rebuild", "cut"], rules);
+        Assert.InRange((await page.Locator("aside").BoundingBoxAsync())!.Height, 1, 70);
+        Assert.Equal(["W1", "T4", "Q1", "W3", "W1", "W6", "distances", "Q1", "rebuild", "cut"], rules);
     });
 
     [ChromiumFact]
@@ -52,6 +54,18 @@ public sealed class PlaygroundTests(Site site)
         await ClickAsync(page, "#tool-insert", Plane, "#tool-search", Plane);
         await Expect(page).ToHaveURLAsync(new Regex("run=insert:50:50,search:50:50$"));
         await Expect(page.Locator(".now")).ToContainTextAsync("[40, ");
+
+        // Every drawn route ends nearer to the query than it starts. Its hops are listed last to first.
+        await page.EmulateMediaAsync(new() { ReducedMotion = ReducedMotion.Reduce });
+        await page.EvaluateAsync("location.hash = 'scene=9&run=search:70:30'");
+        await Expect(page.Locator("#progress")).ToContainTextAsync("Guide, 2");
+        Assert.DoesNotContain(false, await page.EvaluateAsync<bool[]>("""
+            [...document.querySelectorAll('figure .route:not([d=""])')].map(route => {
+              const numbers = route.getAttribute('d').match(/[\d.]+/g), query = route.ownerSVGElement.querySelector('.query').getBBox();
+              const away = ([x, y]) => Math.hypot(x - query.x - query.width / 2, y - query.y - query.height / 2);
+              return away(numbers.slice(2)) < away(numbers.slice(-4));
+            })
+            """));
     });
 
     [ChromiumFact]

@@ -20,7 +20,7 @@ public sealed class SceneTests
     [InlineData(7, "W1")]
     [InlineData(8, "W6")]
     [InlineData(9, "distances")]
-    [InlineData(10, "")]
+    [InlineData(10, "Q1")]
     [InlineData(11, "rebuild")]
     [InlineData(12, "cut")]
     public void Each_hint_has_an_effect_and_the_guide_breaks_its_rule(int number, string rule)
@@ -42,12 +42,43 @@ public sealed class SceneTests
     [InlineData("scene=1&off=sync&run=insert,kill", null)]
     [InlineData("scene=1&off=sync&run=insert,kill,cut", "W1")]
     [InlineData("scene=1&off=sync&run=insert%2Ctear", "W1")]
-    [InlineData("scene=10&off=tail&run=insert:0:100", "background")]
+    [InlineData("scene=10&off=tail&run=insert:0:100,search:0:100", null)]
+    [InlineData("scene=10&off=tail&run=pause,insert:0:100,search:0:100", "Q1")]
     [InlineData("scene=12&off=leases&run=lag,insert,insert,flush", "lease")]
     public void A_link_gives_its_verdict(string link, string? rule)
     {
         var view = new Player().Open(link);
         Assert.Equal((null, rule), (view.Error, view.Replay.Verdict?.Rule));
+    }
+
+    [Theory]
+    [InlineData("search:1:1,search:2:2", 1)]
+    [InlineData("search:1:1,search:2:2,many,search:3:3,search:4:4", 3)]
+    [InlineData("search:1:1,insert:2:2", null)]
+    [InlineData("many", null)]
+    public void Further_clicks_that_search_keep_the_place_in_the_guide(string run, int? hint) =>
+        Assert.Equal(hint, new Player().Open($"scene=9&run={run}").Hint);
+
+    [Fact]
+    public void Each_drawn_hop_starts_at_a_row_that_the_search_has_reached_on_that_layer()
+    {
+        var searches = Enumerable.Range(0, 16).Select(i => $"search:{i * 37 % 101}:{i * 59 % 101}");
+        var steps = new Player().Open($"scene=9&run=many,{string.Join(',', searches)}").Replay.Steps;
+        Assert.All(steps.TakeLast(16).Select(step => step.Panels![0].Graph!), graph =>
+        {
+            var (search, points) = (graph.Search!, graph.Points);
+            List<int> reached = [graph.Entry!.Value];
+            foreach (var layer in search.Visits.Skip(1).GroupBy(visit => visit.Layer))
+            {
+                reached = [reached.MinBy(row => double.Hypot(points[row].X - search.X, points[row].Y - search.Y))];
+                foreach (var visit in layer)
+                {
+                    Assert.Contains(visit.From!.Value, reached);
+                    Assert.DoesNotContain(visit.Point, reached);
+                    reached.Add(visit.Point);
+                }
+            }
+        });
     }
 
     [Theory]

@@ -22,7 +22,7 @@ internal static class GraphPicture
     /// <summary>The checker sees only distance computations. This infers the link that led to each, assuming a greedy descent.</summary>
     public static List<GraphVisit> Path(Graph graph, IEnumerable<Neighbor> computed)
     {
-        var (visits, nearest, onLayer) = (new List<GraphVisit>(), new List<Neighbor>(), new HashSet<int>());
+        var (visits, nearest) = (new List<GraphVisit>(), new List<Neighbor>());
         var (layer, from) = (GraphRules.IsOn(graph, graph.Entry, 0) ? graph.LevelOf(graph.Entry) : 0, -1);
         foreach (var next in computed)
         {
@@ -32,9 +32,10 @@ internal static class GraphPicture
                 continue;
             }
 
-            while (layer > 0 && nearest.Count > 0 && (!onLayer.Add(next.Node) || !(Leads(from) || Leads(nearest[0].Node))))
+            while (layer > 0 && nearest.Count > 0 && (nearest.Contains(next) || !(Leads(from) || Leads(nearest[0].Node))))
             {
-                (layer, from, onLayer) = (layer - 1, -1, []);
+                // Only the nearest node of a layer is carried down, so no other can be the start of a hop there.
+                (layer, from, nearest) = (layer - 1, -1, [nearest[0]]);
             }
 
             from = nearest.Select(near => near.Node).Prepend(from).FirstOrDefault(Leads, -1);

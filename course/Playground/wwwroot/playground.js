@@ -125,6 +125,8 @@ function showControls() {
         button(`do-${id}`, label, [isActive && 'active', isSuggested(timed(id))], () => perform(timed(id)), { disabled: !isAllowed })),
     ])));
   if (focused) $(focused)?.focus({ preventScroll: true });
+  const next = document.querySelector('.suggested'), bar = $('controls').parentElement;
+  if (next) bar.scrollLeft = next.offsetLeft - (bar.clientWidth - next.offsetWidth) / 2;
 }
 
 $('follow').onclick = () => navigate(() => {
