@@ -60,14 +60,14 @@ internal sealed class Player
     private static bool Follows(ReadOnlySpan<Move> moves, ReadOnlySpan<Move> guided) => moves switch
     {
         [] => guided.IsEmpty,
-        [var move, .. var rest] when guided is [var next, ..] && (move.Control, move.IsManual) == (next.Control, next.IsManual) =>
+        [var move, .. var rest] when guided is [var next, ..] && move with { Text = next.Text, Point = next.Point } == next =>
             Follows(rest, guided[1..]),
         [var move, .. var rest] => move is { Control.Step.Act: Act.Search, Point: not null } && Follows(rest, guided),
     };
 
     private ControlView Show(Control control) => new(
         control.Id, _session.IsActive(control) ? control.Opposite!.Value.Label : control.Label, control.Group, control.TakesPoint,
-        _session.IsActive(control), _session.Allows(control));
+        _session.IsActive(control), _session.Allows(control), control.Values, _session.ValueOf(control));
 }
 
 /// <param name="Hint">The reader's place in the guide, or null after leaving it.</param>
@@ -79,4 +79,5 @@ internal sealed record View(
 
 internal sealed record SwitchView(string Id, string Consequence, bool IsOff);
 
-internal sealed record ControlView(string Id, string Label, string Group, bool TakesPoint, bool IsActive, bool IsAllowed);
+internal sealed record ControlView(
+    string Id, string Label, string Group, bool TakesPoint, bool IsActive, bool IsAllowed, int[]? Values, int? Value);

@@ -29,6 +29,9 @@ internal sealed record Control(string Id, string Label, string Group, Step Step)
 
     public bool TakesPoint { get; init; }
 
+    /// <summary>The positions of a slider. Its label is their unit.</summary>
+    public int[]? Values { get; init; }
+
     /// <summary>What every second use does instead, such as ending a stall.</summary>
     public (string Label, Act Act)? Opposite { get; init; }
 }

@@ -18,6 +18,9 @@ internal static class Scenes
         Fault("pause", "Pause", Act.Pause), Fault("takeover", "Take over", Act.TakeOver), Fault("resume", "Resume", Act.Resume),
     ];
 
+    public static readonly Control Rate = Slider("rate", "messages/s", [1, 3, 10, 30, 100, 300, 1_000, 3_000]);
+    public static readonly Control Interval = Slider("interval", "ms", [25, 50, 100, 200, 500, 1_000]);
+
     public static readonly Scene[] All =
     [
         new(1, "durable-append", [Switch.Sync],
@@ -171,7 +174,40 @@ internal static class Scenes
             new("timeticks", "The search returned a: both shards answered as of one timestamp. Replay this with log positions instead."),
             new(null, "The search found neither row, a state that never existed. Positions in two logs do not identify one moment."),
         ]) { Setup = [s_insert.Step] },
+        new(13, "price-of-a-log", [],
+        [
+            Rate, Interval, Request("insert", "Insert 3 blocks", Act.Insert, 6), Fault("takeover", "Take over", Act.TakeOver),
+            s_destroy, Fault("lose", "Drop a request", Act.LoseRequest, Link.Bucket),
+            Fault("drop", "Drop a reply", Act.LoseReply, Link.Bucket),
+        ],
+        [
+            new("interval:1000", "This log puts a block every 200 ms, and pays for each put. Try a longer interval."),
+            new("interval:50", "A fifth of the bill, but the clients of the MemoryBuffer wait three times as long. Try a short interval."),
+            new("rate:1", "Twenty times that bill, and a put still takes 100 ms. Does a quiet log cost as much?"),
+            new("rate:3000", "No: there are never more puts than messages. Now send many."),
+            new("lose", "Blocks fill before the interval ends, and their puts overlap. What if one of those is lost?"),
+            new("insert", "Send three small blocks to the MemoryBuffer."),
+            new("kill", "Blocks 1 and 2 are stored, but wait for block 0. Destroy the server before it tries again."),
+            new(null, "The new server put its fence into the hole. Nothing behind it was acknowledged, so nothing is lost."),
+        ]) { RowsMax = 120 },
+        new(14, "your-database", [Switch.Jobs],
+        [
+            s_insert, Request("many", "Insert 10", Act.Insert, 10), Request("purge", "Delete 8", Act.Delete, 8), s_search, s_cut, s_kill,
+            Stall("stall", "index uploads", Link.IndexFiles), Fault("drop", "Drop a commit's reply", Act.LoseReply, Link.Commit),
+        ],
+        [
+            new("many", "This database seals after eight changes, and then runs its jobs without your help."),
+            new("stall", "The rows are sealed, indexed and handed off. What if the next index takes very long?"),
+            new("many", "Insert more rows."),
+            new("cut", "The seal did not wait, so the log is truncated. Cut the power before the index is uploaded."),
+            new("stall", "The new process found a sealed segment without an index in the manifest, and is building it again."),
+            new("check", "The interrupted work is done. Let the checker confirm that nothing is due or lost."),
+            new("jobs", "Replay this without the jobs."),
+            new(null, "No row is lost, but the log keeps all of them, and every restart replays it."),
+        ]) { RowsMax = 150 },
     ];
+
+    private static Control Slider(string id, string unit, int[] values) => new(id, unit, "Load", new(Act.Workload)) { Values = values };
 
     private static Control Request(string id, string label, Act act, int count = 1) => new(id, label, "Client", new(act) { Count = count });
 

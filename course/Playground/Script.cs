@@ -40,8 +40,11 @@ internal sealed record Script(Scene Scene, Switch[] Off, Move[] Moves)
         : this with { Moves = [.. Moves, Move.Parse(Scene, action)] };
 }
 
-/// <summary>One use of a control: <c>insert</c>, <c>insert:20:75</c> at a point, or <c>~insert</c> without advancing time.</summary>
-internal sealed record Move(string Text, Control Control, bool IsManual, System.Numerics.Vector2? Point)
+/// <summary>
+/// One use of a control: <c>insert</c>, <c>insert:20:75</c> at a point, <c>~insert</c> without advancing time, or <c>rate:30</c> for a
+/// slider.
+/// </summary>
+internal sealed record Move(string Text, Control Control, bool IsManual, System.Numerics.Vector2? Point, int Value = 0)
 {
     public static Move Parse(Scene scene, string text)
     {
@@ -49,7 +52,9 @@ internal sealed record Move(string Text, Control Control, bool IsManual, System.
         var words = text[(isManual ? 1 : 0)..].Split(':');
         return (Array.Find(scene.Controls, c => c.Id == words[0]), words) switch
         {
-            ({ } control, [_]) => new(text, control, isManual, null),
+            ({ Values: null } control, [_]) => new(text, control, isManual, null),
+            ({ Values: { } values } control, [_, var word]) when Array.Find(values, v => $"{v}" == word) is > 0 and var value =>
+                new(text, control, isManual, null, value),
             ({ TakesPoint: true } control, [_, var x, var y]) => new(text, control, isManual, new(Coordinate(x), Coordinate(y))),
             _ => throw new FormatException("it has an action that this scene does not offer"),
         };

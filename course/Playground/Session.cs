@@ -9,6 +9,7 @@ internal sealed class Session
     private readonly Scene _scene;
     private readonly HashSet<Control> _active = [];
     private readonly Random _scatter = new(1);
+    private readonly Dictionary<Control, int> _sliders = new() { [Scenes.Rate] = 100, [Scenes.Interval] = 200 };
     private int _moves, _inserts, _deletes;
     private bool _isChecked;
 
@@ -23,6 +24,11 @@ internal sealed class Session
         World.Trace.IsMuted = true;
         World.Start();
         Array.ForEach(scene.Setup, step => World.Play(WithRow(step)));
+        if (World is BufferWorld)
+        {
+            MeasureBothBuffers();
+        }
+
         World.Trace.IsMuted = false;
         World.Trace.Add("client", "is ready");
     }
@@ -47,6 +53,8 @@ internal sealed class Session
     private bool IsFull => _moves >= Script.MovesMax || World.Trace.Count >= StepsMax || World.Scheduler.IsExhausted;
 
     public bool IsActive(Control control) => _active.Contains(control);
+
+    public int? ValueOf(Control control) => _sliders.TryGetValue(control, out var value) ? value : null;
 
     public bool Allows(Control control) => !IsOver && control.Step.Act switch
     {
@@ -85,6 +93,11 @@ internal sealed class Session
             World.End();
             _isChecked = true;
         }
+        else if (control.Values is not null)
+        {
+            _sliders[control] = move.Value;
+            MeasureBothBuffers();
+        }
         else if (control == Control.OneStep)
         {
             World.RunWhile(() => World.Trace.Count == before && World.Scheduler.Now < deadline);
@@ -115,17 +128,20 @@ internal sealed class Session
         }
     }
 
-    /// <summary>An insert takes the next key and a delete the oldest. The simulations with graphs choose their own keys.</summary>
+    private void MeasureBothBuffers() => Array.ForEach([false, true], isQuorum =>
+        World.Play(BufferChapter.Measure(isQuorum, _sliders[Scenes.Rate], _sliders[Scenes.Interval]) with { Events = 0 }));
+
+    /// <summary>An insert takes the next key and a delete the oldest. The other simulations choose their own keys.</summary>
     private Step WithRow(Step step)
     {
-        var hasGraph = World is IndexWorld or LifecycleWorld;
+        var needsKeys = World is Checking.World or ShardWorld;
         var row = step.Act == Act.Delete ? _deletes : _inserts;
         _inserts += step.Act is Act.Insert or Act.InsertAtOldServer ? step.Count : 0;
         _deletes += step.Act == Act.Delete ? step.Count : 0;
         return step.Act switch
         {
             Act.Search => step with { Variant = _moves * HnswWorld.Searches.Length }, // A new query, always of the plain kind.
-            Act.Insert or Act.InsertAtOldServer or Act.Delete when !hasGraph =>
+            Act.Insert or Act.InsertAtOldServer or Act.Delete when needsKeys =>
                 step with { Key = new((char)('a' + (row % Letters)), 1 + (row / Letters)), Variant = row },
             _ => step,
         };

@@ -40,6 +40,10 @@ internal sealed record Switch(string Id, string Consequence, params Type[] Repla
     public static readonly Switch Leases = new("leases",
         "Without leases, the log is truncated while a slow reader still needs it.", typeof(Starter.Retention));
 
+    public static readonly Switch Jobs = new("jobs",
+        "Without the jobs, nothing is sealed, and each restart replays the whole log. This starter also lets no search wait.",
+        typeof(Starter.Database));
+
     public static Parts PartsWithout(IEnumerable<Switch> off)
     {
         var replacements = off.SelectMany(s => s.Replacements).ToList();

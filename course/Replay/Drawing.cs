@@ -10,7 +10,12 @@ internal sealed record Panel(string Title, IReadOnlyList<Strip> Strips)
     public string? Status { get; init; }
 
     public GraphDrawing? Graph { get; init; }
+
+    public IReadOnlyList<Meter>? Meters { get; init; }
 }
+
+/// <summary>A measurement, drawn as a bar that is full at <paramref name="Max"/>.</summary>
+internal sealed record Meter(string Text, string Unit, double Value, double Max);
 
 /// <summary>A named sequence of blocks: a file, a log segment, a replica, or a growing or sealed segment.</summary>
 internal sealed record Strip(string Name, IReadOnlyList<Block> Blocks, StripKind Kind = StripKind.Plain)

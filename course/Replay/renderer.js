@@ -199,6 +199,9 @@ globalThis.Renderer = (() => {
     ]);
   }
 
+  const drawMeter = ({ text, unit, value, max }) => element('div', 'meter',
+    [element('p', '', [element('b', '', text), ' ', small(unit)]), element('div', '', [], { '--share': Math.min(1, value / max) })]);
+
   function drawPanel(panel, step, before, steps) {
     const namesake = of => of?.panels?.find(other => other.title === panel.title);
     const [state, old] = [stateOf(panel.title, step), namesake(before)];
@@ -209,6 +212,7 @@ globalThis.Renderer = (() => {
     const status = panel.status ?? (healthOf(state) && state.status);
     return region(['panel', healthOf(state), panel.graph && 'wide', isCompact && 'compact'], panel.title, [
       element('h2', '', [element('b', '', [iconOf(panel.title, state), panel.title]), small(status)]),
+      panel.meters?.map(drawMeter),
       element('div', 'strips', strips.length || panel.graph ? strips : element('p', 'empty', 'empty')),
       panel.graph && drawGraph(panel.graph, old?.graph, graphs),
     ], { '--of': colorOf(panel.title) });

@@ -7,6 +7,9 @@ namespace MiniMilvus.Course.Tests;
 public sealed class ProgramTests : IDisposable
 {
     private static readonly TimeSpan s_timeMax = TimeSpan.FromMinutes(3);
+    private static readonly string s_sentences = Path.Combine(
+        Learner.CourseFolder, "Sentences", Path.GetRelativePath(Runs.TestFolder, AppContext.BaseDirectory), "MiniMilvus.Sentences.dll");
+
     private readonly TemporaryFolder _folder = new();
     private readonly List<Process> _processes = [];
 
@@ -25,7 +28,7 @@ public sealed class ProgramTests : IDisposable
     [Theory]
     [InlineData("check 2 --solution", 0)]
     [InlineData("check 1", 1)]
-    [InlineData("check 13", 2)]
+    [InlineData("check 15", 2)]
     [InlineData("check 1 --seed x", 2)]
     [InlineData("check 1 --start 2", 2)]
     [InlineData("check 1 --sloution", 2)]
@@ -74,6 +77,39 @@ public sealed class ProgramTests : IDisposable
         Assert.Equal("1 rows", await AskAsync(second, "count", " rows"));
     }
 
+    [Fact]
+    public async Task A_sentence_is_found_by_its_meaning_after_a_real_kill()
+    {
+        var (data, text) = (Path.Combine(_folder.Path, "data"), Path.Combine(_folder.Path, "notes.md"));
+        var rooms = Enumerable.Range(0, 210).Select(i => $"Room {i} is on **this** [floor](a.md).");
+        await File.WriteAllLinesAsync(text, ["# A title that is no sentence", .. rooms]);
+        var first = Start([data, "--solution"], s_sentences);
+        Assert.Equal("Loaded 210 sentences, 210 of them new.", await AskAsync(first, $"load {text}", "Loaded"));
+        while (await AskAsync(first, "status", "checkpoint") is ['0', ..])
+        {
+            // The seal runs in the background.
+        }
+
+        await AskAsync(first, $"load {s_sentences}", "Nothing was loaded");
+        await AskAsync(first, "add My cat; a:b \u732B\u001b sleeps all afternoon.", "acknowledged");
+        await AskAsync(Start([data, "--solution"], s_sentences), "", "Stopped. IOException");
+        first.Kill();
+        await first.WaitForExitAsync();
+
+        var second = Start([data, "--solution"], s_sentences);
+        Assert.Matches(@"\) Room \d+ is on this floor\.$", await AskAsync(second, "search which storey has the offices?", "  1. "));
+
+        // The growing graph is too small to be pruned, so this search is exact.
+        Assert.EndsWith(") My cat; a:b \u732B sleeps all afternoon.", await AskAsync(second, "search a napping pet", "  1. "));
+        Assert.DoesNotContain("My cat", await AskAsync(second, "delete 1\nsearch a napping pet", "  1. "));
+        second.Kill();
+        await second.WaitForExitAsync();
+
+        var rows = Directory.GetFiles(Path.Combine(data, "services"), "files+rows-*").Single();
+        await File.WriteAllTextAsync(rows, (await File.ReadAllTextAsync(rows)).Replace("Room", "Roof"));
+        await AskAsync(Start([data, "--solution"], s_sentences), "", "is damaged");
+    }
+
     private static async Task<string> AskAsync(Process process, string commands, string awaited)
     {
         await process.StandardInput.WriteLineAsync(commands);
@@ -98,9 +134,9 @@ public sealed class ProgramTests : IDisposable
         return process;
     }
 
-    private Process Start(string[] arguments)
+    private Process Start(string[] arguments, string? program = null)
     {
-        _processes.Add(Process.Start(new ProcessStartInfo("dotnet", [typeof(Message).Assembly.Location, .. arguments])
+        _processes.Add(Process.Start(new ProcessStartInfo("dotnet", [program ?? typeof(Message).Assembly.Location, .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -6,6 +6,11 @@ internal static class Runs
 {
     public static string TestFolder { get; } = Path.Combine(Learner.CourseFolder, "..", "tests", "Course.Tests");
 
+    /// <summary>How the solution fails the public seeds after one replacement.</summary>
+    public static Failure? FirstFailure(int number, string from, string to) =>
+        Failures(number, Learner.Compile(Learner.Edit(number, from, to)), Enumerable.Range(0, Chapter.Get(number).Seeds + 1))
+            .FirstOrDefault().Failure;
+
     /// <summary>Plays seeds one by one as they are enumerated, without the watchdog, shrinking or tracing.</summary>
     public static IEnumerable<(int Seed, Failure Failure)> Failures(int number, IReadOnlyList<Type> types, IEnumerable<int> seeds)
     {

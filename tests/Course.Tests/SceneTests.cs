@@ -23,6 +23,8 @@ public sealed class SceneTests
     [InlineData(10, "Q1")]
     [InlineData(11, "rebuild")]
     [InlineData(12, "cut")]
+    [InlineData(13, "")]
+    [InlineData(14, "S3")]
     public void Each_hint_has_an_effect_and_the_guide_breaks_its_rule(int number, string rule)
     {
         var (player, script, broken) = (new Player(), Script.Parse($"scene={number}"), "");
@@ -108,7 +110,9 @@ public sealed class SceneTests
     }
 
     [Theory]
-    [InlineData("scene=13", "numbered")]
+    [InlineData("scene=15", "numbered")]
+    [InlineData("scene=13&run=rate", "action")]
+    [InlineData("scene=13&run=rate:1000000", "action")]
     [InlineData("scene=1&scene=2", "field")]
     [InlineData("%E0%A4%", "field")]
     [InlineData("off=fencing", "switch")]
@@ -136,6 +140,15 @@ public sealed class SceneTests
         A_long_repetition_does_not_blame_the_solution(start, repeated, "check");
 
     [Fact]
+    public void The_sliders_trade_money_for_time_at_every_position()
+    {
+        var moves = Scenes.Rate.Values!.Select(rate => $"rate:{rate}").Concat(Scenes.Interval.Values!.Select(ms => $"interval:{ms}"));
+        var view = new Player().Open($"scene=13&run=interval:25,{string.Join(',', moves)},rate:100");
+        Assert.Equal((null, null), (view.Error, view.Replay.Verdict));
+        Assert.Equal(["$13", "595 ms", "$13", "6 ms"], view.Replay.Steps[^1].Panels!.SelectMany(p => p.Meters!).Select(m => m.Text));
+    }
+
+    [Fact]
     public void The_current_state_includes_the_reply_that_follows_the_last_step() =>
         Assert.Contains("row a", Replay.ToJson(new Player().Open("scene=3&run=insert").Now), StringComparison.Ordinal);
 
@@ -155,7 +168,7 @@ public sealed class SceneTests
         var controls = random.GetItems(Array.FindAll(script.Scene.Controls, c => c != Control.FinalCheck), random.Next(2, 25));
         var moves = random.GetItems(controls, length).SelectMany(c => Enumerable.Repeat(c, random.Next(8) == 0 ? random.Next(50) : 1));
         return moves.Take(length).Aggregate(script, (before, control) => before.After(
-            (random.Next(3) < seed % 4 ? "~" : "") + control.Id
+            (random.Next(3) < seed % 4 ? "~" : "") + control.Id + (control.Values is { } values ? $":{values[random.Next(4)]}" : "")
             + (control.TakesPoint && seed % 3 > 0 ? $":{random.Next(seed % 5)}:{100 * random.Next(seed % 3)}" : "")));
     }
 }

@@ -35,7 +35,7 @@ internal sealed record BufferChapter() : Chapter(13, "The price of a log", [Link
         return steps;
     }
 
-    private static Step Measure(bool isQuorum, int rate, int intervalMs, int blockMessagesMax = 100) =>
+    public static Step Measure(bool isQuorum, int rate, int intervalMs, int blockMessagesMax = 100) =>
         new(Act.Workload) { Load = new(isQuorum, new(intervalMs, blockMessagesMax, RequestsMax: 4), rate) };
 
     private static Step[] Phrase(Random random, bool isQuorum)

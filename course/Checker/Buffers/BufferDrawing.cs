@@ -5,20 +5,20 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>The state of chapter 13, as a replay shows it.</summary>
 internal sealed class BufferDrawing(BufferWorld world)
 {
-    private const int ServersMax = 3, BlocksMax = 12;
+    private const int ServersMax = 3, BlocksMax = 6, DollarsMax = 520, MeanMsMax = 1_100;
 
     public ReplayStep Draw(string node, string text)
     {
-        var segments = world.Segments.FindAll(segment => segment.Sent.Count > 0);
-        if (world.Prices is [.., var price] && segments.Count == 0)
+        if (world.IsMeasuring)
         {
-            return new(node, text, [], [], []) { Panels = [PanelOf(price)] };
+            var latest = world.Prices.GroupBy(price => price.Load.IsQuorum, (_, prices) => PanelOf(prices.Last()));
+            return new(node, text, [], [], []) { Panels = [.. latest] };
         }
 
         var durable = world.Durable();
         Link[] places = world.Segments[^1].Load.IsQuorum ? [Link.Store1, Link.Store2, Link.Store3, Link.Bucket] : [Link.Bucket];
         return new(
-            node, text, [.. segments.SelectMany(segment => segment.Sent.Select((_, i) => CellOf(segment, i, durable)))],
+            node, text, [.. world.Segments.SelectMany(segment => segment.Sent.Select((_, i) => CellOf(segment, i, durable)))],
             [.. world.Servers.TakeLast(ServersMax).Select(StateOf)], [.. world.Trace.InFlight()])
         {
             Panels = [.. places.Select(PanelOf)],
@@ -40,11 +40,17 @@ internal sealed class BufferDrawing(BufferWorld world)
 
     private static Panel PanelOf(Price price) => new(price.Load.Buffer,
     [
-        new("blocks in the bucket", [.. price.Blocks.Take(BlocksMax).Select(n => new Block($"{n}", BlockState.Durable))])
-        {
-            Status = $"messages in each; {price.PutsPerSecond:N1} puts/s",
-        },
-    ]);
+        new("messages in each block", [.. price.Blocks.Take(BlocksMax).Select(n => new Block($"{n}", BlockState.Durable))]),
+    ])
+    {
+        Status = $"{price.Load.Rate:N0} messages/s, interval {price.Load.Policy.IntervalMs:N0} ms",
+        Meters =
+        [
+            new($"${price.Dollars:N0}", $"a month for {price.PutsPerSecond:N1} puts/s{(price.Load.IsQuorum ? ", plus three servers" : "")}",
+                price.Dollars, DollarsMax),
+            new($"{price.MeanMs:N0} ms", $"until the acknowledgment; at most {price.MaxMs:N0}", price.MeanMs, MeanMsMax),
+        ],
+    };
 
     private Panel PanelOf(Link place) => new(SimulatedServer.ServiceOf(place),
     [

@@ -22,6 +22,9 @@ internal sealed partial class BufferWorld(Chapter chapter, RunOptions options) :
 
     public List<Price> Prices { get; } = [];
 
+    /// <summary>Whether the last step has measured a load, which happens in a world of its own.</summary>
+    public bool IsMeasuring { get; private set; }
+
     /// <summary>Every request that has been sent.</summary>
     public List<(Link Link, string Text)> Requests { get; } = [];
 
@@ -31,7 +34,7 @@ internal sealed partial class BufferWorld(Chapter chapter, RunOptions options) :
         ? new("W13", "No fault is left, but a recovery never finishes.")
         : Segments.Select(segment => segment.Unfinished).FirstOrDefault(failure => failure is not null);
 
-    protected override IEnumerable<Step> Ending => Prices.Count > 0 && Segments is [{ Sent: [] }] ? [] : [new(Act.PowerCut)];
+    protected override IEnumerable<Step> Ending => Prices.Count > 0 && Requests.Count == 0 ? [] : [new(Act.PowerCut)];
 
     public override ReplayStep Draw(string node, string text) => new BufferDrawing(this).Draw(node, text);
 
@@ -82,6 +85,7 @@ internal sealed partial class BufferWorld(Chapter chapter, RunOptions options) :
     protected override void Perform(Step step)
     {
         var server = Servers[^1];
+        IsMeasuring = step.Act is Act.Resume or Act.FirstStart ? IsMeasuring : step.Act == Act.Workload;
         switch (step.Act)
         {
             case Act.Configure:
@@ -137,10 +141,10 @@ internal sealed partial class BufferWorld(Chapter chapter, RunOptions options) :
     {
         var world = new BufferWorld(Chapter, Options with { IsTraced = false });
         var price = PriceRun.Measure(world, load);
-        Prices.AddRange(price is null ? [] : [price]);
         Trace.Add("client", $"sends {load}");
         if (price is not null)
         {
+            Prices.Add(price);
             Trace.Add(Servers[^1].Name, $"{price}");
         }
 

@@ -43,6 +43,7 @@ function linkTo({ moves = view.moves, flipped }) {
 }
 
 const controlOf = move => view.controls.find(({ id }) => id === move?.match(/\w+/)[0]);
+const amount = ({ label }, value) => `${Number(value).toLocaleString('en')} ${label}`;
 const switchOf = action => view.switches.find(({ id }) => id === action);
 const timed = move => isManual && controlOf(move)?.group !== 'Time' ? `~${move}` : move;
 const linkAfter = action => switchOf(action) ? linkTo({ flipped: action })
@@ -97,14 +98,27 @@ function showGuide() {
   $('progress').textContent = hint ? `Guide, ${view.hint + 1} of ${view.guide.length}` : 'Your own experiment';
   $('hint').textContent = hint?.text ?? (view.replay.verdict
     ? `${consequences} Switch it on to replay the same actions, or undo.`
-    : consequences || 'Everything is switched on, so no fault should break a rule. Changing a switch replays your actions.');
+    : consequences || `No fault should break a rule.${view.switches.length ? ' Changing a switch replays your actions.' : ''}`);
   $('follow').textContent = !hint ? 'Restart the guide'
     : flipped ? `Switch ${flipped.isOff ? 'on' : 'off'} ${flipped.id}`
+    : controlOf(hint.action)?.values ? `Try ${amount(controlOf(hint.action), hint.action.split(':')[1])}`
     : controlOf(hint.action)?.label ?? (view.scene < view.titles.length ? 'Next scene' : 'First scene');
+}
+
+/** The label follows the thumb. The simulation runs when the thumb is released. */
+function drawSlider(control) {
+  const { id, values, value, isAllowed } = control, shown = element('b');
+  const input = Object.assign(element('input'), { id: `slide-${id}`, type: 'range', max: values.length - 1, disabled: !isAllowed });
+  input.value = values.indexOf(value);
+  input.oninput = () => { shown.textContent = input.ariaValueText = amount(control, values[input.value]); };
+  input.onchange = () => perform(`${id}:${values[input.value]}`);
+  input.oninput();
+  return element('label', '', [element('small', '', id), shown, input]);
 }
 
 function showControls() {
   const suggested = view.guide[view.hint]?.action, focused = document.activeElement.id;
+  const buttons = view.controls.filter(({ values }) => !values);
   const isSuggested = id => suggested?.split(':')[0] === id && 'suggested';
   const button = (id, text, classes, onclick, more) => Object.assign(element('button', classes, text), { id, onclick, ...more });
   const group = (title, buttons) => buttons.length ? [element('section', '', [element('h2', '', title), buttons])] : [];
@@ -114,12 +128,13 @@ function showControls() {
   };
   const automatic = button('automatic', 'automatic', '', setting(() => { isManual = !isManual; }),
     { role: 'switch', ariaChecked: !isManual, title: 'When this is off, time stands still until you advance it.' });
+  $('sliders').replaceChildren(...view.controls.filter(({ values }) => values).map(drawSlider));
   $('controls').replaceChildren(
     ...group('Switches', view.switches.map(({ id, isOff, consequence }) =>
       button(`switch-${id}`, id, isSuggested(id), () => perform(id), { role: 'switch', ariaChecked: !isOff, title: consequence }))),
     ...group('Click to', view.controls.filter(({ takesPoint }) => takesPoint).map(({ id }) =>
       button(`tool-${id}`, id, '', setting(() => { tool = id; }), { ariaPressed: tool === id, title: `Click on layer 0 to ${id}.` }))),
-    ...[...Map.groupBy(view.controls, control => control.group)].flatMap(([title, controls]) => group(title, [
+    ...[...Map.groupBy(buttons, control => control.group)].flatMap(([title, controls]) => group(title, [
       title === 'Time' && automatic,
       controls.map(({ id, label, isActive, isAllowed }) =>
         button(`do-${id}`, label, [isActive && 'active', isSuggested(timed(id))], () => perform(timed(id)), { disabled: !isAllowed })),
