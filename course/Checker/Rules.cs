@@ -72,7 +72,7 @@ internal static class Rules
         [CatchUp] = "a replica catches up from the files and the log",
         [Lease] = "a reader holds the log back while it has a lease, and no longer",
         [Load] = "replicas share the searches, and get no needless requests",
-        [Price] = "the log stays within its budgets of money and time",
+        [Price] = "requests stay within their budgets of money and time",
         [Policy] = "blocks and requests stay within the limits of the flush policy",
         [Contract] = "each part is called as its contract requires",
         [Exception] = "your code throws only when it should",

@@ -23,6 +23,8 @@ internal sealed class SimulatedServer(Simulation world, long epoch, SimulatedFil
     public bool MayFail => _failedLinks.Contains(Link.Disk) || HasLostQuorum
         || _failedLinks.Count(link => link == Link.Bucket) >= BucketAttempts;
 
+    public bool HasFailures => _failedLinks.Count > 0;
+
     public bool HasLostQuorum => _failedLinks.Distinct().Count(IsStore) > 1;
 
     public bool MayFailToFlush => _failedLinks.Contains(Link.DataFiles) || _failedLinks.Contains(Link.QueryFiles);

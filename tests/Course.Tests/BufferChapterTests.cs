@@ -15,15 +15,22 @@ public sealed class BufferChapterTests
     [InlineData("W2", "await previous;", "await await Task.WhenAny(previous, clock.DelayAsync(150));")]
     [InlineData("W3", "await previous;", "")]
     [InlineData("W3", "?? await ClaimAsync(key, Fence)", "?? Fence")]
-    [InlineData("W14", "value : await bucket.GetAsync(key)", "value : Fence")]
+    [InlineData("W14", "value : await bucket.GetAsync(key)", "value : value == Fence ? await bucket.GetAsync(key) : Fence")]
     [InlineData("S3", "_ = FreeAsync(uploaded, chunk, _records);", "")]
     [InlineData("S3", "await uploaded;", "")]
     [InlineData(Rules.Price, "_ = FreeAsync(", "await FreeAsync(")]
     [InlineData("W1", "uploaded.SkipLast(uploaded.Count % _chunkSize).ToList()", "new List<Message>()")]
     [InlineData("W14", "uploaded.SkipLast(uploaded.Count % _chunkSize)", "uploaded")]
     [InlineData("W1", "if (messages.Count < end)", "if (messages.Count <= end)")]
-    public void Mistake_breaks_its_rule(string rule, string from, string to) =>
-        Assert.Equal(rule, Runs.FirstFailure(13, from, to)?.Rule);
+    [InlineData("S3", "_chunkSize = policy.BlockMessagesMax", "_chunkSize = 3 * policy.BlockMessagesMax")]
+    [InlineData("W3", "RetryAsync(async () => await bucket.PutIfAbsentAsync(key, value) ? value : await bucket.GetAsync(key));",
+        "RetryAsync(async () => { if (await bucket.PutIfAbsentAsync(key, value)) return value; "
+        + "try { return await bucket.GetAsync(key); } catch (IOException) when (value != Fence) { return value; } });")]
+    [InlineData("W1", "messages.AddRange((await stores", "try { messages.AddRange((await stores",
+        "if (messages.Count < end)", "} catch (IOException) { return [.. uploaded, .. messages.Skip(uploaded.Count)]; } "
+        + "if (messages.Count < end)")]
+    public void Mistake_breaks_its_rule(string rule, params string[] replacements) =>
+        Assert.Equal(rule, Runs.FirstFailure(13, replacements)?.Rule);
 
     [Fact]
     public void The_chapter_shows_the_bill_of_the_solution() => Assert.Contains(

@@ -55,6 +55,8 @@ public sealed class CorrectSolutionTests
     [LongTheory]
     [MemberData(nameof(Chapters))]
     [InlineData(11)]
+    [InlineData(13)]
+    [InlineData(14)]
     public void Both_solutions_pass_other_seeds(int chapter)
     {
         foreach (var types in new[] { Parts.Solution, Other })

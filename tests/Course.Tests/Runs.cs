@@ -6,9 +6,9 @@ internal static class Runs
 {
     public static string TestFolder { get; } = Path.Combine(Learner.CourseFolder, "..", "tests", "Course.Tests");
 
-    /// <summary>How the solution fails the public seeds after one replacement.</summary>
-    public static Failure? FirstFailure(int number, string from, string to) =>
-        Failures(number, Learner.Compile(Learner.Edit(number, from, to)), Enumerable.Range(0, Chapter.Get(number).Seeds + 1))
+    /// <summary>How the solution fails the public seeds after pairs of (old, new) text are replaced.</summary>
+    public static Failure? FirstFailure(int number, params string[] replacements) =>
+        Failures(number, Learner.Compile(Learner.Edit(number, replacements)), Enumerable.Range(0, Chapter.Get(number).Seeds + 1))
             .FirstOrDefault().Failure;
 
     /// <summary>Plays seeds one by one as they are enumerated, without the watchdog, shrinking or tracing.</summary>

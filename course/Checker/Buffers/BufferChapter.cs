@@ -26,6 +26,12 @@ internal sealed record BufferChapter() : Chapter(13, "The price of a log", [Link
 
         var policy = new FlushPolicy(IntervalMs: 20, BlockMessagesMax: random.Next(1, 5), RequestsMax: random.Next(2, 5));
         List<Step> steps = [new(Act.Configure) { Load = new(isQuorum, policy) }];
+        if (seed % 10 == 5 && isQuorum)
+        {
+            // What stays on the stores depends on where the last chunk ends.
+            return [.. steps, new(Act.Insert) { Count = (policy.BlockMessagesMax * random.Next(2, 7)) + random.Next(1, 4) }];
+        }
+
         var hasJitter = random.Next(3) > 0;
         for (var phrases = random.Next(2, 6); phrases > 0; phrases--)
         {
@@ -55,6 +61,12 @@ internal sealed record BufferChapter() : Chapter(13, "The price of a log", [Link
 
             [Lose(Act.LoseReply), Burst()], [Burst(), Lose(Act.LoseReply), s_takeOver], [Burst(), Lose(Act.LoseRequest), s_kill],
             [Begun(Burst()), Begun(s_takeOver), Begun(s_takeOver), late, s_kill],
+
+            // The request that should clear up a timeout or a taken name times out too.
+            [Lose(Act.LoseReply), Lose(Act.LoseRequest), Lose(Act.LoseReply), Burst(), s_sleep],
+            [s_takeOver, s_sleep, Lose(Act.LoseRequest), Lose(Act.LoseRequest), late with { Count = 1 }, s_sleep],
+            [Begun(Burst()), Lose(Act.LoseRequest), Lose(Act.LoseReply), Lose(Act.LoseRequest), s_takeOver, s_sleep],
+
             Down(Link.Bucket, Burst(), s_sleep), [Burst(), .. Down(Link.Bucket, s_kill, s_sleep)],
             Slow(Link.Bucket, Burst(), Burst(), s_sleep),
         ];
@@ -65,6 +77,10 @@ internal sealed record BufferChapter() : Chapter(13, "The price of a log", [Link
             Slow(Link.Bucket, Burst(), Begun(Burst()), s_kill),
             [.. Down(Link.Bucket, Burst(), s_pause), s_takeOver, s_sleep, s_resume, late],
             [Begun(Burst()), .. Slow(one, Slow(another, s_takeOver, s_sleep)), late],
+
+            // The end of the log is only on the stores, and they fail before or during the recovery.
+            [.. Slow(Link.Bucket, Burst(), s_kill), .. Down(one, Down(another, s_kill, s_sleep))],
+            [.. Slow(Link.Bucket, Burst(), s_kill), Begun(s_kill), .. Down(one, Down(another, s_sleep))],
         ];
         return random.GetItems(isQuorum && random.Next(2) == 0 ? stores : bucket, 1)[0];
 
@@ -75,7 +91,7 @@ internal sealed record BufferChapter() : Chapter(13, "The price of a log", [Link
         Step Lose(Act what) => new(what, Link.Bucket) { After = random.Next(3) };
     }
 
-    private static Step[] Slow(Link link, params Step[] steps) => [new(Act.Hold, link), .. steps, new(Act.Release, link)];
+    private static Step[] Slow(Link link, params Step[] steps) => [new(Act.Hold, link), .. steps, new(Act.Release, link, Events: 0)];
 
     private static Step[] Down(Link link, params Step[] steps) => [new(Act.StopStore, link), .. steps, new(Act.StartStore, link)];
 }

@@ -3,6 +3,7 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>One log segment of chapter 13: calls its writer and its recoveries, and checks what they answer.</summary>
 internal sealed class BufferWatch(BufferWorld world, SimulatedServer writer, Load load)
 {
+    private const int ChunksKeptMax = 2;
     private readonly HashSet<int> _acknowledged = [];
 
     /// <summary>The lengths that the recoveries have returned.</summary>
@@ -90,7 +91,8 @@ internal sealed class BufferWatch(BufferWorld world, SimulatedServer writer, Loa
         }
         else if (Sent.Count > 0 && world.Scheduler.Pending.Count(e => e.Server == writer && e.Link == Link.Bucket) > policy.RequestsMax)
         {
-            world.Fail(Rules.Policy, $"{writer.Name} has more than {policy.RequestsMax} requests to the bucket in flight.");
+            world.Fail(Rules.Policy, $"{writer.Name} has more than {policy.RequestsMax} requests to the bucket in flight, "
+                + $"as it {world.Requests.FindLast(request => request.Link == Link.Bucket).Text}.");
         }
         else if (hasChangedStorage && world.Stored(Link.Bucket).FirstOrDefault(b => b.Timestamps.Length > policy.BlockMessagesMax)
             is ({ } name, var block))
@@ -110,6 +112,18 @@ internal sealed class BufferWatch(BufferWorld world, SimulatedServer writer, Loa
             && !world.Scheduler.Held.Concat(world.StoppedStores).Any(SimulatedServer.IsStore))
         {
             world.Fail(Rules.Availability, "The log stores are healthy, but appends have waited for seconds. Do not wait for the bucket.");
+        }
+    }
+
+    /// <summary>Called well after the bucket has caught up.</summary>
+    public void RequireFreeStores()
+    {
+        var own = Sent.Select(message => message.Timestamp).ToHashSet();
+        var kept = Enumerable.Range(0, 3).Max(i => world.Stored(Link.Store1 + i).SelectMany(chunk => chunk.Timestamps).Count(own.Contains));
+        if (!_isTakenOver && !writer.HasFailures && kept > ChunksKeptMax * load.Policy.BlockMessagesMax)
+        {
+            world.Fail("S3", $"The bucket has all {Sent.Count} messages, but a log store still keeps {kept}. "
+                + $"The limit is {ChunksKeptMax * load.Policy.BlockMessagesMax}.");
         }
     }
 

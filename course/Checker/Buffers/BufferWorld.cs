@@ -34,7 +34,18 @@ internal sealed partial class BufferWorld(Chapter chapter, RunOptions options) :
         ? new("W13", "No fault is left, but a recovery never finishes.")
         : Segments.Select(segment => segment.Unfinished).FirstOrDefault(failure => failure is not null);
 
-    protected override IEnumerable<Step> Ending => Prices.Count > 0 && Requests.Count == 0 ? [] : [new(Act.PowerCut)];
+    protected override IEnumerable<Step> Ending
+    {
+        get
+        {
+            if (Prices.Count == 0 || Requests.Count > 0)
+            {
+                RunFor(1_000);
+                Segments[^1].RequireFreeStores();
+                yield return new(Act.PowerCut);
+            }
+        }
+    }
 
     public override ReplayStep Draw(string node, string text) => new BufferDrawing(this).Draw(node, text);
 

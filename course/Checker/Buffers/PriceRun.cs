@@ -3,7 +3,7 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>Sends a steady load without faults, and compares its price with the budgets of chapter 13.</summary>
 internal static class PriceRun
 {
-    private const int Blocks = 10, DurationMsMin = 1_000, PutMs = 100, SlackMs = 50, QuorumMsMax = 50, ChunksKeptMax = 2;
+    private const int Blocks = 10, DurationMsMin = 1_000, PutMs = 100, SlackMs = 50, QuorumMsMax = 50;
 
     /// <param name="world">A new world, which gets the failure if there is one.</param>
     /// <returns>Null if the load was not acknowledged.</returns>
@@ -38,16 +38,14 @@ internal static class PriceRun
         var puts = Math.Ceiling((double)durationMs / policy.IntervalMs) + (fills ? count / policy.BlockMessagesMax : 0) + 1;
         var dollarsMax = Price.DollarsFor(1000 * Math.Min(count, puts) / durationMs);
         var msMax = load.IsQuorum ? QuorumMsMax : (int)load.WaitMs + PutMs + SlackMs;
-        var kept = Enumerable.Range(0, 3).Max(i => world.Stored(Link.Store1 + i).Sum(replica => replica.Timestamps.Length));
         var (rule, explanation) = price switch
         {
             _ when world.Requests.Count > requests => (Rules.Price, $"An idle log must cost nothing, but it {world.Requests[^1].Text}."),
             _ when price.Dollars > dollarsMax =>
-                (Rules.Price, $"The log costs ${price.Dollars:N0} a month. The budget is ${dollarsMax:N0}."),
+                (Rules.Price, $"The log costs ${price.Dollars:N0} a month. The budget is ${dollarsMax:N0}. "
+                    + $"The first blocks have {string.Join(", ", price.Blocks.Take(6))} messages."),
             _ when price.MaxMs > msMax => (Rules.Price, $"An acknowledgment took {price.MaxMs:N0} ms. The budget is {msMax:N0} ms."),
             _ when uploaded < count => ("S3", $"Well after the last interval, the bucket had only {uploaded} of {count} messages."),
-            _ when kept > ChunksKeptMax * policy.BlockMessagesMax =>
-                ("S3", $"The bucket has all {count} messages, but a log store still keeps {kept}. Its disk will fill up."),
             _ => (null, ""),
         };
         if (rule is not null)
@@ -55,6 +53,7 @@ internal static class PriceRun
             world.Fail(rule, explanation);
         }
 
+        segment.RequireFreeStores();
         return price;
 
         double PerSecond(string verb) =>

@@ -54,8 +54,11 @@ internal sealed record DatabaseChapter() : Chapter(14, "Your database", [.. Tran
             // A reader lags, or a search must ask for its tick again.
             Slow(tail, s_insert, search, Sleep), Slow(tail, Burst(), search, Burst()), Down(Link.Signal, s_insert, search, Sleep),
 
+            // A seal of deletes uploads nothing, so its checkpoint can overtake a search that is slow to wake up.
+            [Burst(), Sleep, .. Slow(tail, search, delete with { Count = DatabaseWorld.SealChanges }), Sleep],
+
             // A job fails, or more work arrives while it is running.
-            [Lose(link), Burst()], [Burst(), Lose(link), Lose(link), delete], Down(link, Burst(), search, Sleep, Sleep),
+            [Lose(link), Burst()], [Burst(), Lose(link), Lose(link), delete], Down(link, Burst(), search, Sleep, Sleep, Sleep),
             Slow(link, Burst(), Burst(), s_insert, search, Sleep), Slow(link, Burst(), delete, s_insert),
             Slow(Link.IndexFiles, Burst(), Sleep, Burst(), Sleep),
         ];

@@ -8,6 +8,7 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
 {
     private const int SegmentsMax = 4;
     private readonly List<string> _unanswered = [];
+    private readonly HashSet<Act> _failed = [];
     private readonly TaskCompletionSource _opened = new();
     private ILifecycleDataNode _dataNode = null!;
     private ILifecycleQueryNode _queryNode = null!;
@@ -30,6 +31,8 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
 
     public long QueryPosition { get; private set; }
 
+    public bool HasUnrepeatedFailure => _failed.Count > 0 || !_opened.Task.IsCompleted;
+
     public Manifest Manifest => Server.Files.Manifest;
 
     public Failure? Unfinished => this switch
@@ -48,7 +51,8 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
             new(Rules.Compaction, "The sealed segments are too many or mostly deleted, but no compaction follows."),
         _ when HandedOver?.Version != Manifest.Version =>
             new("Q8", $"The manifest has version {Manifest.Version}, but no handoff begins after version {HandedOver?.Version}."),
-        _ when Server.Files.Names.Except(Manifest.Files).FirstOrDefault() is { } file => new("F4", $"{file} is garbage, but stays."),
+        _ when Server.Files.Names.Except(Manifest.Files).FirstOrDefault() is { } file =>
+            new("F4", $"{file} is garbage, but no collection follows the job that left it."),
         _ when _hasTail => new(Rules.Background, "After a write or a handoff, IndexSome is not called until it returns false."),
         _ => null,
     };
@@ -101,8 +105,8 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
         }
     }
 
-    public override void Opened(IReadOnlyList<Message> recovered) =>
-        world.Trace.Add(process.Name, $"starts, and recovers {recovered.Count} changes from the log");
+    public override void Opened(IReadOnlyList<Message> recovered) => world.Trace.Add(
+        process.Name, $"starts, and recovers {recovered.Count} change{(recovered.Count == 1 ? "" : "s")} from the log");
 
     public override void Published(Message message)
     {
@@ -185,7 +189,7 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
         if (_isDelivering || _hasIndexedInThisEvent)
         {
             world.Trace.Add("query node", "indexes a slice");
-            world.Fail(Rules.Background, $"IndexSome was called {(_isDelivering ? "within the reader's callback" : "twice in a row")}. "
+            world.Fail(Rules.Background, $"IndexSome was called {(_isDelivering ? "within the reader's callback" : "again at once")}. "
                 + "Await the clock before each slice, so that writes and searches can run.");
         }
 
@@ -240,6 +244,7 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
         }
 
         Running.Add(job);
+        _failed.Remove(job);
         try
         {
             await work();
@@ -247,6 +252,7 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
         catch (Exception e)
         {
             world.Trace.Add(process.Name, $"{NodeWatch.NameOf(job)} fails: {e.Message}");
+            _failed.Add(job);
             if (e is not IOException)
             {
                 Failed(e);

@@ -9,11 +9,14 @@ namespace MiniMilvus.Course.Checking;
 internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simulation(chapter, options)
 {
     public const int SealChanges = 8;
-    private const int Dimensions = 32, SmallLimit = 3;
+    private const int Dimensions = 32, SmallLimit = 3, RetryMsMax = 1_500;
     private readonly Random _random = new(14);
     private readonly SimulatedFiles _disk = new();
     private readonly Dictionary<long, float[]> _vectors = [];
-    private int _keys, _deletedKeys, _storageRequests;
+    private int _keys, _deletedKeys;
+
+    /// <summary>The last request for a file or the manifest.</summary>
+    private (long Time, Link Link, string Text) _lastRequest;
 
     /// <summary>The durable inserts and deletes, in order, including the truncated ones.</summary>
     public List<Change> History { get; } = [];
@@ -32,11 +35,12 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
         {
             yield return new(Act.Search);
             yield return DatabaseChapter.Sleep;
-            var before = _storageRequests;
+            var idleSince = Scheduler.Now;
+            yield return new(Act.Wait);
             yield return DatabaseChapter.Sleep;
-            if (_storageRequests > before)
+            if (_lastRequest.Time > idleSince)
             {
-                Fail(Rules.Price, $"The database is idle, but made {_storageRequests - before} requests to the storage in five seconds.");
+                Fail(Rules.Price, $"No work is due, but the database {_lastRequest.Text}. An idle database must cost nothing.");
             }
 
             yield return new(Act.PowerCut);
@@ -48,7 +52,7 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
 
     public override Func<T> Watch<T>(SimulatedServer server, Link link, string request, Func<T> effect)
     {
-        _storageRequests += DatabaseChapter.Storage.Contains(link) ? 1 : 0;
+        _lastRequest = DatabaseChapter.Storage.Contains(link) ? (Scheduler.Now, link, request) : _lastRequest;
         return link != Link.QueryCatalog ? effect : () =>
         {
             Current.ReadingManifest();
@@ -105,6 +109,12 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
                 Trace.Add("checker", $"lets {step.Variant} ms pass");
                 RunFor(step.Variant);
                 Current.RequireProgress([.. Scheduler.Held, .. StoppedStores]);
+                if (Scheduler.Held.Count + Current.Running.Count == 0 && StoppedStores.Contains(_lastRequest.Link)
+                    && Scheduler.Now - _lastRequest.Time > RetryMsMax && Current.HasUnrepeatedFailure)
+                {
+                    Fail(Rules.Availability, $"A request failed {Scheduler.Now - _lastRequest.Time} ms ago, and has not been repeated.");
+                }
+
                 break;
             case Act.Hold when Scheduler.Held.Add(step.Link):
             case Act.Release when Scheduler.Held.Remove(step.Link):
