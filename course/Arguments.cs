@@ -10,6 +10,9 @@ internal sealed class Arguments
     private readonly Dictionary<string, string> _options = [];
 
     public Arguments(string[] args, params string[] known)
+        : this(args, known, hasOperand: true) { }
+
+    private Arguments(string[] args, string[] known, bool hasOperand)
     {
         var operands = new List<string>();
         for (var i = 0; i < args.Length; i++)
@@ -28,7 +31,12 @@ internal sealed class Arguments
             }
         }
 
-        Operand = operands is [{ Length: > 0 } one] ? one : throw new UsageException($"expected one argument, found {operands.Count}");
+        Operand = (hasOperand, operands) switch
+        {
+            (true, [{ Length: > 0 } one]) => one,
+            (false, []) => "",
+            _ => throw new UsageException($"expected {(hasOperand ? "one" : "no")} argument, found {operands.Count}"),
+        };
     }
 
     public string Operand { get; }
@@ -47,6 +55,8 @@ internal sealed class Arguments
     };
 
     public string? this[string option] => _options.GetValueOrDefault(option);
+
+    public static Arguments OnlyOptions(string[] args, params string[] known) => new(args, known, hasOperand: false);
 
     public static int Number(string name, string text, int min, int max) =>
         int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max

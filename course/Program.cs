@@ -1,6 +1,7 @@
 using MiniMilvus.Course;
 using MiniMilvus.Course.Checking;
 using MiniMilvus.Course.Real;
+using MiniMilvus.Course.Recall;
 
 const string Usage = """
     Usage: dotnet run -c Release --project course -- COMMAND
@@ -12,6 +13,7 @@ const string Usage = """
         --seeds A-B  also run the seeds from A to B in each chapter, such as a private range for grading
         --json       print the results as JSON
         --out DIR    where replays are saved (default course/out)
+      recall         plot the recall of your chapter 9 against its cost, beside the reference; takes --solution and --out
       run DIR        run your database on a real disk; also takes --solution and --start K
         --log KIND   file (needs chapters 1 to 4), disk (1 to 6, the default), bucket or quorum
       hunt [N]       list the bug hunts in the real engine, or start one
@@ -31,6 +33,8 @@ try
             var report = Console.Out;
             Console.SetOut(rest.Contains("--json") ? TextWriter.Null : report); // The learner's debug output must not corrupt the JSON.
             return CheckCommand.Run(new Arguments(rest, CheckCommand.Options), Parts.Starter, report);
+        case ["recall", .. var rest]:
+            return RecallCommand.Run(Arguments.OnlyOptions(rest, RecallCommand.Options), Parts.Starter, Console.Out);
         case ["run", .. var rest]:
             return RunCommand.Run(new Arguments(rest, "--solution", "--start", "--log"), Console.In, Console.Out);
 #if STUDENT_COPY
@@ -48,7 +52,8 @@ try
             Console.WriteLine(Usage);
             return 0;
         default:
-            throw new UsageException($"expected check, run, hunt, book or export, found {(args.Length == 0 ? "nothing" : $"'{args[0]}'")}");
+            var found = args.Length == 0 ? "nothing" : $"'{args[0]}'";
+            throw new UsageException($"expected check, recall, run, hunt, book or export, found {found}");
     }
 }
 catch (UsageException e)

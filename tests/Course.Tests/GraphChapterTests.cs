@@ -97,6 +97,39 @@ public sealed class GraphChapterTests
     public void Other_parameters_pass(int chapter, params string[] edits) =>
         Assert.Null(FirstFailure(chapter, edits, Enumerable.Range(2_000_000_000, 400)));
 
+    [Theory]
+    [InlineData("graph", "chosen.Count < Graph.LinksMax && ", "")]
+    [InlineData("recall", "layer, Width, _ => true", "layer, 1, _ => true")]
+    public void Mistake_breaks_its_rule_in_32_dimensions(string rule, params string[] edits) =>
+        Assert.Equal(rule, FirstFailure(9, edits, [18, 19])?.Rule);
+
+    /// <summary>A sparse graph and a narrow beam, and then a dense graph and a wide one. Both are good enough in a plane.</summary>
+    [Theory]
+    [InlineData("Width = 16", "Width = 8", "in Diverse(nearest)", "in Diverse(nearest).Take(3)")]
+    [InlineData("Width = 16", "Width = 100", "LayerRatio = 4", "LayerRatio = 16")]
+    public void Either_end_of_the_trade_off_passes_the_line_and_32_dimensions(params string[] edits) =>
+        Assert.Null(FirstFailure(9, edits, [17, 18]));
+
+    [Theory]
+    [InlineData("Descend(query, 0)", "Descend(query, 0, 4)")]
+    [InlineData("Descend(vector, level)", "Descend(vector, level, 4)")]
+    public void Bounded_descent_is_too_expensive(params string[] edits) => Assert.Equal("distances", FirstFailure(9,
+    [
+        .. edits, "int target)", "int target, int steps = 20)", "nearest = Walk(query, nearest, layer, 1, _ => true);",
+        "for (var i = 0; i < steps; i++) if (graph.Links(nearest[0].Node, layer).Select(n => Measure(query, n)).Prepend(nearest[0])"
+            + ".MinBy(n => n.Distance) is var next && next != nearest[0]) nearest = [next]; else break;",
+    ], [17])?.Rule);
+
+    [Theory]
+    [InlineData(9, 18)]
+    [InlineData(10, 101)]
+    public void Searches_in_32_dimensions_are_approximate_and_not_drawn(int chapter, int seed)
+    {
+        var steps = Learner.Check(chapter, Parts.Solution, seed).Replay!.Steps;
+        Assert.Matches(@"recall [5-8]\d%", steps.First(step => step.Text.StartsWith("runs", StringComparison.Ordinal)).Text);
+        Assert.All(steps, step => Assert.Null(step.Panels![0].Graph));
+    }
+
     [Fact]
     public void Clusters_may_be_connected_only_on_the_upper_layers() =>
         Assert.Empty(Runs.Failures(9, [typeof(OtherDesign.PaperIndex)], [675]));

@@ -1,6 +1,9 @@
 namespace MiniMilvus.Course.Checking;
 
-/// <summary>Chapter 10. Most seeds write a few keys many times. Every twentieth has enough rows to tell a graph from a scan.</summary>
+/// <summary>
+/// Chapter 10. Most seeds write a few keys many times. Every twentieth has enough rows to tell a graph from a scan, and every 101st has
+/// 32 dimensions, where even a good graph misses rows.
+/// </summary>
 internal sealed record FreshChapter() : Chapter(10, "Fresh search", [])
 {
     private static readonly Step s_pause = new(Act.Pause), s_resume = new(Act.Resume), s_save = new(Act.Flush);
@@ -10,7 +13,7 @@ internal sealed record FreshChapter() : Chapter(10, "Fresh search", [])
         Act.TakeOver,
     ];
 
-    public override int Seeds => 100;
+    public override int Seeds => 101;
 
     public override Simulation CreateWorld(RunOptions options) => new FreshWorld(this, options);
 
@@ -25,6 +28,15 @@ internal sealed record FreshChapter() : Chapter(10, "Fresh search", [])
             [
                 Many(Act.Insert, 40), s_pause, Many(Act.Insert, 6), new(Act.Insert, Key: "a") { Point = spot + new Vector2(4, 3) }, search,
                 s_resume, Many(Act.Delete, 8) with { Point = spot }, search, s_save,
+            ];
+        }
+
+        if (seed % 101 == 0)
+        {
+            return
+            [
+                new(Act.Workload, Variant: random.Next()), Many(Act.Insert, 600), Many(Act.Delete, 20) with { Point = spot }, search,
+                s_pause, Many(Act.Insert, 100), Many(Act.Search, IndexWorld.Sample), s_resume, s_save, Many(Act.Search, IndexWorld.Sample),
             ];
         }
 

@@ -27,7 +27,7 @@ internal sealed partial class FreshWorld
         var (actual, possible) = (pairs.ConvertAll(pair => pair.Actual), pairs.ConvertAll(pair => pair.Possible));
         var (cost, walk) = ((int)actual.Average(probe => probe.Cost), (int)possible.Average(probe => probe.Cost));
         Trace.Add(QueryNode, $"runs {count} searches as of t{now}: recall {Percent(RecallOf(actual))}, {Plural(cost, "distance")} each");
-        if (cost > (2 * walk) + TailRows + 50)
+        if (Space.IsPlane && cost > (2 * walk) + TailRows + 50)
         {
             Show(actual.MaxBy(probe => probe.Cost)!, "the most expensive of them", new(Rules.Distances,
                 $"An average search computed {cost} distances. One search of the graph needs {walk}, and the tail {TailRows}."));

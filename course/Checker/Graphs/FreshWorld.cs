@@ -42,6 +42,7 @@ internal sealed partial class FreshWorld(Chapter chapter, RunOptions options) : 
                 new(QueryNode, [new("growing segment", rows, StripKind.Growing)]) { Graph = graph },
                 new("bucket", [new("saved graph", Some(_saved.Rows, BlockState.Durable, null))]),
             ],
+            Note = Note,
         };
 
         static Block[] Some(int count, BlockState state, string? detail) =>
@@ -112,6 +113,9 @@ internal sealed partial class FreshWorld(Chapter chapter, RunOptions options) : 
             case Act.Pause or Act.Resume when _indexer.IsPaused != (step.Act == Act.Pause):
                 _indexer.IsPaused = step.Act == Act.Pause;
                 Trace.Fault(_indexer.IsPaused ? "the indexer gets no more processor time" : "the indexer resumes");
+                break;
+            case Act.Workload:
+                AddDimensions(step);
                 break;
             case Act.TakeOver:
                 Trace.Fault($"the oracle jumps to t{LastTimestamp += 5_000_000_000}");

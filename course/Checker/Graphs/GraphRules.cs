@@ -7,7 +7,7 @@ internal static class GraphRules
     private const int LargeGraph = 800;
 
     /// <summary>Describes the first defect, or returns null.</summary>
-    public static string? FindDefect(Graph graph, bool isClustered)
+    public static string? FindDefect(Graph graph, bool mayHaveIslands)
     {
         var (top, upper) = (0, 0);
         for (var node = 0; node < graph.Count; node++)
@@ -33,7 +33,7 @@ internal static class GraphRules
         }
 
         var reached = Reach(graph, [graph.Entry]).Count;
-        return isClustered || reached >= graph.Count * 0.9
+        return mayHaveIslands || reached >= graph.Count * 0.9
             ? null
             : $"On layer 0, links lead from the entry point to only {reached} of the {graph.Count} nodes.";
     }

@@ -4,11 +4,11 @@ namespace MiniMilvus.Course.Checking;
 
 /// <summary>
 /// Chapter 9: one graph, without a log. The variant of a step seeds its vectors. Its remainder chooses the <see cref="Shape"/> of several
-/// inserts, or one of the <see cref="Searches"/>. A takeover replaces the graph by two fixed examples.
+/// inserts, or one of the <see cref="Searches"/>. A takeover replaces the graph by fixed examples.
 /// </summary>
 internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorld(chapter, options)
 {
-    public const int ShapeCount = (int)Shape.Grid + 1;
+    public const int ShapeCount = (int)Shape.Grid + 1, LineExample = 1;
 
     /// <summary>The filter rejects the <c>Hole</c> nearest nodes, and accepts one in <c>OneIn</c> of the others.</summary>
     public static readonly (int Limit, int Hole, int OneIn, int? Budget)[] Searches =
@@ -21,17 +21,28 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
 
     /// <summary>Even a good graph sometimes misses a whole cluster, or connects it only on the upper layers.</summary>
     private const double ClusteredRecallMin = 0.75;
-    private bool _isClustered;
+
+    /// <summary>
+    /// In 32 dimensions, width and links are a trade-off with no wrong choice, so costs have no budget and recall is judged only where the
+    /// limit forces a wide beam. Two links per insert are enough in a plane, and find as little as 40% here.
+    /// </summary>
+    private const double WideRecallMin = 0.3;
+    private const int WideLimit = 50;
+    private bool _isClustered, _isLine;
     private IGraphIndex? _index;
 
     protected override Failure? Unfinished => null;
 
     protected override IEnumerable<Step> Ending => [new(Act.Kill), new(Act.Insert), new(Act.Search) { Count = Sample }];
 
+    /// <summary>Pruning cuts more nodes off in 32 dimensions, where a few central nodes attract most links.</summary>
+    private bool MayHaveIslands => _isClustered || !Space.IsPlane;
+
     public override ReplayStep Draw(string node, string text) =>
         new(node, text, [], [new(QueryNode, Plural(Rows.Count, "row"), null, IsDown: false)], [])
         {
             Panels = [new(QueryNode, []) { Graph = DrawGraph(_ => false) }],
+            Note = Note,
         };
 
     protected override string NameOf(int row) => $"{row}";
@@ -49,6 +60,12 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
                 break;
             case Act.Search:
                 Search(step, random);
+                break;
+            case Act.Workload:
+                AddDimensions(step);
+                break;
+            case Act.TakeOver when step.Variant == LineExample:
+                LoadLine();
                 break;
             case Act.TakeOver:
                 PruneExample();
@@ -115,7 +132,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
             CheckGraph();
         }
 
-        if (step.Count >= Sample && (own / count > InsertSearchBudget || cost > InsertBudget))
+        if (Space.IsPlane && (step.Count >= Sample || _isLine) && (own / count > InsertSearchBudget || cost > InsertBudget))
         {
             Fail(Rules.Distances, $"An average insert computed {cost} distances, {own / count} of them from the new vector. "
                 + $"The budgets are {InsertBudget} and {InsertSearchBudget}.");
@@ -146,10 +163,11 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
             }
         }
 
-        var recallMin = _isClustered ? ClusteredRecallMin : RecallMin;
+        var recallMin = !Space.IsPlane ? (limit >= WideLimit ? WideRecallMin : 0)
+            : _isClustered ? ClusteredRecallMin : RecallMin;
         var (cost, recall) = ((int)probes.Average(probe => probe.Cost), RecallOf(probes));
         Trace.Add(QueryNode, $"runs {probes.Count} searches {text}: recall {Percent(recall)}, {Plural(cost, "distance")} each");
-        if (cost > budget)
+        if (Space.IsPlane && cost > budget)
         {
             Show(probes.MaxBy(probe => probe.Cost)!, "the most expensive of them", new(
                 Rules.Distances, $"An average search of these {Rows.Count} rows computed {cost} distances. The budget is {budget}."));
@@ -188,6 +206,18 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
         }
     }
 
+    /// <summary>In a random graph, one or two steps cross most layers. This top layer takes 19, and layer 0 is a chain.</summary>
+    private void LoadLine()
+    {
+        const int Count = 990;
+        int[] strides = [1, 5, 50];
+        var links = Enumerable.Range(0, Count).Select(node => string.Join('/', strides.Where(stride => node % stride == 0)
+            .Select(stride => string.Join(' ', new[] { node - stride, node + stride }.Where(next => next is >= 0 and < Count)))));
+        Vector2[] nodes = [.. Enumerable.Range(0, Count).Select(node => new Vector2(node / 10f, 50))];
+        Load(nodes, $"0;{string.Join(';', links)}", $"{Count} nodes in a line, with every 5th on layer 1 and every 50th on layer 2");
+        _isLine = true;
+    }
+
     private void Load(Vector2[] nodes, string saved, string text)
     {
         Rows.Clear();
@@ -205,7 +235,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
         }
 
         // Pruning can cut a few nodes off, so a result is too short only if the search could have reached more.
-        var starts = probe.Rows.Count == 0 && Graph.Entry >= 0 && !_isClustered ? [Graph.Entry] : probe.Rows;
+        var starts = probe.Rows.Count == 0 && Graph.Entry >= 0 && !MayHaveIslands ? [Graph.Entry] : probe.Rows;
         return probe.Rows.Count < limit && GraphRules.Reach(Graph, starts).Except(probe.Rows).Where(accept).ToList() is [var more, ..]
             ? new(Rules.Recall, $"The search stopped with {Plural(probe.Rows.Count, "row")}, although its limit is {limit} and links "
                 + $"lead on to node {more}, which is accepted.")
@@ -214,7 +244,7 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
 
     private void CheckGraph()
     {
-        if (GraphRules.FindDefect(Graph, _isClustered) is { } defect)
+        if (GraphRules.FindDefect(Graph, MayHaveIslands) is { } defect)
         {
             Fail(Rules.Graph, defect);
         }

@@ -19,6 +19,8 @@ internal abstract class IndexWorld(Chapter chapter, RunOptions options) : Simula
     /// <summary>The vector of each insert. Row i is node i.</summary>
     protected List<VectorHandle> Rows { get; } = [];
 
+    protected string? Note => Space.IsPlane ? null : $"A graph of {VectorSpace.HighDimensions} dimensions cannot be drawn.";
+
     protected static string Plural(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
 
     protected static double RecallOf(IEnumerable<Probe> probes) => probes.Average(probe => probe.Recall);
@@ -31,7 +33,14 @@ internal abstract class IndexWorld(Chapter chapter, RunOptions options) : Simula
 
     protected string List(List<int> rows) => rows.Count > ListedMax ? $"{rows.Count} rows" : $"[{string.Join(", ", rows.Select(NameOf))}]";
 
-    protected float Away(Vector2 query, int row) => Vector2.Distance(query, Space[Rows[row]]);
+    protected float Away(Vector2 query, int row) => Space.Away(query, Rows[row]);
+
+    /// <summary>Performs <see cref="Act.Workload"/>. The shrinker drops this step if a failure also occurs in the plane.</summary>
+    protected void AddDimensions(Step step)
+    {
+        Space.AddDimensions(new(step.Variant));
+        Trace.Add("checker", $"uses vectors of {VectorSpace.HighDimensions} dimensions");
+    }
 
     /// <summary>The exact answer, nearest first.</summary>
     protected List<int> Scan(Vector2 query, int limit, Func<int, bool> accept)
@@ -100,8 +109,13 @@ internal abstract class IndexWorld(Chapter chapter, RunOptions options) : Simula
         }
     }
 
-    protected GraphDrawing DrawGraph(Func<int, bool> isDeleted)
+    protected GraphDrawing? DrawGraph(Func<int, bool> isDeleted)
     {
+        if (!Space.IsPlane)
+        {
+            return null;
+        }
+
         var drawing = GraphPicture.Draw(Graph, [.. Rows.Select((vector, row) => (NameOf(row), Space[vector], isDeleted(row)))]);
         if (_shown is not { Query: var query } probe)
         {
