@@ -142,6 +142,15 @@ public sealed class LifecycleMistakeTests
         Assert.True(result.Failure?.Rule == rule && result.Replay!.Steps.Count <= 80, $"expected {rule}, found {Learner.Describe(result)}");
     }
 
+    /// <summary>In these seeds, each commit of the seal, the index build or the compaction is overtaken.</summary>
+    [Fact]
+    public void Job_that_gives_up_after_many_rejected_commits_is_caught()
+    {
+        var types = Learner.Compile(Learner.Edit(11, "while (!await storage.Try", "for (var i = 0; i++ < 15 && !await storage.Try",
+            "ReadManifestAsync())))", "ReadManifestAsync()));)"));
+        Assert.Equal(["S3", "index", "compaction"], Runs.Failures(11, types, [180, 190, 200]).Select(run => run.Failure.Rule));
+    }
+
     /// <summary>Seeds 0 and 4 are the story and the workload, which have the budgets.</summary>
     [Theory]
     [InlineData(0)]

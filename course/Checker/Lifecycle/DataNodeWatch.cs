@@ -8,6 +8,8 @@ internal sealed class DataNodeWatch(LifecycleWorld world) : NodeWatch(world, "da
     /// <summary>The circumstances in which each row was last inserted into a graph.</summary>
     private readonly Dictionary<long, Build> _builds = [];
     private ILifecycleDataNode _node = null!;
+    private TaskCompletionSource _overtaken = new();
+    private Act? _slowJob;
     private long _applied;
     private int _jobs, _buildJobs, _seals;
 
@@ -43,6 +45,34 @@ internal sealed class DataNodeWatch(LifecycleWorld world) : NodeWatch(world, "da
         }
     }
 
+    /// <summary>Makes each commit of this job wait until another commit has overtaken it. Null ends that.</summary>
+    public void SlowDown(Act? job)
+    {
+        if (job != _slowJob)
+        {
+            World.Trace.Fault(job is { } slow ? $"other commits overtake each commit of {NameOf(slow)}" : "commits arrive in order again");
+            _slowJob = job;
+            ReleaseCommits();
+        }
+    }
+
+    public override async Task<bool> TryCommitAsync(Manifest next)
+    {
+        // Only a seal moves the checkpoint, and a schedule lets only a seal race the other two jobs.
+        if (_slowJob is { } job && (job == Act.Flush) == (next.Checkpoint > State.Manifest.Checkpoint))
+        {
+            await _overtaken.Task;
+        }
+
+        var isCommitted = await base.TryCommitAsync(next);
+        if (isCommitted)
+        {
+            ReleaseCommits();
+        }
+
+        return isCommitted;
+    }
+
     public override void Indexed(List<Change> rows, long distances)
     {
         (RowsIndexed, BuildCost) = (RowsIndexed + rows.Count, BuildCost + distances);
@@ -63,6 +93,13 @@ internal sealed class DataNodeWatch(LifecycleWorld world) : NodeWatch(world, "da
 
             _builds[row.Timestamp] = now;
         }
+    }
+
+    private void ReleaseCommits()
+    {
+        var waiting = _overtaken;
+        _overtaken = new();
+        waiting.SetResult();
     }
 
     private async Task SealAsync()

@@ -97,7 +97,17 @@ internal sealed record LifecycleChapter()
             }));
         }
 
-        return steps;
+        return seed % 10 == 0 ? [.. steps, .. Overtaken(seed / 10 % 3)] : steps;
+    }
+
+    /// <summary>One of the <see cref="Jobs"/> loses the race to commit more often than a bounded number of retries would cover.</summary>
+    private static Step[] Overtaken(int job)
+    {
+        Step[] seals = Sealed(string.Join(' ', "ijklmnopqrstuvwxyz".AsEnumerable()));
+        Step[] race = [new(Act.Pause, Variant: job), Jobs[job]];
+        return Jobs[job] == s_seal
+            ? [.. seals, .. Inserts("a"), .. race, s_index, new(Act.Resume)]
+            : [.. s_mostlyDeleted, .. race, .. seals, new(Act.Resume)];
     }
 
     private static Step[] Phrase(Random random)

@@ -73,6 +73,9 @@ internal sealed class LifecycleWorld(Chapter chapter, RunOptions options) : Simu
             case Act.HandOff:
                 Query.BeginHandOff();
                 break;
+            case Act.Pause or Act.Resume:
+                Data.SlowDown(step.Act == Act.Pause ? LifecycleChapter.Jobs[step.Variant].Act : null);
+                break;
             case Act.Workload:
                 _hasWorkload = true;
                 break;

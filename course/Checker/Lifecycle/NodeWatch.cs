@@ -48,7 +48,7 @@ internal abstract class NodeWatch(LifecycleWorld world, string role, Link files,
 
     public Task<Manifest> ReadManifestAsync() => CallAsync(manifest, "reads the manifest", ReadManifest, read => $"version {read.Version}");
 
-    public Task<bool> TryCommitAsync(Manifest next) => CallAsync(
+    public virtual Task<bool> TryCommitAsync(Manifest next) => CallAsync(
         Link.Commit,
         $"commits [{string.Join(", ", next.Segments.Select(Show))}] at t{next.Checkpoint}",
         () => State.TryCommit(next),
