@@ -32,6 +32,15 @@ public sealed class SharedLogTests
             ("availability", [Retry, "if (attempt > first + 50) throw new IOException();" + Retry]),
         ["prefers the first node"] = ("load", ["_searches++", "_searches"]),
         ["asks both nodes at once"] = ("load", [Retry, "if (attempt > first) " + Retry]),
+        ["loses patience after the first timeout"] = ("load", ["DelayAsync(RetryMs)", "DelayAsync(attempt == first ? RetryMs : 50)"]),
+        ["never returns to a node that has failed"] = ("load",
+        [
+            "int _searches;", "int _searches; int? _survivor;", "attempt = first;", "attempt = _survivor ?? first;",
+            "_ = TryAsync(", "if (attempt > (_survivor ?? first)) _survivor = attempt % 2; _ = TryAsync(",
+        ]),
+        ["abandons a request after 700 ms"] = ("availability", ["answer.TrySetResult(await search(replica));",
+            "var (call, late) = (search(replica), clock.DelayAsync(700)); await call; if (!late.IsCompleted) "
+                + "answer.TrySetResult(await call);"]),
         ["concatenates the answers"] = ("nearest", [".OrderBy(hit => hit.Distance)", ""]),
         ["returns the limit for each shard"] = ("nearest", [".Take(limit)", ""]),
         ["divides the limit between the shards"] = ("nearest", ["limit, guarantee", "limit / 2, guarantee"]),
@@ -86,6 +95,17 @@ public sealed class SharedLogTests
         var seeds = Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1" ? 1_000 : 5;
         Assert.Null(FirstFailure(new(other, n => (n <= 5 && isEarlierOther) || (n == 12 && isOther)), seeds));
     }
+
+    /// <summary>Seeds 5, 15, 25 and 35 end with slow nodes or with the calm after a failover.</summary>
+    [Fact]
+    public void Router_may_abandon_a_request_after_a_second_and_choose_nodes_at_random() =>
+        Assert.Empty(Runs.Failures(12, [typeof(OtherDesign.SequentialRouter), .. Parts.Solution.Where(t => t.Name != "Router")],
+            [5, 15, 25, 35]));
+
+    [Fact]
+    public void Trace_shows_the_retries_for_a_slow_node() => Assert.Contains(
+        Learner.Check(12, Parts.Solution, seed: 5).Replay!.Steps.SkipWhile(step => !step.Text.EndsWith("800 ms", StringComparison.Ordinal)),
+        step => step.Node == "proxy" && step.Text.EndsWith("(retry 3)", StringComparison.Ordinal));
 
     [Fact]
     public void Replay_shows_a_node_that_loses_its_memory_and_loads_the_files()

@@ -5,6 +5,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
 {
     private readonly SerialQueue _handoffs = new();
     private readonly List<long> _probes = [];
+    private readonly HashSet<(long At, int Limit)> _shown = [];
     private IReplica _replica = null!;
     private bool _hasFallenBehind;
 
@@ -51,7 +52,7 @@ internal sealed class ReplicaWatch(ShardWorld world, SimulatedServer process, in
         var hits = await search;
         var expected = ShardRules.Nearest(shard.Messages, query, limit, at);
         var isRight = ShardRules.AreSame(expected, hits);
-        if (isShown || !isRight)
+        if ((isShown && _shown.Add((at, limit))) || !isRight)
         {
             world.Trace.Add(process.Name, $"searches shard {shard.Index} as of t{at}: {SearchRules.Show(hits)}");
         }

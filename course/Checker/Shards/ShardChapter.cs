@@ -28,7 +28,25 @@ internal sealed record ShardChapter() : Chapter(12, "Share the log", [.. Enum.Ge
                 : step));
         }
 
+        steps.AddRange(seed % 10 == 5 ? Finale(seed / 10 % 4, Link.NodeA + random.Next(2)) : []);
         return [.. steps.Select((step, i) => step.Act is Act.Insert or Act.Search ? step with { Variant = i } : step)];
+    }
+
+    /// <summary>Lasting conditions: a node that is always slow (a workload step), or the calm after a failover.</summary>
+    private static Step[] Finale(int number, Link node)
+    {
+        var other = node == Link.NodeA ? Link.NodeB : Link.NodeA;
+        Step slow = new(Act.Workload, node), resume = new(Act.Resume), calm = Sleep with { Variant = ShardWorld.FailoverMs };
+        return number switch
+        {
+            0 => [slow, slow with { Link = other }, s_search, Sleep, resume],
+            1 => [slow, new(Act.Kill, other), s_search, Sleep, resume],
+            _ =>
+            [
+                new(number == 2 ? Act.Kill : Act.Pause, node), s_search, s_search, Sleep, resume, calm,
+                .. Enumerable.Repeat(s_search, ProxyWatch.SearchesToSpreadAgain),
+            ],
+        };
     }
 
     private static Step[] Phrase(int number, Random random)

@@ -5,8 +5,12 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>Calls between processes. Unlike a storage service, the other end may take any time to answer, or die meanwhile.</summary>
 internal sealed class ShardNetwork(Simulation world)
 {
+    public const int SlowReplyMs = 800;
     private const int TimeoutMs = 200;
     private readonly HashSet<(SimulatedServer Callee, string Request)> _rejected = [];
+
+    /// <summary>The links on which every reply arrives, but late.</summary>
+    public HashSet<Link> SlowLinks { get; } = [];
 
     public static bool Has(Link link) => link is >= Link.Shard0 and <= Link.FilesB;
 
@@ -53,7 +57,8 @@ internal sealed class ShardNetwork(Simulation world)
             var served = await Task.WhenAny(serve());
             if (loss is null)
             {
-                world.Scheduler.Add(world.Latency(1), caller, link, new(to, from, "reply"), () => call.SetFromTask(served));
+                var delay = SlowLinks.Contains(link) ? SlowReplyMs : world.Latency(1);
+                world.Scheduler.Add(delay, caller, link, new(to, from, "reply"), () => call.SetFromTask(served));
             }
             else
             {

@@ -5,7 +5,7 @@ namespace MiniMilvus.Course.Checking;
 /// <summary>Chapter 12: a proxy, two shards with a log each, and two query nodes that each hold a replica of both shards.</summary>
 internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulation(chapter, options)
 {
-    private const int FailoverMs = 20_000;
+    public const int FailoverMs = 20_000;
     private int _writes;
 
     public ShardNetwork Network => field ??= new(this);
@@ -20,8 +20,6 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
     public ProxyWatch? Proxy { get; private set; }
 
     public SortedSet<long> Acknowledged { get; } = [];
-
-    public bool HasHadFault { get; private set; }
 
     /// <summary>Time in which every timer was punctual. Leases must expire by this clock, since a Wait step makes timers late.</summary>
     public long SleptMs { get; private set; }
@@ -49,7 +47,8 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
 
     private Failure StuckSearch => Shards.Find(shard => shard.Wanted > Math.Max(shard.End, shard.Tick)) is { } idle
         ? new("Q6", $"A search waits for t{idle.Wanted}, but shard {idle.Index} is idle and publishes no tick that covers it.")
-        : new(Rules.Availability, "Each shard has a replica on a healthy node, but the client's search gets no answer.");
+        : new(Rules.Availability, "Each shard has a replica on a healthy node, but the client's search gets no answer."
+            + (Network.SlowLinks.Count > 0 ? " A slow node is healthy too, and its late answers count." : ""));
 
     public SimulatedServer NewProcess(string name) => new(this, 1, new()) { Name = name };
 
@@ -76,7 +75,12 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
 
     protected override void Perform(Step step)
     {
-        HasHadFault |= step.Act is not (Act.Insert or Act.Delete or Act.Search or Act.Flush);
+        if (step.Act is not (Act.Insert or Act.Delete or Act.Search or Act.Flush))
+        {
+            Proxy!.ExpectSpread(0);
+            Proxy.HasLateTimers |= step.Act == Act.Wait;
+        }
+
         switch (step.Act)
         {
             case Act.Insert or Act.Delete:
@@ -87,6 +91,9 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
                 break;
             case Act.Flush:
                 Shards.ForEach(shard => Spawn(() => FlushAsync(shard)));
+                break;
+            case Act.Workload when Network.SlowLinks.Add(step.Link):
+                Trace.Fault($"every answer of {ShardNetwork.Ends(step.Link).To} now takes {ShardNetwork.SlowReplyMs} ms");
                 break;
             case Act.Kill or Act.Pause or Act.Resume when step.Link is Link.NodeA or Link.NodeB:
                 ChangeNode(step.Link - Link.NodeA, step.Act);
@@ -131,6 +138,11 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
     private void ChangeNode(int node, Act act)
     {
         var process = Nodes[node][0].Process;
+        if (act == Act.Resume && Network.SlowLinks.Remove(Link.NodeA + node))
+        {
+            Trace.Fault($"{process.Name} answers quickly again");
+        }
+
         switch (act, process.IsDead, process.IsPaused)
         {
             case (Act.Kill, false, _):
@@ -168,6 +180,11 @@ internal sealed class ShardWorld(Chapter chapter, RunOptions options) : Simulati
         if (canServe && Proxy.Unanswered > 0)
         {
             Fail(StuckSearch.Rule, StuckSearch.Explanation);
+        }
+
+        if (milliseconds >= FailoverMs && Nodes[0].Concat(Nodes[1]).All(replica => replica.IsHealthy) && Network.SlowLinks.Count == 0)
+        {
+            Proxy.ExpectSpread(ProxyWatch.SearchesToSpreadAgain);
         }
 
         Shards.ForEach(shard => shard.Truncate());
