@@ -24,6 +24,9 @@ public sealed class SubtleMistakeTests(ITestOutputHelper output)
         { "ch7-acknowledges-after-five-timeouts", "W1" },
         { "ch8-delete-needs-all-three", "availability" },
         { "ch8-repair-waits-for-one-store", "W6" },
+        { "ch9-one-step-per-upper-layer", "distances" },
+        { "ch11-commit-gives-up-after-five-conflicts", "index" },
+        { "ch12-drops-late-answers", "availability" },
     };
 
     [Theory]
@@ -46,7 +49,7 @@ public sealed class SubtleMistakeTests(ITestOutputHelper output)
         Assert.InRange(rules.Count(found => found == rule), Seeds / 40, Seeds);
     }
 
-    private static int ChapterOf(string patch) => patch[2] - '0';
+    private static int ChapterOf(string patch) => int.Parse(patch[2..patch.IndexOf('-')]);
 
     private static List<Type> Apply(string patch)
     {
