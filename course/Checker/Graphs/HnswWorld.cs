@@ -41,7 +41,9 @@ internal sealed class HnswWorld(Chapter chapter, RunOptions options) : IndexWorl
     public override ReplayStep Draw(string node, string text) =>
         new(node, text, [], [new(QueryNode, Plural(Rows.Count, "row"), null, IsDown: false)], [])
         {
-            Panels = [new(QueryNode, []) { Graph = DrawGraph(_ => false) }],
+            Panels = DrawGraph(_ => false) is { } graph
+                ? [new(QueryNode, []) { Graph = graph }]
+                : [new(QueryNode, [new("graph", [new(Plural(Graph.Count, "node"), BlockState.Memory)])])],
             Note = Note,
         };
 
