@@ -6,7 +6,7 @@ using MiniMilvus.Course.Recall;
 const string Usage = """
     Usage: dotnet run -c Release --project course -- COMMAND
 
-      check N|all    check your code for chapters 1 to N, or for all twelve
+      check N|all    check your code for chapters 1 to N, or for all of them
         --solution   check the reference solution instead
         --start K    use the solution for the chapters before K; your files are not changed
         --seed S     run only this seed of chapter N, and save its replay (0 is the chapter's opening story)

@@ -14,6 +14,8 @@ internal enum Act
 
     /// <summary>Changes bytes of the records before the last one, and restarts the server.</summary>
     Damage,
+
+    /// <summary>In chapter 11, lets other commits overtake those of the job that the variant chooses.</summary>
     Pause,
     Resume,
 
@@ -45,7 +47,7 @@ internal enum Act
     Collect,
     HandOff,
 
-    /// <summary>Measures write amplification in the final check of chapter 11, or the price of a load in chapter 13.</summary>
+    /// <summary>Adds 32 dimensions (chapters 9 and 10), many small seals (11), a slow node (12) or a measured load (13).</summary>
     Workload,
 
     /// <summary>As the first step in chapter 13, chooses the buffer and its policy.</summary>

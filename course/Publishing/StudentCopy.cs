@@ -13,7 +13,7 @@ internal sealed class StudentCopy(Workspace workspace)
     [
         "LICENSE", "global.json", ".gitignore", "Directory.Build.props", "course/Course.csproj", "course/Program.cs", "course/Arguments.cs",
         "course/README.md", "course/Chapters", "course/Checker", "course/Contracts", "course/Platform", "course/Real", "course/Replay",
-        "course/Starter",
+        "course/Recall", "course/Sentences", "course/Starter", "Directory.Packages.props",
     ];
 
     private static readonly Regex s_answers = new(@"<details>\s*<summary>\s*(Answer|Solution).*?</details>\n*", RegexOptions.Singleline);

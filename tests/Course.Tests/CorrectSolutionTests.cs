@@ -70,6 +70,8 @@ public sealed class CorrectSolutionTests
 
     [LongTheory]
     [MemberData(nameof(Chapters))]
+    [InlineData(13)]
+    [InlineData(14)]
     public void Other_design_passes_on_its_own_earlier_chapters(int chapter)
     {
         var result = new ChapterCheck(Chapter.Get(chapter), new(Other, n => n <= chapter)) { RunTimeMax = TimeSpan.FromSeconds(30) }
