@@ -42,7 +42,7 @@ internal sealed class Book(Workspace workspace)
             Add(page);
         }
 
-        workspace.Write("pages/index.md", "---\nredirect_url: course/README.html\n---\n");
+        workspace.Copy("course/Publishing/index.html", "pages/index.html");
         WriteContents("toc.yml",
         [
             new("Course", "course/"), new("Playground", "playground/index.html"), new("Manual", "docs/"), new("About", Add("README.md")),

@@ -39,7 +39,27 @@ public sealed class BookTests(Site site)
     });
 
     [ChromiumFact]
-    public Task Reader_reaches_a_replay_the_source_and_the_manual() => site.VisitAsync("index.html", async page =>
+    public Task Front_page_misses_a_fresh_row_survives_a_power_cut_and_leads_to_the_course() => site.VisitAsync("index.html", async page =>
+    {
+        await page.SetViewportSizeAsync(360, 740);
+        await page.ClickAsync("#scan");
+        await Expect(page.Locator("#status")).ToContainTextAsync("The search missed row");
+        await page.ClickAsync("#cut");
+        await Expect(page.Locator("#tape .lost").First).ToBeAttachedAsync();
+        await Expect(page.Locator("#status")).ToContainTextAsync(new Regex(@"^(\d+) of \1 acknowledged rows are back"));
+        Assert.Equal(360, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+
+        // The rays of the result start at the query.
+        await page.ClickAsync("#pause");
+        await page.Locator("#query").DragToAsync(page.Locator("#log"), new() { TargetPosition = new() { X = 1, Y = 20 } });
+        await page.PressAsync("#query", "ArrowDown");
+        await Expect(page.Locator("#rays path").First).ToHaveAttributeAsync("d", new Regex("^M0 20L"));
+        await page.ClickAsync("text=Build it yourself");
+        await Expect(page.Locator("#toc")).ToContainTextAsync("A durable append");
+    });
+
+    [ChromiumFact]
+    public Task Reader_reaches_a_replay_the_source_and_the_manual() => site.VisitAsync("course/README.html", async page =>
     {
         await page.Locator("#toc a", new() { HasText = "A durable append" }).ClickAsync();
         await page.Locator("iframe.replay").ScrollIntoViewIfNeededAsync();

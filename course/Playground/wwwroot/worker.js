@@ -4,7 +4,8 @@ import { dotnet } from './_framework/dotnet.js';
 const loaded = dotnet.create().then(runtime => runtime.getAssemblyExports(runtime.getConfig().mainAssemblyName));
 
 // The runtime mistakes a worker that sets "onmessage" for one of its own threads.
-addEventListener('message', ({ data: link }) => loaded.then(exports => {
+addEventListener('message', ({ data }) => loaded.then(exports => {
   postMessage({ hasStarted: true });
-  postMessage({ json: exports.MiniMilvus.Course.Playground.Program.Open(link) });
+  const { Open, Advance } = exports.MiniMilvus.Course.Playground.Program;
+  postMessage({ json: Array.isArray(data) ? Advance(...data) : Open(data) });
 }).catch(reportError));
