@@ -8,7 +8,8 @@ namespace MiniMilvus.Course.Publishing;
 /// Prepares the Markdown for DocFX. The book has the course, the manual and everything that they link to: a source file or a folder
 /// becomes a page too, so that the site needs no code host.
 /// </summary>
-internal sealed class Book(Workspace workspace)
+/// <param name="isForStudents">Omits what the <see cref="StudentCopy"/> omits. A link to an omitted file becomes plain text.</param>
+internal sealed class Book(Workspace workspace, bool isForStudents)
 {
     /// <summary>Where a chapter shows its replay or its playground scene.</summary>
     public static readonly Regex Marker = new(@"^<!-- (replay|playground) (\d+) -->$", RegexOptions.Multiline);
@@ -19,6 +20,11 @@ internal sealed class Book(Workspace workspace)
     /// <summary>Returns the folder of the site.</summary>
     public async Task<string> BuildAsync()
     {
+        if (isForStudents)
+        {
+            StudentCopy.RequireUnsolvedStarters();
+        }
+
         await Task.WhenAll(
             workspace.RunAsync("publish", "course/Playground", "-c", "Release", "-o", workspace.Full("playground")), BuildPagesAsync());
         Directory.Move(workspace.Full("playground/wwwroot"), workspace.Full("site/playground"));
@@ -29,15 +35,15 @@ internal sealed class Book(Workspace workspace)
         return workspace.Full("site");
     }
 
-    private async Task BuildPagesAsync()
+    /// <summary>Writes the input of DocFX. Everything in the site, except the playground and the template, comes from "pages".</summary>
+    public void WritePages()
     {
-        await workspace.RunAsync("tool", "restore");
         foreach (var file in _checkout.Files("course/Publishing/template").Append("course/Publishing/docfx.json"))
         {
             workspace.Copy(file, Path.GetRelativePath("course/Publishing", file));
         }
 
-        foreach (var page in _checkout.Files("docs").Where(Checkout.IsPage))
+        foreach (var page in _checkout.Files("docs").Where(IsShownPage))
         {
             Add(page);
         }
@@ -49,10 +55,20 @@ internal sealed class Book(Workspace workspace)
         ]);
         var chapters = _checkout.List("course/Chapters").Where(Checkout.IsPage);
         string[] course = ["course/README.md", .. chapters, "course/bug-hunts.md", "course/instructors.md"];
-        WriteContents("course/toc.yml", course.Select(EntryOf));
+        WriteContents("course/toc.yml", course.Where(IsShown).Select(EntryOf));
         WriteContents("docs/toc.yml", ManualContents());
+    }
+
+    private async Task BuildPagesAsync()
+    {
+        await workspace.RunAsync("tool", "restore");
+        WritePages();
         await workspace.RunAsync("docfx", "build", workspace.Full("docfx.json"));
     }
+
+    private bool IsShown(string path) => !isForStudents || StudentCopy.Allows(path);
+
+    private bool IsShownPage(string path) => Checkout.IsPage(path) && IsShown(path);
 
     /// <summary>Follows the sections of the manual's index. A folder's README is followed by the pages that the index omits.</summary>
     private IEnumerable<Entry> ManualContents()
@@ -68,13 +84,13 @@ internal sealed class Book(Workspace workspace)
                 return path;
             });
             return (Title: section.Split('\n')[0], Pages: pages.FindAll(page =>
-                Checkout.IsPage(page) && page.Split('/') is ["docs", ..] or [not "README.md"] && listed.Add(page)));
-        }).ToList();
+                IsShownPage(page) && page.Split('/') is ["docs", ..] or [not "README.md"] && listed.Add(page)));
+        }).Where(section => section.Pages.Count > 0).ToList();
         return sections.Select(section => new Entry(section.Title, null, [.. section.Pages.Select(WithFolder)])).Prepend(EntryOf(Index));
 
         Entry WithFolder(string page) => Path.GetFileName(page) != "README.md" ? EntryOf(page) : EntryOf(page) with
         {
-            Items = [.. _checkout.List(Path.GetDirectoryName(page)!).Where(Checkout.IsPage).Except(listed).Select(EntryOf)],
+            Items = [.. _checkout.List(Path.GetDirectoryName(page)!).Where(IsShownPage).Except(listed).Select(EntryOf)],
         };
     }
 
@@ -103,12 +119,15 @@ internal sealed class Book(Workspace workspace)
         }
         else if (Checkout.IsPage(path))
         {
-            workspace.Write($"pages/{name}", Marker.Replace(_checkout.RewriteLinks(path, _checkout.Read(path), Add), m => Embed(name, m)));
+            var text = isForStudents ? StudentCopy.WithoutAnswers(_checkout.Read(path)) : _checkout.Read(path);
+            text = _checkout.RewriteLinks(path, text, target => IsShown(target) ? Add(target) : null);
+            workspace.Write($"pages/{name}", Marker.Replace(text, marker => Embed(name, marker)));
         }
         else
         {
             var body = isFolder
-                ? string.Concat(_checkout.List(path).Select(file => $"- [{Path.GetFileName(file)}]({Checkout.Href(name, Add(file))})\n"))
+                ? string.Concat(_checkout.List(path).Where(IsShown)
+                    .Select(file => $"- [{Path.GetFileName(file)}]({Checkout.Href(name, Add(file))})\n"))
                 : $"``````{Language(path)}\n{_checkout.Read(path).TrimEnd()}\n``````\n";
             workspace.Write($"pages/{name}", $"---\n_noindex: true\n_layout: landing\n---\n# `{path}`\n\n{body}");
         }

@@ -10,15 +10,16 @@ internal static class PublishCommands
 {
     public static int Book(string[] args, TextWriter output) => Run(async workspace =>
     {
-        var (folder, port) = args switch
+        string[] options = [.. args.Where(argument => argument != "--student")];
+        var (folder, port) = options switch
         {
             [] => (null, 0),
             ["--port", var number] => (null, FreePort(Arguments.Number("--port", number, 1, IPEndPoint.MaxPort))),
             ["--output", var path] => (CreateFolder(workspace.Checkout, path), 0),
-            _ => throw new UsageException($"book: expected --output DIR, --port N or nothing, found '{string.Join(' ', args)}'"),
+            _ => throw new UsageException($"book: expected --output DIR, --port N or nothing, found '{string.Join(' ', options)}'"),
         };
         output.WriteLine("Building the book. The first build downloads DocFX and the WebAssembly runtime from NuGet.");
-        var site = await new Book(workspace).BuildAsync();
+        var site = await new Book(workspace, isForStudents: options.Length < args.Length).BuildAsync();
         if (folder is null)
         {
             await ServeAsync(workspace, site, FreePort(port), output);

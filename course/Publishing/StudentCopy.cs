@@ -20,15 +20,26 @@ internal sealed class StudentCopy(Workspace workspace)
 
     private readonly Checkout _checkout = workspace.Checkout;
 
-    /// <summary>Returns the folder of the copy.</summary>
-    public async Task<string> BuildAsync()
+    /// <summary>Whether students may see a file or folder, in the copy or in their edition of the book.</summary>
+    public static bool Allows(string path) =>
+        IsReading(path) || Array.Exists(s_included, included => $"{path}/".StartsWith($"{included}/", StringComparison.Ordinal));
+
+    public static string WithoutAnswers(string markdown) => s_answers.Replace(markdown, "");
+
+    /// <summary>Students get the starters, so an instructor's own solution must not be in them.</summary>
+    public static void RequireUnsolvedStarters()
     {
         var solved = Chapter.All.FirstOrDefault(c => new ChapterCheck(c, new(Parts.Starter, n => n == c.Number)).Run(0).Failure is null);
         if (solved is not null)
         {
-            throw new IOException($"course/Starter already passes the story of chapter {solved.Number}. Export from a clean checkout.");
+            throw new IOException($"course/Starter already passes the story of chapter {solved.Number}. Use a clean checkout.");
         }
+    }
 
+    /// <summary>Returns the folder of the copy.</summary>
+    public async Task<string> BuildAsync()
+    {
+        RequireUnsolvedStarters();
         CopyFiles();
         await CompileStandInsAsync();
         workspace.Write("copy/README.md", """
@@ -60,12 +71,13 @@ internal sealed class StudentCopy(Workspace workspace)
                 continue;
             }
 
-            var text = Book.Marker.Replace(s_answers.Replace(_checkout.Read(file), ""), marker => marker.Groups[1].Value == "replay"
+            var text = Book.Marker.Replace(WithoutAnswers(_checkout.Read(file)), marker => marker.Groups[1].Value == "replay"
                 ? marker.Result("\n`check $2 --start $2 --seed 0` saves this replay. The playground is not part of the student copy.")
                 : "");
             workspace.Write($"copy/{file}", _checkout.RewriteLinks(file, text, target =>
             {
-                if ((isOwn || Checkout.IsImage(target)) && IsReading(target) && !files.Contains(target))
+                if ((isOwn || Checkout.IsImage(target)) && IsReading(target) && !files.Contains(target)
+                    && File.Exists(_checkout.Full(target)))
                 {
                     files.Add(target);
                 }
@@ -75,8 +87,10 @@ internal sealed class StudentCopy(Workspace workspace)
         }
     }
 
-    private bool IsReading(string path) => File.Exists(_checkout.Full(path))
-        && path.Split('/') is ["src", ..] or ["docs", not "exercises", ..] or ["ARCHITECTURE.md" or "GLOSSARY.md"];
+    /// <summary>The engine and its manual, without the tests: their mutations are the answers to the bug hunts.</summary>
+    private static bool IsReading(string path) => path.Split('/')
+        is ["src" or "samples" or "spec" or "benchmarks", ..] or ["docs", not "exercises", ..]
+        or ["README.md" or "ARCHITECTURE.md" or "GLOSSARY.md"];
 
     /// <summary>The copy loads this assembly at run time but does not reference it, so a student's code cannot name its classes.</summary>
     private async Task CompileStandInsAsync()
