@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 
 namespace MiniMilvus.Book.Tests;
@@ -42,6 +43,7 @@ public sealed class BookTests(Site site)
     public Task Front_page_misses_a_fresh_row_survives_a_power_cut_and_leads_to_the_course() => site.VisitAsync("index.html", async page =>
     {
         await page.SetViewportSizeAsync(360, 740);
+        await page.EmulateMediaAsync(new() { ReducedMotion = ReducedMotion.Reduce });
         await page.ClickAsync("#scan");
         await Expect(page.Locator("#status")).ToContainTextAsync("The search missed row");
         await page.ClickAsync("#cut");
