@@ -24,7 +24,8 @@ internal sealed class StudentCopy(Workspace workspace)
     public static bool Allows(string path) =>
         IsReading(path) || Array.Exists(s_included, included => $"{path}/".StartsWith($"{included}/", StringComparison.Ordinal));
 
-    public static string WithoutAnswers(string markdown) => s_answers.Replace(markdown, "");
+    /// <summary>Leaves a blank line, or the Markdown that follows would be taken for part of the preceding hint's HTML.</summary>
+    public static string WithoutAnswers(string markdown) => s_answers.Replace(markdown, "\n");
 
     /// <summary>Students get the starters, so an instructor's own solution must not be in them.</summary>
     public static void RequireUnsolvedStarters()

@@ -18,6 +18,7 @@ public sealed class StudentBookTests
         var files = pages.Files(".").ToList();
         Assert.DoesNotContain(files, s_secretPath.IsMatch);
         Assert.DoesNotContain(files, file => s_secretText.IsMatch(pages.Read(file)));
+        Assert.DoesNotContain(files, file => pages.Read(file).Contains("</details>\n#", StringComparison.Ordinal));
 
         var targets = new List<string>();
         foreach (var file in files.Where(file => Checkout.IsPage(file) || file.EndsWith("toc.yml", StringComparison.Ordinal)))
