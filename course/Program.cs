@@ -20,6 +20,7 @@ const string Usage = """
       book           build the course and the manual as a website, and serve it on this machine
         --port N     the port to serve it on (default: any free port)
         --output DIR write the website to DIR instead
+        --student    omit the answers, the solution's source and the bug hunts
       export DIR     write a standalone student copy, without the solution's source or the answers
 
     Exit codes: 0 passed, 1 failed, 2 usage error. Start with course/README.md.

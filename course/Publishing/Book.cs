@@ -54,7 +54,7 @@ internal sealed class Book(Workspace workspace, bool isForStudents)
             new("Course", "course/"), new("Playground", "playground/index.html"), new("Manual", "docs/"), new("About", Add("README.md")),
         ]);
         var chapters = _checkout.List("course/Chapters").Where(Checkout.IsPage);
-        string[] course = ["course/README.md", .. chapters, "course/bug-hunts.md", "course/instructors.md"];
+        string[] course = ["course/README.md", .. chapters, "course/first-change.md", "course/bug-hunts.md", "course/instructors.md"];
         WriteContents("course/toc.yml", course.Where(IsShown).Select(EntryOf));
         WriteContents("docs/toc.yml", ManualContents());
     }

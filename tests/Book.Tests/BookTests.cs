@@ -31,7 +31,7 @@ public sealed class BookTests(Site site)
     }
 
     [Fact]
-    public void Every_chapter_has_its_replays_and_its_scene() => Assert.All(Enumerable.Range(1, 12), n =>
+    public void Every_chapter_has_its_replays_and_its_scene() => Assert.All(Enumerable.Range(1, 14), n =>
     {
         var page = File.ReadAllText(Directory.GetFiles(Path.Combine(site.Folder, "course/Chapters"), $"{n}-*.html").Single());
         Assert.Contains($"src=\"../../replays/{n}-{(n == 9 ? "solution" : "starter")}.html\"", page);

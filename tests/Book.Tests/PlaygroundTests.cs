@@ -44,7 +44,7 @@ public sealed class PlaygroundTests(Site site)
         while (await page.TextContentAsync("#follow") != "First scene");
 
         Assert.InRange((await page.Locator("aside").BoundingBoxAsync())!.Height, 1, 70);
-        Assert.Equal(["W1", "T4", "Q1", "W3", "W1", "W6", "distances", "Q1", "rebuild", "cut"], rules);
+        Assert.Equal(["W1", "T4", "Q1", "W3", "W1", "W6", "distances", "Q1", "rebuild", "cut", "S3"], rules);
     });
 
     [ChromiumFact]
@@ -66,6 +66,15 @@ public sealed class PlaygroundTests(Site site)
               return away(numbers.slice(2)) < away(numbers.slice(-4));
             })
             """));
+    });
+
+    [ChromiumFact]
+    public Task A_slider_changes_the_bill() => site.VisitAsync($"{Page}#scene=13", async page =>
+    {
+        await Expect(page.Locator(".meter b").First).ToHaveTextAsync("$65");
+        await page.PressAsync("#slide-interval", "ArrowRight");
+        await Expect(page.Locator(".meter b")).ToHaveTextAsync(["$26", "355 ms", "$26", "6 ms"]);
+        await Expect(page).ToHaveURLAsync(new Regex("run=interval:500$"));
     });
 
     [ChromiumFact]
