@@ -188,7 +188,7 @@ internal static class Scenes
             new("lose", "Blocks fill before the interval ends, and their puts overlap. What if one of those is lost?"),
             new("insert", "Send three small blocks to the MemoryBuffer."),
             new("kill", "Blocks 1 and 2 are stored, but wait for block 0. Destroy the server before it tries again."),
-            new(null, "The new server put its fence into the hole. Nothing behind it was acknowledged, so nothing is lost."),
+            new(null, "The new server put its fence into the hole. The log ends there, and no message behind it was acknowledged."),
         ]) { RowsMax = 120 },
         new(14, "your-database", [Switch.Jobs],
         [
@@ -199,7 +199,7 @@ internal static class Scenes
             new("many", "This database seals after eight changes, and then runs its jobs without your help."),
             new("stall", "The rows are sealed, indexed and handed off. What if the next index takes very long?"),
             new("many", "Insert more rows."),
-            new("cut", "The seal did not wait, so the log is truncated. Cut the power before the index is uploaded."),
+            new("cut", "The seal did not wait, so the checkpoint has advanced. Cut the power before the index is uploaded."),
             new("stall", "The new process found a sealed segment without an index in the manifest, and is building it again."),
             new("check", "The interrupted work is done. Let the checker confirm that nothing is due or lost."),
             new("jobs", "Replay this without the jobs."),

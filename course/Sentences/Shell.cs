@@ -35,7 +35,8 @@ internal sealed class Shell(RealMachine machine, Parts parts, EmbeddingModel mod
                 ["delete", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var n) && n > 0 && n <= _hits.Count =>
                     DeleteAsync(_hits[n - 1].Key),
                 ["status"] => output.WriteLineAsync(Status()),
-                _ => output.WriteLineAsync($"{Help}. A sentence has at most {Prose.CharactersMax} characters."),
+                _ => output.WriteLineAsync($"{Help}. A sentence has at most {Prose.CharactersMax} characters, "
+                    + $"and the last result has {_hits.Count} rows."),
             });
         }
     }

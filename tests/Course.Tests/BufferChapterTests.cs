@@ -32,6 +32,15 @@ public sealed class BufferChapterTests
     public void Mistake_breaks_its_rule(string rule, params string[] replacements) =>
         Assert.Equal(rule, Runs.FirstFailure(13, replacements)?.Rule);
 
+    /// <summary>On this seed, the load ends before the last block is full.</summary>
+    [Fact]
+    public void Blocks_may_be_cut_by_a_periodic_timer()
+    {
+        var ticking = Learner.Edit(13, "clock.DelayAsync(policy.IntervalMs)", "_tick?.IsCompleted == false ? _tick : _tick = "
+            + "clock.DelayAsync(policy.IntervalMs)", "private int _blocks;", "private int _blocks; private Task? _tick;");
+        Assert.Empty(Runs.Failures(13, Learner.Compile(ticking), [0, 481_560]));
+    }
+
     [Fact]
     public void The_chapter_shows_the_bill_of_the_solution() => Assert.Contains(
         $"```text\n{Learner.Check(13, Parts.Solution, seed: 0).Figures}```",

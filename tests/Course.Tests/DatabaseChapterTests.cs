@@ -11,6 +11,7 @@ public sealed class DatabaseChapterTests
     [InlineData("Q6", "await Task.WhenAny(caughtUp, clock.DelayAsync(RetryMs));", "await caughtUp;")]
     [InlineData("W1", "=> log.WriteAsync(change);", "=> Task.WhenAny(log.WriteAsync(change), Task.FromResult(1L)).Unwrap();")]
     [InlineData("S3", "_unsealed -= sealing;", "_unsealed = 0;")]
+    [InlineData("S3", "_unsealed -= sealing;", "_unsealed = 0;", "var sealing", "await clock.DelayAsync(400); var sealing")]
     [InlineData("S3", "_maintain.Ring();", "await MaintainAsync();", "_ = LoopAsync(_maintain, MaintainAsync);", "")]
     [InlineData("Q8", "await dataNode.CompactAsync();\n        _handOff.Ring();", "await dataNode.CompactAsync();")]
     [InlineData("F4", "await dataNode.CollectGarbageAsync();", "")]

@@ -31,5 +31,5 @@ internal sealed record Price(Load Load, double PutsPerSecond, double GetsPerSeco
         .Prepend("  buffer        messages/s  interval ms  puts/s  $/month  mean ms  max ms\n"));
 
     public override string ToString() =>
-        $"makes {PutsPerSecond:N1} puts/s for ${Dollars:N0} a month, and acknowledges in {MeanMs:N0} ms, at most {MaxMs:N0}";
+        $"runs the {Load.Buffer}: {PutsPerSecond:N1} puts/s, ${Dollars:N0} a month, {MeanMs:N0} ms per append (at most {MaxMs:N0})";
 }

@@ -37,14 +37,15 @@ internal static class PriceRun
         var fills = load.Rate * policy.IntervalMs >= 1000 * (policy.BlockMessagesMax - 1);
         var puts = Math.Ceiling((double)durationMs / policy.IntervalMs) + (fills ? count / policy.BlockMessagesMax : 0) + 1;
         var dollarsMax = Price.DollarsFor(1000 * Math.Min(count, puts) / durationMs);
-        var msMax = load.IsQuorum ? QuorumMsMax : (int)load.WaitMs + PutMs + SlackMs;
+        var (ms, msMax) = segment.Latencies.Select((latency, i) => (Ms: latency, Max: BudgetMs(i))).MaxBy(each => each.Ms - each.Max);
         var (rule, explanation) = price switch
         {
             _ when world.Requests.Count > requests => (Rules.Price, $"An idle log must cost nothing, but it {world.Requests[^1].Text}."),
             _ when price.Dollars > dollarsMax =>
                 (Rules.Price, $"The log costs ${price.Dollars:N0} a month. The budget is ${dollarsMax:N0}. "
                     + $"The first blocks have {string.Join(", ", price.Blocks.Take(6))} messages."),
-            _ when price.MaxMs > msMax => (Rules.Price, $"An acknowledgment took {price.MaxMs:N0} ms. The budget is {msMax:N0} ms."),
+            _ when ms > msMax => (Rules.Price, $"An acknowledgment took {ms:N0} ms. With blocks of up to {policy.BlockMessagesMax} messages, "
+                + $"the budget is {msMax:N0} ms."),
             _ when uploaded < count => ("S3", $"Well after the last interval, the bucket had only {uploaded} of {count} messages."),
             _ => (null, ""),
         };
@@ -55,6 +56,10 @@ internal static class PriceRun
 
         segment.RequireFreeStores();
         return price;
+
+        // The load may end before the last block is full.
+        int BudgetMs(int message) => load.IsQuorum ? QuorumMsMax
+            : (message > count - policy.BlockMessagesMax ? policy.IntervalMs : (int)load.WaitMs) + PutMs + SlackMs;
 
         double PerSecond(string verb) =>
             1000.0 * world.Requests.Count(r => r.Link == Link.Bucket && r.Text.StartsWith(verb, StringComparison.Ordinal)) / durationMs;

@@ -11,7 +11,7 @@ internal sealed record DatabaseChapter() : Chapter(14, "Your database", [.. Tran
     /// <summary>The links to the files and the manifest.</summary>
     public static Link[] Storage { get; } = [.. Transfers, Link.Commit, Link.DataCatalog, Link.QueryCatalog];
 
-    public override int Seeds => 200;
+    public override int Seeds => 300;
 
     private static Link[] Transfers => [Link.DataFiles, Link.IndexFiles, Link.QueryFiles, Link.Garbage];
 
@@ -26,11 +26,15 @@ internal sealed record DatabaseChapter() : Chapter(14, "Your database", [.. Tran
 
         var random = new Random((int)(BitOperations.Crc32C(0, (uint)seed) >> 1));
         var (steps, hasJitter) = (new List<Step>(), random.Next(2) == 0);
+
+        // A job may begin up to a second late. A patient schedule lets it meet the fault before the next step.
+        var isPatient = seed % 2 == 0;
         for (var phrases = random.Next(1, 5); phrases > 0; phrases--)
         {
             // The seed chooses the last phrase, so that a short range of seeds has every one.
             steps.AddRange(Phrase(phrases == 1 ? seed : random.Next(), random)
-                .Select(step => hasJitter && step != Sleep ? step with { Jitter = random.Next() } : step));
+                .Select(step => hasJitter && step != Sleep ? step with { Jitter = random.Next() } : step)
+                .SelectMany(step => isPatient && step is { Count: > 1, Events: Step.UntilQuiet } ? [step, Sleep] : new[] { step }));
         }
 
         return steps;
@@ -40,6 +44,7 @@ internal sealed record DatabaseChapter() : Chapter(14, "Your database", [.. Tran
     {
         var (link, tail) = (Storage[random.Next(Storage.Length)], random.Next(3) == 0 ? Link.DataTail : Link.QueryTail);
         var (search, delete) = (new Step(Act.Search, Variant: random.Next(4)), new Step(Act.Delete) { Count = random.Next(1, 12) });
+        var purge = delete with { Count = DatabaseWorld.SealChanges + random.Next(4) };
         var crash = random.Next(2) == 0 ? s_kill : new(Act.PowerCut, Variant: random.Next(1000));
         Step[][] phrases =
         [
@@ -55,12 +60,12 @@ internal sealed record DatabaseChapter() : Chapter(14, "Your database", [.. Tran
             Slow(tail, s_insert, search, Sleep), Slow(tail, Burst(), search, Burst()), Down(Link.Signal, s_insert, search, Sleep),
 
             // A seal of deletes uploads nothing, so its checkpoint can overtake a search that is slow to wake up.
-            [Burst(), Sleep, .. Slow(tail, search, delete with { Count = DatabaseWorld.SealChanges }), Sleep],
+            [Burst(), Sleep, .. Slow(tail, search, purge), Sleep],
 
             // A job fails, or more work arrives while it is running.
-            [Lose(link), Burst()], [Burst(), Lose(link), Lose(link), delete], Down(link, Burst(), search, Sleep, Sleep, Sleep),
+            [Lose(link), Burst()], [Burst(), Lose(link), Lose(link), purge], Down(link, Burst(), search, Sleep, Sleep, Sleep),
             Slow(link, Burst(), Burst(), s_insert, search, Sleep), Slow(link, Burst(), delete, s_insert),
-            Slow(Link.IndexFiles, Burst(), Sleep, Burst(), Sleep),
+            Slow(Link.IndexFiles, Burst(), Sleep, Burst(), Sleep), [Burst(), .. Down(link, purge, Sleep)],
         ];
         return phrases[number % phrases.Length];
 
