@@ -16,7 +16,7 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
     /// <summary>The highest timestamp that a reader has passed on, and the checkpoint that the query node has last read.</summary>
     private long _delivered, _checkpointRead;
     private int _applied, _seals;
-    private bool _isDelivering, _hasIndexedInThisEvent, _hasTail;
+    private bool _isDelivering, _hasIndexedInThisEvent, _hasTail, _hasLogFailed;
 
     public SimulatedServer Process => process;
 
@@ -33,13 +33,17 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
 
     public bool HasUnrepeatedFailure => _failed.Count > 0 || !_opened.Task.IsCompleted;
 
+    /// <summary>The process exits only after its clients have heard that their writes have failed.</summary>
+    public bool OwesAnError => _hasLogFailed && _unanswered.Exists(request => request != DatabaseWorld.Search);
+
     public Manifest Manifest => Server.Files.Manifest;
 
     public Failure? Unfinished => this switch
     {
         _ when !_opened.Task.IsCompleted => new("W13", "No fault is left, but OpenAsync never completes."),
+        _ when OwesAnError => new("W13", "The log has failed a write, but the client never gets the exception."),
         _ when _unanswered is [var request, ..] =>
-            new(request == "a search" ? "Q6" : "W13", $"No fault is left, but the client gets no answer to {request}."),
+            new(request == DatabaseWorld.Search ? "Q6" : "W13", $"No fault is left, but the client gets no answer to {request}."),
         _ when Running is [var job, ..] => new("W13", $"No fault is left, but {NodeWatch.NameOf(job)} never finishes."),
         _ when Unsealed >= DatabaseWorld.SealChanges => new("S3", $"{Unsealed} changes are above the checkpoint, and a seal is due at "
             + $"{DatabaseWorld.SealChanges}. The log will grow forever, and every restart will replay all of it."),
@@ -72,9 +76,15 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
         _unanswered.Add(text);
         world.Scheduler.Add(1, process, null, new("client", process.Name, text), () => _ = CatchAsync(text, async () =>
         {
-            await _opened.Task;
-            await request(Server);
-            _unanswered.Remove(text);
+            try
+            {
+                await _opened.Task;
+                await request(Server);
+            }
+            finally
+            {
+                _unanswered.Remove(text);
+            }
         }));
         world.Trace.Add("client", $"sends {text}");
     }
@@ -86,7 +96,11 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
     /// <summary>Called after some seconds in which only these links did not work.</summary>
     public void RequireProgress(Link[] broken)
     {
-        if (_opened.Task.IsCompleted && broken.All(DatabaseChapter.Storage.Contains) && _unanswered is [var request, ..])
+        if (OwesAnError)
+        {
+            world.Fail(Unfinished!.Rule, Unfinished.Explanation);
+        }
+        else if (_opened.Task.IsCompleted && broken.All(DatabaseChapter.Storage.Contains) && _unanswered is [var request, ..])
         {
             world.Fail(Rules.Availability, $"The log is healthy, but the client has waited for seconds after sending {request}. "
                 + "A request must not wait for a job.");
@@ -118,6 +132,8 @@ internal sealed class DatabaseWatch(DatabaseWorld world, SimulatedServer process
 
     public override void Delivered(Link reader, Message message) =>
         (_delivered, _isDelivering) = (Math.Max(_delivered, message.Timestamp), true);
+
+    public override void Appended(IReadOnlyList<Message> group, Exception? error) => _hasLogFailed |= error is not null;
 
     public override void Applied() => _isDelivering = false;
 

@@ -9,6 +9,7 @@ namespace MiniMilvus.Course.Checking;
 internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simulation(chapter, options)
 {
     public const int SealChanges = 8;
+    public const string Search = "a search";
     private const int Dimensions = 32, SmallLimit = 3, RetryMsMax = 1_500;
     private readonly Random _random = new(14);
     private readonly SimulatedFiles _disk = new();
@@ -40,7 +41,7 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
             yield return DatabaseChapter.Sleep;
             if (_lastRequest.Time > idleSince)
             {
-                Fail(Rules.Price, $"No work is due, but the database {_lastRequest.Text}. An idle database must cost nothing.");
+                Fail(Rules.Price, $"No work is due, but the last request {_lastRequest.Text}. An idle database must cost nothing.");
             }
 
             yield return new(Act.PowerCut);
@@ -81,7 +82,7 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
     protected override void AfterEvent()
     {
         Current.EndEvent();
-        if (Current.Process.MayFail && !Scheduler.Pending.Any(e => e.Link == Link.Disk))
+        if (Current is { Process.MayFail: true, OwesAnError: false } && !Scheduler.Pending.Any(e => e.Link == Link.Disk))
         {
             Scheduler.Run(() => Restart("the process exits after the I/O error, and is restarted"));
         }
@@ -97,7 +98,7 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
                 break;
             case Act.Search:
                 var acknowledged = Acknowledged.DefaultIfEmpty().Max();
-                Current.Send("a search", server => SearchAsync(server, step.Variant == 3 ? SmallLimit : SearchRules.AllRows, acknowledged));
+                Current.Send(Search, server => SearchAsync(server, step.Variant == 3 ? SmallLimit : SearchRules.AllRows, acknowledged));
                 break;
             case Act.Kill:
                 Restart("kill -9");
