@@ -11,7 +11,8 @@ public sealed class DatabaseChapterTests
     [InlineData("Q6", "await Task.WhenAny(caughtUp, clock.DelayAsync(RetryMs));", "await caughtUp;")]
     [InlineData("W1", "=> log.WriteAsync(change);", "=> Task.WhenAny(log.WriteAsync(change), Task.FromResult(1L)).Unwrap();")]
     [InlineData("W13", "public Task<long> WriteAsync(Change change) => log.WriteAsync(change);",
-        "public async Task<long> WriteAsync(Change c) { var t = 0L; await RetryAsync(async () => t = await log.WriteAsync(c)); return t; }")]
+        "public async Task<long> WriteAsync(Change c) { var t = 0L; "
+        + "await RetryAsync(async () => t = await log.WriteAsync(c)); return t; }")]
     [InlineData("S3", "_unsealed -= sealing;", "_unsealed = 0;")]
     [InlineData("S3", "_unsealed -= sealing;", "_unsealed = 0;", "var sealing", "await clock.DelayAsync(400); var sealing")]
     [InlineData("S3", "_maintain.Ring();", "await MaintainAsync();", "_ = LoopAsync(_maintain, MaintainAsync);", "")]

@@ -171,7 +171,7 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
         {
             var rows = RowsAt(acknowledged);
             Fail("Q1", $"t{acknowledged} was acknowledged before the search was sent, but the result is no state from then on. "
-                + $"Compared with t{acknowledged}, it lacks {rows.Except(found).Count()} rows and has {found.Except(rows).Count()} others.");
+                + $"As of t{acknowledged}, it lacks {rows.Except(found).Count()} rows and has {found.Except(rows).Count()} others.");
         }
         else if (hits.Count > limit || !hits.Select(hit => hit.Distance).SequenceEqual(found.Select(Away).Order()))
         {
