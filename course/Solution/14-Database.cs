@@ -35,7 +35,7 @@ internal sealed class Database(
             await Task.WhenAny(caughtUp, clock.DelayAsync(RetryMs));
         }
 
-        // The position covers the guarantee (Q1) and every checkpoint. The guarantee itself may be below a checkpoint by now.
+        // The position covers the guarantee (Q1) and every checkpoint, however late this method resumes.
         return queryNode.Search(query, limit, _position);
     }
 

@@ -41,7 +41,7 @@ internal sealed class DatabaseWorld(Chapter chapter, RunOptions options) : Simul
             yield return DatabaseChapter.Sleep;
             if (_lastRequest.Time > idleSince)
             {
-                Fail(Rules.Price, $"No work is due, but the last request {_lastRequest.Text}. An idle database must cost nothing.");
+                Fail(Rules.Price, $"No work is due, but a job runs again and {_lastRequest.Text}. An idle database must cost nothing.");
             }
 
             yield return new(Act.PowerCut);
