@@ -39,11 +39,12 @@ internal static partial class Prose
         where sentence.AsSpan().Count(' ') + 1 >= WordsMin
         select sentence;
 
-    /// <summary>Code blocks, headings, tables, images, tags, list markers and emphasis. A link leaves its text.</summary>
-    [GeneratedRegex(@"^```(?s:.*?)^```|^[#|!<].*|\[([^\]\n]*)\]\([^)\n]*\)|(?<=^)(?:-|\d+\.)(?= )|[*`]", RegexOptions.Multiline)]
+    /// <summary>Code blocks, headings, tables, images, tags and emphasis. A link leaves its text.</summary>
+    [GeneratedRegex(@"^```(?s:.*?)^```|^[#|!<].*|\[([^\]\n]*)\]\([^)\n]*\)|(?!^\* )[*`]", RegexOptions.Multiline)]
     private static partial Regex Markup();
 
-    [GeneratedRegex(@"(?<=[.!?])\s+|\n\s*\n")]
+    /// <summary>The end of a sentence or a paragraph, or the start of a list item.</summary>
+    [GeneratedRegex(@"(?<=[.!?])\s+|\n\s*\n|^ *(?:[-*]|\d+\.) ", RegexOptions.Multiline)]
     private static partial Regex Boundary();
 
     [GeneratedRegex(@"[\s\p{Cc}]+")]

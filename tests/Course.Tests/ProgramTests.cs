@@ -81,7 +81,7 @@ public sealed class ProgramTests : IDisposable
     public async Task A_sentence_is_found_by_its_meaning_after_a_real_kill()
     {
         var (data, text) = (Path.Combine(_folder.Path, "data"), Path.Combine(_folder.Path, "notes.md"));
-        var rooms = Enumerable.Range(0, 210).Select(i => $"Room {i} is on **this** [floor](a.md).");
+        var rooms = Enumerable.Range(0, 210).Select(i => $"- Room {i} is on **this** [floor](a.md)");
         await File.WriteAllLinesAsync(text, ["# A title that is no sentence", .. rooms]);
         var first = Start([data, "--solution"], s_sentences);
         Assert.Equal("Loaded 210 sentences, 210 of them new.", await AskAsync(first, $"load {text}", "Loaded"));
@@ -97,7 +97,7 @@ public sealed class ProgramTests : IDisposable
         await first.WaitForExitAsync();
 
         var second = Start([data, "--solution"], s_sentences);
-        Assert.Matches(@"\) Room \d+ is on this floor\.$", await AskAsync(second, "search which storey has the offices?", "  1. "));
+        Assert.Matches(@"\) Room \d+ is on this floor$", await AskAsync(second, "search which storey has the offices?", "  1. "));
 
         // The growing graph is too small to be pruned, so this search is exact.
         Assert.EndsWith(") My cat; a:b \u732B sleeps all afternoon.", await AskAsync(second, "search a napping pet", "  1. "));
