@@ -1,5 +1,4 @@
 using System.Text.Json;
-using MiniMilvus.Tidy;
 
 namespace MiniMilvus.Book.Tests;
 

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
-using MiniMilvus.Conformance.Support;
 using static MiniMilvus.Client.Tests.RealServer;
 
 namespace MiniMilvus.Client.Tests;

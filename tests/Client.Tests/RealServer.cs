@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host;
 using MiniMilvus.StreamingNode;
 

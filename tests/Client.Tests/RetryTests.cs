@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MilvusStatus = MiniMilvus.Contracts.Wire.Common.Status;

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Subscriptions;
 using MilvusStatus = MiniMilvus.Contracts.Wire.Common.Status;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
 using MiniMilvus.Compatibility.Released;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Compatibility;
 

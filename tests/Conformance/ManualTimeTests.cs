@@ -1,5 +1,3 @@
-using MiniMilvus.Conformance.Support;
-
 namespace MiniMilvus.Conformance;
 
 /// <summary>The clock of the tests: who waits for a timer that nobody sets is told so.</summary>

@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.Sessions;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;

@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;

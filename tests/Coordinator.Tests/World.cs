@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.Sessions;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Checking;
 
 namespace MiniMilvus.Course.Tests;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Checking;
 using MiniMilvus.Course.Real;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Hunts;
 
 namespace MiniMilvus.Course.Tests;

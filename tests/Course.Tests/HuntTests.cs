@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Hunts;
 
 namespace MiniMilvus.Course.Tests;

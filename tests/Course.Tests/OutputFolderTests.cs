@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Publishing;
 
 namespace MiniMilvus.Course.Tests;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Course.Tests;
 

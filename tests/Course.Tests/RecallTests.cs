@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Xml.Linq;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Recall;
 
 namespace MiniMilvus.Course.Tests;

@@ -2,7 +2,6 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host;
 
 namespace MiniMilvus.Embedded.Tests;

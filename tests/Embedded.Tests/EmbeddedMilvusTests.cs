@@ -3,7 +3,6 @@ using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 

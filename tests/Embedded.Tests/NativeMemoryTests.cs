@@ -1,5 +1,4 @@
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Memory;
 
 namespace MiniMilvus.Embedded.Tests;

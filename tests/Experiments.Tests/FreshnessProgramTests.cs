@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Freshness;
 
 namespace MiniMilvus.Experiments.Tests;

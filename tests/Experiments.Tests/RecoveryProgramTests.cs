@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Experiments.Tests;
 

@@ -1,5 +1,3 @@
-using MiniMilvus.Conformance.Support;
-
 namespace MiniMilvus.Experiments.Tests;
 
 /// <summary>Writes synthetic runs into a temporary folder.</summary>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Freshness.Runbooks;
 using ParquetSharp;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Freshness.Runbooks;
 using MiniMilvus.Host;
 

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Host.Cli;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host.Cli;
 
 namespace MiniMilvus.Host.Tests;

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Transport;
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Host.Tests;

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Internal.LogStore;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Transport;

@@ -1,6 +1,4 @@
 using System.Security.Authentication;
-using MiniMilvus.Conformance.Etcd;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Transport;

@@ -5,8 +5,6 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Etcd;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Internal.Coordinator;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.Ddl;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Threading.Channels;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Etcd;
 using MiniMilvus.Transport;

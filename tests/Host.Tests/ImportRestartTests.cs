@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Grpc.Net.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;

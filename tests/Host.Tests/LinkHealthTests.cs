@@ -1,6 +1,5 @@
 using System.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;

@@ -1,6 +1,5 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;

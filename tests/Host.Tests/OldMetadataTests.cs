@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Wiring;

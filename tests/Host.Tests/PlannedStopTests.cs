@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Host.Tests.Compatibility;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Host.Cli;

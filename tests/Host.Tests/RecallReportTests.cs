@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Schema;

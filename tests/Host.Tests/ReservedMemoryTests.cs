@@ -1,6 +1,5 @@
 using System.Net.Http.Json;
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
 
 namespace MiniMilvus.Host.Tests;

@@ -2,7 +2,6 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using Grpc.Net.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Host.Wiring;
 

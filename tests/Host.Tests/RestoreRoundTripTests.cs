@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core.Catalog;

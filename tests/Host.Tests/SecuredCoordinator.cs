@@ -1,5 +1,3 @@
-using MiniMilvus.Conformance.Etcd;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host.Security;
 
 namespace MiniMilvus.Host.Tests;

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host.Tests.Compatibility;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Woodpecker;

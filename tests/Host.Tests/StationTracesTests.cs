@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Host.Telemetry;

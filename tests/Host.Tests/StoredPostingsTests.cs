@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Maintenance.Backups;
 

@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;

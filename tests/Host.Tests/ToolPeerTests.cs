@@ -1,6 +1,5 @@
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Peers;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Host.Tests;
 

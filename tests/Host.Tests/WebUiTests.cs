@@ -1,5 +1,4 @@
 using System.Net;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Host.Tests;
 

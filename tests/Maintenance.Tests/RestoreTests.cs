@@ -1,4 +1,3 @@
-using MiniMilvus.Client.Tests;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;

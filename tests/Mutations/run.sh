@@ -143,8 +143,9 @@ solution_filter "$tree" > "$work/tree.slnf"
 build_baseline() {
   [ "$prebuilt" = 1 ] ||
     bounded dotnet build "$work/root.slnf" -c Release -p:ShouldUnsetParentConfigurationAndPlatform=false --nologo -v quiet || return
-  (cd "$root" &&
-    cp -a --parents src/*/obj/Release/net10.0/ref $(printf '%s/bin/Release ' $projects) src/*/bin/Release/net10.0/[Mm]ini*.dll "$tree") &&
+  (cd "$root" && shopt -s nullglob &&
+    cp -a --parents {src/*,tests/Support,tests/Fakes}/{obj/Release/net10.0/ref/*.dll,bin/Release/net10.0/[Mm]ini*.dll} \
+      $(printf '%s/bin/Release ' $projects) "$tree") &&
     bounded dotnet restore "$work/tree.slnf" --nologo -v quiet
 }
 if ! limit=$((3 * limit)) build_baseline > "$work/build.log" 2>&1; then

@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Proxy.Access;
 
 namespace MiniMilvus.Proxy.Tests;

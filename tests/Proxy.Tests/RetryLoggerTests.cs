@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Proxy.Tests;
 

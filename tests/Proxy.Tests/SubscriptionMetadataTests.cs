@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;

@@ -1,6 +1,4 @@
 using System.Runtime.InteropServices;
-using MiniMilvus.Conformance.Support;
-using MiniMilvus.EndToEnd;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.Rag.Tests;

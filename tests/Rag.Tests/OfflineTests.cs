@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Rag.Tests;
 

@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Rag.Web;
 using static Microsoft.Playwright.Assertions;
 

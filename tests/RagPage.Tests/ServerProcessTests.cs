@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Launcher;
 using MiniMilvus.Rag.Server;
 

@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using MiniMilvus.Conformance.Support;
 using static Microsoft.Playwright.Assertions;
 
 namespace MiniMilvus.RagPage.Tests;

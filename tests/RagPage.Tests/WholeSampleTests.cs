@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Launcher;
 using static Microsoft.Playwright.Assertions;
 

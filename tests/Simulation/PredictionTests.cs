@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Simulation.Golden;
 using Xunit.Abstractions;
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Course.Replays;
 using MiniMilvus.Simulation.Golden;
 using Xunit.Abstractions;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.Storage.Tests;
 

@@ -57,7 +57,7 @@ public sealed class HouseTests
     {
         string[] allowed =
         [
-            "tests/Compatibility/Released/", "tests/Conformance/Support/TemporaryFolder.cs", "tests/EndToEnd/Support/ServerProcess.cs",
+            "tests/Compatibility/Released/", "tests/Support/TemporaryFolder.cs", "tests/EndToEnd/Support/ServerProcess.cs",
             "tests/Rag.Tests/",
             "tests/Simulation/Console/", "tests/Tidy/",
         ];

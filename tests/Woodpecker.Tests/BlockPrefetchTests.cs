@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Woodpecker.Objects;
 

@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Woodpecker.Blocks;

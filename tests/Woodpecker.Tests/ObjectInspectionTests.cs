@@ -1,5 +1,4 @@
 using System.Buffers;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Storage.Meta;

@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Diagnostics.Metrics;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;

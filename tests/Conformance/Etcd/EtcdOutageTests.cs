@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;

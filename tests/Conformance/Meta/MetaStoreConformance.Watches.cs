@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
 

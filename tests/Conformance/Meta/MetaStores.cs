@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;

@@ -1,5 +1,4 @@
 using MiniMilvus.Conformance.Objects;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Woodpecker;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Woodpecker;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;

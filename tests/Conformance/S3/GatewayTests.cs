@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Launcher;
 using MiniMilvus.Storage.S3;
 

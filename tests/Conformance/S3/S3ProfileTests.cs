@@ -1,6 +1,5 @@
 using System.Buffers;
 using Amazon.Runtime;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;

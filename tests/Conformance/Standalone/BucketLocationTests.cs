@@ -1,5 +1,4 @@
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Woodpecker;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Launcher;

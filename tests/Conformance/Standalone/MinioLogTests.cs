@@ -1,5 +1,4 @@
 using MiniMilvus.Conformance.S3;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;

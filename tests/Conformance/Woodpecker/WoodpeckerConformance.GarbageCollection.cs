@@ -1,5 +1,4 @@
 using System.Text;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Conformance.Tools;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;

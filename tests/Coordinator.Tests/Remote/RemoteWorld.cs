@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Internal.Coordinator;
 using MiniMilvus.Contracts.Internal.Meta;
 using MiniMilvus.Core;

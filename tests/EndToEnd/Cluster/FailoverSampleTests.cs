@@ -1,5 +1,3 @@
-using MiniMilvus.Conformance.Support;
-
 namespace MiniMilvus.EndToEnd;
 
 public sealed class FailoverSampleTests

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;

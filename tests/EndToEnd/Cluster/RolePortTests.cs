@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Etcd;
 using MiniMilvus.Contracts.Internal.Meta;
 using MiniMilvus.Contracts.Wire.Milvus;
 

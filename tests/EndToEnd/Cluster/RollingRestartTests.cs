@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Etcd;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.EndToEnd.Chaos;
 using Xunit.Abstractions;

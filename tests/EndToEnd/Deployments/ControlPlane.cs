@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using MiniMilvus.Conformance.Etcd;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;

@@ -2,7 +2,6 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Etcd;
 
 namespace MiniMilvus.EndToEnd;
 

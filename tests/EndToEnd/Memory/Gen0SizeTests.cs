@@ -1,5 +1,4 @@
 using System.Text;
-using MiniMilvus.Conformance.Support;
 
 namespace MiniMilvus.EndToEnd;
 

@@ -1,5 +1,4 @@
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Etcd;
 
 namespace MiniMilvus.EndToEnd;
 

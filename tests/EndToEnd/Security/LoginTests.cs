@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Etcd;
 
 namespace MiniMilvus.EndToEnd;
 

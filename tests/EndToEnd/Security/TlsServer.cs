@@ -1,5 +1,3 @@
-using MiniMilvus.Conformance.Etcd;
-
 namespace MiniMilvus.EndToEnd;
 
 /// <summary>One server with TLS, for the tests of a class that need no other.</summary>

@@ -4,7 +4,6 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using MiniMilvus.Conformance.S3;
 
 namespace MiniMilvus.EndToEnd;
 

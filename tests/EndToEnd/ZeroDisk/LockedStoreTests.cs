@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.S3;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.EndToEnd;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using MiniMilvus.Conformance.S3;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;

@@ -2,7 +2,6 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;

@@ -7,7 +7,6 @@ using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
-using MiniMilvus.Woodpecker.Tests;
 
 namespace MiniMilvus.QueryNode.Tests.Cold;
 

@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Rag.Embedding;
 
 namespace MiniMilvus.Rag.Tests.Embedding;

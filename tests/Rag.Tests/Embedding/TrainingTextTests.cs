@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Rag.Training;
 
 namespace MiniMilvus.Rag.Tests.Embedding;

@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Tests.Library;

@@ -1,5 +1,3 @@
-using MiniMilvus.Conformance.Support;
-using MiniMilvus.EndToEnd;
 using MiniMilvus.Rag.Library;
 
 namespace MiniMilvus.Rag.Tests.Library;

@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Launcher;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Server;

@@ -1,6 +1,5 @@
 using Grpc.Net.Client;
 using MiniMilvus.Client;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Host;
 using MiniMilvus.Rag.Answering;
 using MiniMilvus.Rag.Library;

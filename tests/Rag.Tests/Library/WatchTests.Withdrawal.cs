@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.Versioning;
 using MiniMilvus.Client;
-using MiniMilvus.EndToEnd;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Reading;
 

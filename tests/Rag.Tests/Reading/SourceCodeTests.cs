@@ -1,5 +1,4 @@
 using System.Text;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Passages;
 using MiniMilvus.Rag.Reading;

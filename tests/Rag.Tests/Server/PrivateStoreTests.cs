@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Rag.Library;
 using MiniMilvus.Rag.Server;
 using MiniMilvus.Rag.Tests.Library;

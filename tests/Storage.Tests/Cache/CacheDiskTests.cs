@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Disk;
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;

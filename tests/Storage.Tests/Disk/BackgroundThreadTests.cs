@@ -1,5 +1,4 @@
 using System.Globalization;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Storage.Tests.Disk;

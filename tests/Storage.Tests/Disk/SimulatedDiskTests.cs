@@ -1,4 +1,3 @@
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Storage.Tests.Disk;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text;
-using MiniMilvus.Conformance.Support;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Checksums;
 using MiniMilvus.Storage.Disk;

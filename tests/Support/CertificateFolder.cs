@@ -1,12 +1,11 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using MiniMilvus.Conformance.Support;
 
-namespace MiniMilvus.Conformance.Etcd;
+namespace MiniMilvus.Tests;
 
 /// <summary>A certificate authority of the test's own, and what it signed for 127.0.0.1 and for a client: PEM files.</summary>
-internal sealed class CertificateFolder : IDisposable
+public sealed class CertificateFolder : IDisposable
 {
     private static readonly DateTimeOffset From = DateTimeOffset.UtcNow.AddDays(-1);
     private static readonly DateTimeOffset Until = From.AddDays(30);

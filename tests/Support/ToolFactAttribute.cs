@@ -1,4 +1,4 @@
-namespace MiniMilvus.EndToEnd;
+namespace MiniMilvus.Tests;
 
 /// <summary>A fact that is skipped if one of the programs is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]

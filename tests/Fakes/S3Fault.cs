@@ -3,7 +3,7 @@ using System.Text;
 using System.Xml.Linq;
 using Microsoft.AspNetCore.Http;
 
-namespace MiniMilvus.Conformance.S3;
+namespace MiniMilvus.Tests;
 
 /// <summary>What goes wrong with the next request of a method; faults wait in a queue and hit in its order.</summary>
 public sealed record S3Fault(string Method)

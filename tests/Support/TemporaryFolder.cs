@@ -1,4 +1,4 @@
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>
 /// A folder of the operating system that goes with the test: in MINIMILVUS_TEST_DIR (a mount to try the suites on), else where temporary

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>Runs asynchronous code on the calling thread alone, in one order: the same run every time.</summary>
 public sealed class Pump : SynchronizationContext

@@ -4,10 +4,10 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace MiniMilvus.Conformance.S3;
+namespace MiniMilvus.Tests;
 
 /// <summary>A loopback HTTP proxy in front of an S3 server. It serves one request per connection, and treats bytes as Latin-1.</summary>
-internal sealed class FaultyGateway : IDisposable
+public sealed class FaultyGateway : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly Lock _lock = new();

@@ -3,10 +3,10 @@ using System.Runtime.CompilerServices;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>A metadata store whose news can be made late: they arrive once somebody asks how new the metadata is.</summary>
-internal sealed class LateMetaStore(IMetaStore inner) : IMetaStore
+public sealed class LateMetaStore(IMetaStore inner) : IMetaStore
 {
     private volatile TaskCompletionSource? _asked;
     private int _reads;

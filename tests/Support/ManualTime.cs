@@ -1,4 +1,4 @@
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>A clock that only moves when told to; timers fire inside <see cref="Advance"/>, in the order of their deadlines.</summary>
 public sealed class ManualTime : TimeProvider

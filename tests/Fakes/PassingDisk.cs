@@ -1,9 +1,9 @@
 using MiniMilvus.Storage.Disk;
 
-namespace MiniMilvus.Woodpecker.Tests;
+namespace MiniMilvus.Tests;
 
 /// <summary>A disk that hands every call on; tests change one.</summary>
-internal class PassingDisk(IDisk disk) : IDisk
+public class PassingDisk(IDisk disk) : IDisk
 {
     public virtual bool IsRemote => disk.IsRemote;
 
@@ -29,7 +29,7 @@ internal class PassingDisk(IDisk disk) : IDisk
 }
 
 /// <summary>Its file.</summary>
-internal abstract class PassingFile(IDiskFile file) : IDiskFile
+public abstract class PassingFile(IDiskFile file) : IDiskFile
 {
     public long Length => file.Length;
 

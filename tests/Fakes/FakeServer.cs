@@ -1,12 +1,12 @@
 using Grpc.Core;
 using Status = Grpc.Core.Status;
 
-namespace MiniMilvus.Client.Tests;
+namespace MiniMilvus.Tests;
 
 /// <summary>
 /// Returns scripted replies by method name, repeating the last one, and records the requests.
 /// </summary>
-internal sealed class FakeServer : CallInvoker
+public sealed class FakeServer : CallInvoker
 {
     private static readonly object s_silence = new();
 

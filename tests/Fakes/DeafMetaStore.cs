@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>A metadata store whose watches deliver nothing: whoever relies on news alone, instead of on a check, is found out.</summary>
-internal sealed class DeafMetaStore(IMetaStore inner) : IMetaStore
+public sealed class DeafMetaStore(IMetaStore inner) : IMetaStore
 {
     /// <summary>Set before a watch begins.</summary>
     public bool Hears { get; set; }

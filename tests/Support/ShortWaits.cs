@@ -1,4 +1,4 @@
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>
 /// A clock on which nothing takes time but the short waits that the code under test asks for, and those pass at once. So a pause between

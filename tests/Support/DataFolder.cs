@@ -1,9 +1,7 @@
-using MiniMilvus.Conformance.Support;
-
-namespace MiniMilvus.EndToEnd;
+namespace MiniMilvus.Tests;
 
 /// <summary>A fresh folder that goes when the test has ended.</summary>
-internal sealed class DataFolder(bool isUnderTest = true) : IDisposable
+public sealed class DataFolder(bool isUnderTest = true) : IDisposable
 {
     private readonly TemporaryFolder _folder = new(isUnderTest);
 

@@ -15,7 +15,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Storage.S3;
 
-namespace MiniMilvus.Conformance.S3;
+namespace MiniMilvus.Tests;
 
 /// <summary>What a server does with a condition that it is sent.</summary>
 public enum OnCondition

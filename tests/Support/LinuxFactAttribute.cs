@@ -1,4 +1,4 @@
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>A fact that depends on Linux; skipped on other systems.</summary>
 [AttributeUsage(AttributeTargets.Method)]

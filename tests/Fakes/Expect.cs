@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 public static class Expect
 {

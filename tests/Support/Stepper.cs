@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>Runs asynchronous code on the test's thread with a manual clock.</summary>
 public sealed class Stepper : SynchronizationContext, IDisposable

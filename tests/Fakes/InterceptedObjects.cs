@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
 
-namespace MiniMilvus.Conformance.Support;
+namespace MiniMilvus.Tests;
 
 /// <summary>One process's connection to a bucket. It ignores cancellation, as a request that was already sent does.</summary>
 public sealed class InterceptedObjects(MemoryObjectStore bucket) : IObjectStore

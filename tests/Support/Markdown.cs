@@ -1,13 +1,13 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace MiniMilvus.Tidy;
+namespace MiniMilvus.Tests;
 
 /// <summary>A fenced block: its info string, its lines, and the line where it starts.</summary>
-internal sealed record Fence(string Info, IReadOnlyList<string> Lines, int Line);
+public sealed record Fence(string Info, IReadOnlyList<string> Lines, int Line);
 
 /// <summary>Just enough Markdown: fences, links outside them, and the anchors that GitHub gives headings.</summary>
-internal sealed partial class Markdown
+public sealed partial class Markdown
 {
     public Markdown(string text)
     {

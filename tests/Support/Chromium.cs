@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace MiniMilvus.Simulation;
+namespace MiniMilvus.Tests;
 
 /// <summary>A test that needs the browser named by MINIMILVUS_CHROMIUM, or Chromium on the path.</summary>
 [AttributeUsage(AttributeTargets.Method)]
@@ -11,7 +11,7 @@ public sealed class ChromiumFactAttribute : FactAttribute
 }
 
 /// <summary>Runs headless Chromium directly. Playwright would add its driver to the build of everyone who runs an exercise.</summary>
-internal static class Chromium
+public static class Chromium
 {
     private static readonly string[] s_names = ["chromium", "chromium-browser", "google-chrome", "chrome"];
 

@@ -1,17 +1,18 @@
 using System.Diagnostics;
-using MiniMilvus.Launcher;
 
-namespace MiniMilvus.EndToEnd;
+namespace MiniMilvus.Tests;
 
 /// <summary>Programs that a test runs, and where the repository is.</summary>
-internal static class Tools
+public static class Tools
 {
     /// <summary>./test.sh --long.</summary>
     public static bool IsLong => Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1";
 
     public static string Root { get; } = FindRoot();
 
-    public static bool IsOnPath(string tool) => BackgroundProcess.Find(tool) is not null;
+    public static bool IsOnPath(string tool) =>
+        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .Any(folder => File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? $"{tool}.exe" : tool)));
 
     /// <summary>For a program whose output and errors the test reads.</summary>
     public static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments, string folder = "") =>
@@ -55,43 +56,5 @@ internal static class Tools
         }
 
         throw new InvalidOperationException($"No MiniMilvus.sln above {AppContext.BaseDirectory}.");
-    }
-}
-
-/// <summary>A theory over the Node suites; skipped by name without node or its packages.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class NodeTheoryAttribute : TheoryAttribute
-{
-    public NodeTheoryAttribute() => Skip = Missing();
-
-    public static string? Missing()
-        => !Tools.IsOnPath("node") ? "node is not installed (./test.sh --install installs it)"
-            : !Directory.Exists(Path.Combine(Tools.Root, "tests/EndToEnd/node/node_modules/@zilliz/milvus2-sdk-node"))
-                ? "the Node SDK is not installed (run npm ci in tests/EndToEnd/node; ./test.sh does)"
-            : null;
-}
-
-/// <summary>A fact over the Node SDK; skipped likewise.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class NodeFactAttribute : FactAttribute
-{
-    public NodeFactAttribute() => Skip = NodeTheoryAttribute.Missing();
-}
-
-/// <summary>A fact that traces a process; skipped by name where nothing may be traced.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class StraceFactAttribute : FactAttribute
-{
-    public StraceFactAttribute() => Skip = Missing();
-
-    private static string? Missing()
-    {
-        if (!OperatingSystem.IsLinux() || !Tools.IsOnPath("strace"))
-        {
-            return "strace is not installed (./test.sh --install installs it)";
-        }
-
-        var (code, output) = Tools.RunAsync(TimeSpan.FromSeconds(20), "strace", ["-f", "-o", "/dev/null", "true"]).GetAwaiter().GetResult();
-        return code == 0 ? null : $"strace may not trace here: {output.Trim()}";
     }
 }

@@ -1,10 +1,10 @@
 using System.Text.RegularExpressions;
 
-namespace MiniMilvus.Conformance.S3;
+namespace MiniMilvus.Tests;
 
 /// <summary>What a <see cref="FaultyGateway"/> sends instead of the store's reply.</summary>
 /// <param name="Reply">Returns the raw HTTP message. Its argument is the store's reply if the fault <see cref="Forwards"/>.</param>
-internal sealed record GatewayFault(string Name, Func<string, string> Reply)
+public sealed record GatewayFault(string Name, Func<string, string> Reply)
 {
     private const string Page = "<html><body>Down for maintenance</body></html>";
     private const string Html = "Content-Type: text/html", Xml = "Content-Type: application/xml", RequestId = "x-amz-request-id: 1";

@@ -1,4 +1,4 @@
-namespace MiniMilvus.EndToEnd;
+namespace MiniMilvus.Tests;
 
 /// <summary>A fact that is skipped without MINIMILVUS_LONG=1. test.sh counts these by the start of the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 
-namespace MiniMilvus.Conformance.S3;
+namespace MiniMilvus.Tests;
 
 /// <summary>
 /// Verifies signatures in the Authorization header, of AWS (AWS4-HMAC-SHA256) and of Google (GOOG4-HMAC-SHA256), which differ in their
