@@ -7,7 +7,7 @@ public sealed class BackgroundProcessTests
 {
     private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(1);
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Ready_line_printed_before_the_wait_is_found()
     {
         await using var server = Start("echo first; echo 'MiniMilvus is ready: gRPC a:1, HTTP b:2, data in c'", linesMax: 1);
@@ -16,7 +16,7 @@ public sealed class BackgroundProcessTests
         Assert.Single(server.Lines);
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Exit_before_readiness_reports_the_code_and_the_output()
     {
         await using var server = Start("echo 'port in use' >&2; echo '   at Main' >&2; exit 3");
@@ -25,7 +25,7 @@ public sealed class BackgroundProcessTests
         Assert.Equal("port in use", server.LastError);
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Server_that_is_not_ready_in_time_is_killed()
     {
         await using var server = Start("read line");
@@ -33,7 +33,7 @@ public sealed class BackgroundProcessTests
         Assert.True(server.HasExited);
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Stop_lets_the_server_handle_the_signal()
     {
         await using var server = Start("trap 'exit 7' TERM; echo up; while kill -0 $PPID; do sleep 0.1; done");

@@ -54,7 +54,7 @@ public sealed class FreshnessProgramTests : IDisposable
         Assert.All(Directory.GetFiles(Folder), file => Assert.DoesNotContain("hunter2", File.ReadAllText(file)));
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Interrupt_leaves_a_partial_report_and_no_processes_or_data()
     {
         using var process = Start("--only", "stations", "--backends", "quorum", "--repeats", "100", "--quick");

@@ -70,7 +70,7 @@ public sealed class RunbookRunTests : IDisposable
             new("burst", new("fake"), 1, series, time, metric, value);
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Own_server_keeps_every_row_through_a_freeze_and_a_kill_during_writes()
     {
         var program = new SampleProgram("Freshness", "", (_, _) => []) { Experiments = [], Commands = [new RunbookCommand()] };

@@ -53,7 +53,7 @@ public sealed class TailTests(RestServer server) : IClassFixture<RestServer>, ID
         Assert.Contains("unknown", error.Message, StringComparison.Ordinal);
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Process_exits_silently_with_code_0_when_its_pipe_is_closed_or_it_is_terminated()
     {
         await CreateAsync("piped");

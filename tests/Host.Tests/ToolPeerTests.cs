@@ -47,7 +47,7 @@ public sealed class ToolPeerTests : IDisposable
             "no brokers", Assert.Throws<FormatException>(() => ToolPeers.PulsarRate("no brokers")).Message, StringComparison.Ordinal);
     }
 
-    [LinuxTheory]
+    [ConditionalTheory<Linux>]
     [InlineData("kafka-producer-perf-test")]
     [InlineData("kafka-producer-perf-test.sh")]
     public async Task Kafkas_tool_is_asked_for_acks_of_all_replicas(string tool)
@@ -62,7 +62,7 @@ public sealed class ToolPeerTests : IDisposable
         ], asked);
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Pulsars_tool_is_asked_for_as_much_as_it_can()
     {
         var asked = await RunAsync("pulsar-perf", Pulsar, "pulsar=broker:6650");

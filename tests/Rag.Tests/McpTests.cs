@@ -11,7 +11,7 @@ public sealed class McpTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [NodeFact]
+    [ConditionalFact<NodeSdk>]
     public Task Agents_share_a_store_over_stdio_and_HTTP_and_survive_its_owner() => RunScenarioAsync("shared", s_sample);
 
     [LongFact("node")]

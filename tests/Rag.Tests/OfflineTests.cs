@@ -33,7 +33,7 @@ public sealed partial class OfflineTests : IDisposable
 
     public void Dispose() => _folder.Delete();
 
-    [IsolatedFact]
+    [ConditionalFact<NetworkNamespace>]
     public async Task Rag_sample_and_its_server_use_only_loopback()
     {
         var (output, calls) = await TraceAsync([.. Sample("Rag"), "--documents", "documents", "--data", "data"], $"{Question}\n\n");
@@ -45,7 +45,7 @@ public sealed partial class OfflineTests : IDisposable
         Assert.Empty(_home.GetFiles("*", SearchOption.AllDirectories));
     }
 
-    [IsolatedFact]
+    [ConditionalFact<NetworkNamespace>]
     public async Task Minimal_sample_and_its_embedded_database_use_only_loopback()
     {
         var (output, calls) = await TraceAsync([.. Sample("MinimalRag"), "documents", Question]);
@@ -55,7 +55,7 @@ public sealed partial class OfflineTests : IDisposable
         Assert.Empty(_home.GetFiles("*", SearchOption.AllDirectories));
     }
 
-    [IsolatedFact]
+    [ConditionalFact<NetworkNamespace>]
     public async Task Both_checks_detect_ONNX_Runtime_with_its_default_telemetry()
     {
         var (_, calls) = await TraceAsync(
@@ -114,10 +114,9 @@ public sealed partial class OfflineTests : IDisposable
         return (output, await File.ReadAllLinesAsync(Path.Combine(_folder.Path, TraceFile)));
     }
 
-    [AttributeUsage(AttributeTargets.Method)]
-    public sealed class IsolatedFactAttribute : FactAttribute
+    private sealed class NetworkNamespace : ITestCondition
     {
-        public IsolatedFactAttribute() => Skip = OperatingSystem.IsLinux() ? Missing() : "not applicable: network namespaces need Linux";
+        public static string? SkipReason => OperatingSystem.IsLinux() ? Missing() : "not applicable: network namespaces need Linux";
 
         private static string? Missing()
         {

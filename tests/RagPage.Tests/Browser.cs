@@ -3,13 +3,6 @@ using Microsoft.Playwright;
 
 namespace MiniMilvus.RagPage.Tests;
 
-/// <summary>A test that needs the browser named by MINIMILVUS_CHROMIUM, or Chromium on the path.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class BrowserFactAttribute : FactAttribute
-{
-    public BrowserFactAttribute() => Skip = Browser.Program is null ? "chromium is not installed (./test.sh --install installs it)" : null;
-}
-
 /// <summary>One Chromium with one tab for all tests, because opening a tab takes longer than most tests.</summary>
 /// <remarks>
 /// Playwright does not retry a locator that matches several elements, so use First, Last or a list of texts where that can happen briefly.
@@ -19,19 +12,14 @@ public sealed class Browser : IAsyncLifetime
 {
     private const int TimeoutMs = 60_000; // Generous, because other tests load the machine.
 
-    private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome", "chrome"];
-
     private readonly ConcurrentQueue<string> _errors = [];
     private IPlaywright? _playwright;
     private IBrowser? _browser;
     private IPage? _page;
 
-    public static string? Program { get; } =
-        Environment.GetEnvironmentVariable("MINIMILVUS_CHROMIUM") is { Length: > 0 } named ? named : OnPath();
-
     public async Task InitializeAsync()
     {
-        if (Program is null)
+        if (Chromium.Program is null)
         {
             return;
         }
@@ -39,7 +27,7 @@ public sealed class Browser : IAsyncLifetime
         _playwright = await Playwright.CreateAsync();
         _browser = await _playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
         {
-            ExecutablePath = Program,
+            ExecutablePath = Chromium.Program,
             Args = ["--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
         });
     }
@@ -111,12 +99,6 @@ public sealed class Browser : IAsyncLifetime
         };
         return await context.NewPageAsync();
     }
-
-    private static string? OnPath() =>
-        (from name in Names
-         from folder in (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-         where folder.Length > 0
-         select Path.Combine(folder, name)).FirstOrDefault(File.Exists);
 }
 
 [CollectionDefinition(Name)]

@@ -7,7 +7,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class SourceTests(Browser browser)
 {
-    [BrowserFact]
+    [ChromiumFact]
     public Task Dropped_files_are_listed_and_skipped_ones_share_one_line_that_expands() => browser.RunAsync(async world =>
     {
         await world.DropAsync(("manual.md", PageWorld.Manual), ("logo.png", "\u0089PNG"), ("photo.png", "\u0089PNG"));
@@ -20,7 +20,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".skipped li")).ToHaveTextAsync(["no text in it (2)logo.png, photo.png"]);
     });
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Hundreds_of_dropped_files_all_arrive() => browser.RunAsync(async world =>
     {
         await world.DropAsync([.. Enumerable.Range(0, 200).Select(i => ($"note-{i}.txt", $"Sentence number {i}"))]);
@@ -28,7 +28,7 @@ public sealed class SourceTests(Browser browser)
         Assert.Equal(200, world.Library.Sources.Single().Files.Select(f => f.Path).Distinct().Count());
     });
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task A_chosen_folder_keeps_its_paths_and_leaves_out_hidden_files() => browser.RunAsync(async world =>
     {
         var folder = new TemporaryFolder();
@@ -40,7 +40,7 @@ public sealed class SourceTests(Browser browser)
         folder.Delete();
     });
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task The_buttons_open_the_dialogs_and_chosen_files_are_read() => browser.RunAsync(async world =>
     {
         var chooser = await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("Choose files").ClickAsync());
@@ -51,7 +51,7 @@ public sealed class SourceTests(Browser browser)
         await world.Page.RunAndWaitForFileChooserAsync(() => world.Page.GetByText("or a folder", exact).ClickAsync());
     });
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Progress_is_shown_while_files_are_read_and_reading_can_be_stopped()
     {
         var reading = new TaskCompletionSource();
@@ -68,7 +68,7 @@ public sealed class SourceTests(Browser browser)
             world => world.Library.Reading = reading.Task);
     }
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Drop_has_one_row_even_if_its_job_is_announced_before_the_upload_is_acknowledged() => browser.RunAsync(
         async world =>
         {
@@ -86,7 +86,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Reading = new TaskCompletionSource().Task);
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Failed_job_shows_its_error_until_it_is_dismissed() => browser.RunAsync(
         async world =>
         {
@@ -97,7 +97,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Reading = Task.FromException(new IOException("The disk is full.")));
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Oversized_file_is_reported_by_name_and_the_others_are_indexed() => browser.RunAsync(async world =>
     {
         await world.DropAsync(("film.txt", new string('x', PageWorld.FileBytesMax + 1)), ("a.txt", "One"));
@@ -107,7 +107,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator("#notices")).ToBeEmptyAsync();
     });
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Only_ticked_sources_are_searched() => browser.RunAsync(
         async world =>
         {
@@ -122,7 +122,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", "/home/me/manuals", ("manual.md", PageWorld.Manual)));
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Source_is_removed_only_after_confirmation() => browser.RunAsync(
         async world =>
         {
@@ -139,7 +139,7 @@ public sealed class SourceTests(Browser browser)
         },
         world => world.Library.Add("m", "manuals", null, ("manual.md", PageWorld.Manual)));
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Long_file_list_starts_collapsed_and_keeps_the_focus_when_the_sources_change() => browser.RunAsync(async world =>
     {
         world.Library.Add("m", "manuals", null);
@@ -155,7 +155,7 @@ public sealed class SourceTests(Browser browser)
         await Expect(world.Page.Locator(".files li button").First).ToBeFocusedAsync();
     });
 
-    [BrowserFact]
+    [ChromiumFact]
     public Task Local_folder_is_indexed_in_place() => browser.RunAsync(async world =>
     {
         var folder = new TemporaryFolder();

@@ -6,7 +6,7 @@ namespace MiniMilvus.RagPage.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class UpdateTests(Browser browser)
 {
-    [BrowserFact]
+    [ChromiumFact]
     public Task Saved_file_shows_its_stages_and_updates_only_the_answers_that_changed() => browser.RunAsync(
         async world =>
         {

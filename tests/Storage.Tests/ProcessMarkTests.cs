@@ -28,7 +28,7 @@ public sealed class ProcessMarkTests
     }
 
     /// <summary>Two containers have the same name, the same process ids and often the same second of birth.</summary>
-    [LinuxTheory]
+    [ConditionalTheory<Linux>]
     [InlineData("another-boot.pid:[4026531836].81042")]
     [InlineData("2026-11-21T16:32:53.9140547Z")] // as older versions wrote
     [InlineData("unknown")]

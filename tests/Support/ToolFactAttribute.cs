@@ -4,14 +4,7 @@ namespace MiniMilvus.Tests;
 [AttributeUsage(AttributeTargets.Method)]
 public class ToolFactAttribute : FactAttribute
 {
-    public ToolFactAttribute(params string[] programs)
-    {
-        Programs = programs;
-        if (programs.FirstOrDefault(tool => !Tools.IsOnPath(tool)) is { } missing)
-        {
-            Skip = $"{missing} is not installed (./test.sh {(Tools.IsLong ? "--long " : "")}--install installs it)";
-        }
-    }
+    public ToolFactAttribute(params string[] programs) => (Programs, Skip) = (programs, Tools.SkipReason(programs));
 
     public IReadOnlyList<string> Programs { get; }
 }

@@ -14,6 +14,11 @@ public static class Tools
         (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
             .Any(folder => File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? $"{tool}.exe" : tool)));
 
+    /// <summary>Names the first of the programs that is not installed. Null if all are.</summary>
+    public static string? SkipReason(params string[] programs) => programs.FirstOrDefault(tool => !IsOnPath(tool)) is { } missing
+        ? $"{missing} is not installed (./test.sh {(IsLong ? "--long " : "")}--install installs it)"
+        : null;
+
     /// <summary>For a program whose output and errors the test reads.</summary>
     public static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments, string folder = "") =>
         new(program, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true, RedirectStandardError = true };

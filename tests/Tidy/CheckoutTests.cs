@@ -33,7 +33,7 @@ public sealed class CheckoutTests : IDisposable
         Assert.Equal(isTest, result.GetProperty("Properties").GetProperty("NoWarn").GetString()!.Contains("CA1707"));
     }
 
-    [NeedsToolFact("git")]
+    [ToolFact("git")]
     public async Task Git_does_not_convert_line_endings_on_checkout()
     {
         string[] files = ["docker-entrypoint.sh", ".ci/run", "a.cs", "a.pdf", "a.csv", "a.golden"];

@@ -36,7 +36,7 @@ public sealed class HouseTests
         Assert.Contains(Command, Repository.Read(".github/workflows/ci.yml"), StringComparison.Ordinal);
     }
 
-    [NeedsToolFact("docker-compose")]
+    [ToolFact("docker-compose")]
     public async Task The_compose_file_is_valid()
     {
         var (code, output) = await Tools.RunAsync("docker-compose", "-f", "docker-compose.yml", "config", "-q");

@@ -31,7 +31,7 @@ public sealed class MutationTests
             s_everyRun, Repository.Files(
                 Folder, ".patch").Where(p => Header(p, "ci").Contains("yes")).Select(p => Path.GetFileNameWithoutExtension(p)));
 
-    [NeedsToolFact("git")]
+    [ToolFact("git")]
     public async Task Every_patch_applies()
     {
         var stale = new List<string>();

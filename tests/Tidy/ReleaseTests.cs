@@ -18,11 +18,11 @@ public sealed class ReleaseTests
     public void Repeated_versions_match_the_build(string file, string pattern) =>
         Assert.Equal(s_version, Regex.Match(Repository.Read(file), pattern).Groups[1].Value);
 
-    [NeedsToolFact("actionlint")]
+    [ToolFact("actionlint")]
     public Task Workflows_pass_actionlint() =>
         RunAsync("actionlint", ["-shellcheck=", .. Repository.Files(".github/workflows", ".yml")]);
 
-    [NeedsToolFact("git")]
+    [ToolFact("git")]
     public async Task Package_versions_rise_with_each_commit_after_a_tagged_release()
     {
         var folder = Directory.CreateTempSubdirectory();
@@ -60,7 +60,7 @@ public sealed class ReleaseTests
             ["msbuild", targets, "-t:SetPackageVersion", "-p:VersionPrefix=1.2.3;PackageVersion=1.2.3", "-getProperty:PackageVersion"]));
     }
 
-    [RestoredToolsFact]
+    [ConditionalFact<RestoredTools>]
     public void Notices_list_every_shipped_package_with_its_license()
     {
         var rows = Repository.Read("THIRD-PARTY-NOTICES.md").Split('\n');
@@ -95,10 +95,8 @@ public sealed class ReleaseTests
         return output;
     }
 
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class RestoredToolsFactAttribute : FactAttribute
+    private sealed class RestoredTools : ITestCondition
     {
-        public RestoredToolsFactAttribute() =>
-            Skip = s_toolAssets.All(Repository.Has) ? null : "not applicable until the whole solution is restored";
+        public static string? SkipReason => s_toolAssets.All(Repository.Has) ? null : "not applicable until the whole solution is restored";
     }
 }

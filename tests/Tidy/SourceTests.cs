@@ -92,7 +92,7 @@ public sealed class SourceTests
             where text.Contains("Assert.", StringComparison.Ordinal) && Regex.IsMatch(text, @"\[\w*(Fact|Theory)\b")
             from Match match in early.Matches(text)
             select $"{path}:{text.AsSpan(0, match.Index).Count('\n') + 1}",
-            "An early return counts as a pass; report a skip with an attribute such as LinuxFact:");
+            "An early return counts as a pass; report a skip with an attribute such as ConditionalFact<Linux>:");
     }
 
     [Fact]

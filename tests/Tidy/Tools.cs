@@ -2,26 +2,9 @@ using System.Diagnostics;
 
 namespace MiniMilvus.Tidy;
 
-/// <summary>A fact that needs a program on the path; without it the skip says which.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class NeedsToolFactAttribute : FactAttribute
-{
-    public NeedsToolFactAttribute(string tool)
-    {
-        if (!Tools.IsOnPath(tool))
-        {
-            Skip = $"{tool} is not installed (./test.sh --install installs it)";
-        }
-    }
-}
-
 /// <summary>Runs a program to its end, within a minute or two.</summary>
 internal static class Tools
 {
-    public static bool IsOnPath(string tool)
-        => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-            .Any(folder => folder.Length > 0 && File.Exists(Path.Combine(folder, OperatingSystem.IsWindows() ? $"{tool}.exe" : tool)));
-
     public static async Task<(int Code, string Output)> RunAsync(string program, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments)

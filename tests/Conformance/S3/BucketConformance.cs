@@ -55,7 +55,7 @@ public abstract class BucketProbeConformance(TestBucket bucket)
         Assert.Empty(await store.ListAsync("", Never).ToListAsync());
     }
 
-    [PlainS3Fact]
+    [ConditionalFact<PlainS3>]
     public async Task A_header_that_the_server_has_not_heard_of_is_found_to_be_ignored()
     {
         var options = await bucket.OptionsAsync();
@@ -80,11 +80,10 @@ public abstract class BucketProbeConformance(TestBucket bucket)
     }
 
     /// <summary>Skipped for a user's bucket on a service that may support the conditional header of Alibaba OSS.</summary>
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class PlainS3FactAttribute : FactAttribute
+    private sealed class PlainS3 : ITestCondition
     {
-        public PlainS3FactAttribute() =>
-            Skip = TestBucket.ForeignOptions is { Profile.Name: not ("generic" or "minio" or "s3") and var profile }
+        public static string? SkipReason =>
+            TestBucket.ForeignOptions is { Profile.Name: not ("generic" or "minio" or "s3") and var profile }
                 ? $"not applicable to the profile {profile}"
                 : null;
     }

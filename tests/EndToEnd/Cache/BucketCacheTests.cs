@@ -30,7 +30,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         }
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Load_fetches_nothing_and_prewarm_fetches_only_the_loaded_fields_and_partitions()
     {
         await StartAsync(_cache.Data);
@@ -53,7 +53,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         Assert.Empty(_server.Complaints());
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Answers_survive_a_kill_during_a_fetch_and_a_corrupt_or_deleted_cache()
     {
         await StartAsync(_cache.Data);
@@ -84,7 +84,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await AssertWarmsUpAsync();
     }
 
-    [MinioFact(needsSmallDisk: true)]
+    [ConditionalFact<MinioAndSmallDisk>]
     public async Task Full_cache_disk_is_bypassed_and_used_again_when_it_has_space()
     {
         await using var disk = await SmallDisk.MountAsync(SegmentCount * (16 << 20));
@@ -104,7 +104,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         }
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Search_without_a_usable_cache_folder_fails_retriably_in_a_bucket_outage_and_recovers()
     {
         Directory.CreateDirectory(_cache.Path);
@@ -134,7 +134,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await AssertResidentAsync(0);
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Restart_reuses_intact_cached_files_and_cold_reads_detect_corrupt_ones()
     {
         await StartAsync(_cache.Data);
@@ -150,7 +150,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await data.AssertAnswersAsync(Books);
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Cache_smaller_than_the_collection_stays_within_its_limit()
     {
         const int Limit = 6 << 20;
@@ -228,5 +228,10 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
 
             File.WriteAllBytes(file, bytes);
         }
+    }
+
+    private sealed class MinioAndSmallDisk : ITestCondition
+    {
+        public static string? SkipReason => Tools.SkipReason("minio") ?? SmallDisk.SkipReason;
     }
 }

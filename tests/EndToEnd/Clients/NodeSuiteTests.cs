@@ -25,7 +25,7 @@ public sealed partial class NodeSuiteTests
     };
 
     /// <summary>One after the other on one deployment: each drops what it has made.</summary>
-    [NodeTheory]
+    [ConditionalTheory<NodeSdk>]
     [MemberData(nameof(Suites))]
     public async Task The_Node_SDK_gets_right_answers_and_nothing_goes_wrong_behind_them(Topology topology, string[] suites)
     {

@@ -19,7 +19,7 @@ public sealed class LocalClusterTests : IAsyncLifetime
 
     public static TheoryData<string> Backends => Tools.IsLong ? ["", "--etcd --s3"] : [""];
 
-    [LinuxTheory, MemberData(nameof(Backends))]
+    [ConditionalTheory<Linux>, MemberData(nameof(Backends))]
     public async Task Cluster_keeps_every_row_through_kills_and_pauses_and_leaves_no_process(string backend)
     {
         string[] options = ["--demo", .. backend.Split(' ', StringSplitOptions.RemoveEmptyEntries)];

@@ -4,7 +4,7 @@ namespace MiniMilvus.EndToEnd;
 
 public sealed class OutageTests
 {
-    [ZeroDiskFact]
+    [ConditionalFact<ZeroDiskTools>]
     public async Task Roles_start_before_etcd_and_outlive_its_outage()
     {
         using var folder = new DataFolder();

@@ -12,7 +12,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
 
     private static string Current => ServerProcess.Executable;
 
-    [HistoryFact("5bf0dced")]
+    [ConditionalFact<GitHistory>]
     public Task Cluster_of_5bf0dced_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("5bf0dced", old: 3);
 
     [LongFact("git", "tar")]
@@ -145,5 +145,16 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         output.WriteLine($"exit code {code}: {printed}");
         Assert.NotEqual(0, code);
         Assert.Contains(reason, Assert.Single(printed.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
+    }
+
+    /// <summary>A shallow clone or a source archive lacks the commit that the test builds.</summary>
+    private sealed class GitHistory : ITestCondition
+    {
+        private const string Commit = "5bf0dced";
+
+        public static string? SkipReason => Tools.SkipReason("git", "tar")
+            ?? (Tools.RunAsync(TimeSpan.FromMinutes(1), "git", ["cat-file", "-e", Commit]).GetAwaiter().GetResult().Code == 0
+                ? null
+                : $"not applicable: this checkout lacks commit {Commit} (git fetch --unshallow gets it)");
     }
 }

@@ -15,7 +15,7 @@ public sealed class KillLoadTests(ITestOutputHelper output)
 
     private static int Kills => Tools.IsLong ? 20 : 3;
 
-    [NodeFact]
+    [ConditionalFact<NodeSdk>]
     public async Task Kills_under_load_lose_no_acked_row_bring_no_deleted_one_back_and_falsify_no_answer()
     {
         var seed = int.TryParse(Environment.GetEnvironmentVariable("MINIMILVUS_KILLS_SEED"), out var given) ? given : 1;

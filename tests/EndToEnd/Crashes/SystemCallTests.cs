@@ -7,7 +7,7 @@ public sealed class SystemCallTests
 {
     private const int Inserts = 60;
 
-    [StraceFact]
+    [ConditionalFact<Strace>]
     public async Task No_ack_leaves_before_the_fdatasync_of_its_bytes_has_returned()
     {
         using var folder = new DataFolder();
@@ -54,4 +54,18 @@ public sealed class SystemCallTests
     }
 
     private static string? Read(string[] lines) => new SystemCallTrace(lines).Complaint("A1");
+
+    private sealed class Strace : ITestCondition
+    {
+        public static string? SkipReason => OperatingSystem.IsLinux() && Tools.IsOnPath("strace")
+            ? Probe()
+            : "strace is not installed (./test.sh --install installs it)";
+
+        private static string? Probe()
+        {
+            var (code, output) =
+                Tools.RunAsync(TimeSpan.FromSeconds(20), "strace", ["-f", "-o", "/dev/null", "true"]).GetAwaiter().GetResult();
+            return code == 0 ? null : $"strace may not trace here: {output.Trim()}";
+        }
+    }
 }

@@ -52,7 +52,7 @@ public sealed class DiskTests
     }
 
     /// <summary>Another program may take the room that the server leaves.</summary>
-    [SmallDiskFact]
+    [ConditionalFact<SmallDisk>]
     public async Task On_a_disk_without_a_byte_left_the_server_answers_and_goes_on_when_there_is_room()
     {
         await using var disk = await SmallDisk.MountAsync(SizeBytes);
@@ -83,7 +83,7 @@ public sealed class DiskTests
         await AssertAllThereAsync(disk, ledger);
     }
 
-    [SmallDiskFact]
+    [ConditionalFact<SmallDisk>]
     public async Task Server_restarts_on_a_disk_that_stays_full_and_accepts_writes_after_a_drop()
     {
         await using var disk = await SmallDisk.MountAsync(SizeBytes);

@@ -4,12 +4,15 @@ namespace MiniMilvus.EndToEnd;
 /// An ext4 of a test's own on a loop device. "abort" is what the kernel does when it meets an error of the device: the file system is
 /// read-only from one moment to the next, also for who has its files open, until it is mounted again.
 /// </summary>
-internal sealed class FailingDisk : IAsyncDisposable
+internal sealed class FailingDisk : IAsyncDisposable, ITestCondition
 {
     private static readonly TimeSpan s_bound = TimeSpan.FromSeconds(30);
+    private static readonly Lazy<string?> s_missing = new(Missing);
     private readonly DataFolder _folder = new(isUnderTest: false);
 
     private FailingDisk() => Directory.CreateDirectory(Place);
+
+    public static string? SkipReason => s_missing.Value;
 
     public string Data => Path.Combine(Place, "data");
 
@@ -64,15 +67,6 @@ internal sealed class FailingDisk : IAsyncDisposable
         var (code, output) = await Tools.RunAsync(s_bound, program, arguments);
         Assert.True(code == 0, $"{program} {string.Join(' ', arguments)}: {output}");
     }
-}
-
-/// <summary>A fact on a disk that fails; skipped by name where none may be mounted.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class FailingDiskFactAttribute : FactAttribute
-{
-    private static readonly Lazy<string?> s_missing = new(Missing);
-
-    public FailingDiskFactAttribute() => Skip = s_missing.Value;
 
     private static string? Missing()
     {
@@ -94,7 +88,7 @@ public sealed class FailingDiskFactAttribute : FactAttribute
 
     private static async Task TryAsync()
     {
-        await using var disk = await FailingDisk.MountAsync(16 << 20);
+        await using var disk = await MountAsync(16 << 20);
         await disk.TurnReadOnlyAsync();
     }
 }

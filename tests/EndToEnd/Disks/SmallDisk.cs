@@ -3,12 +3,15 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>
 /// A file system in memory of a test's own, which may fill up and become read-only; a plain folder where nothing may be mounted.
 /// </summary>
-internal sealed class SmallDisk : IAsyncDisposable
+internal sealed class SmallDisk : IAsyncDisposable, ITestCondition
 {
     private static readonly TimeSpan s_bound = TimeSpan.FromSeconds(20);
     private readonly DataFolder _folder = new(isUnderTest: false);
 
     private SmallDisk() => Directory.CreateDirectory(Place);
+
+    public static string? SkipReason =>
+        CanMountAsync().GetAwaiter().GetResult() ? null : "cannot mount a tmpfs: requires root and the mount program";
 
     public bool IsMounted { get; private set; }
 
@@ -96,18 +99,10 @@ internal sealed class SmallDisk : IAsyncDisposable
 
         _folder.Dispose();
     }
-}
-
-/// <summary>A fact that fills a file system; skipped where none can be mounted.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class SmallDiskFactAttribute : FactAttribute
-{
-    public SmallDiskFactAttribute() =>
-        Skip = CanMountAsync().GetAwaiter().GetResult() ? null : "cannot mount a tmpfs: requires root and the mount program";
 
     private static async Task<bool> CanMountAsync()
     {
-        await using var disk = await SmallDisk.MountAsync(1 << 20);
+        await using var disk = await MountAsync(1 << 20);
         return disk.IsMounted;
     }
 }

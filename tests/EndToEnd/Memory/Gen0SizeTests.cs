@@ -5,7 +5,7 @@ namespace MiniMilvus.EndToEnd;
 /// <summary>A server that would collect garbage all the time starts again, as the same process.</summary>
 public sealed class Gen0SizeTests
 {
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task A_server_starts_with_a_first_generation_that_is_large_enough()
     {
         using var folder = new DataFolder();

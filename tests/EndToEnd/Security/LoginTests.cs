@@ -12,7 +12,7 @@ public sealed class LoginTests
     private static readonly string[] s_settings = ["--common.security.authorizationEnabled", "true",
         "--common.security.defaultRootPassword", Password];
 
-    [NodeFact]
+    [ConditionalFact<NodeSdk>]
     public async Task The_Node_SDK_logs_in_and_manages_users_and_roles()
     {
         using var folder = new DataFolder();

@@ -20,7 +20,7 @@ public sealed class TlsTests(TlsServer shared) : IClassFixture<TlsServer>, IDisp
         _folder.Dispose();
     }
 
-    [NodeFact]
+    [ConditionalFact<NodeSdk>]
     public async Task The_Node_SDK_connects_with_our_authority()
     {
         var server = shared.Process;

@@ -15,7 +15,7 @@ public sealed class GatewayPhaseTests
     private const int Rows = 20;
     private static readonly TimeSpan s_poll = TimeSpan.FromMilliseconds(20), s_deadline = TimeSpan.FromMinutes(3);
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Server_survives_mixed_faults_in_every_phase()
     {
         await using var minio = await MinioServer.StartAsync();

@@ -12,7 +12,7 @@ public sealed class LostMachineTests(SharedMinio minio)
     private static readonly string[] s_login = ["--common.security.authorizationEnabled", "true"];
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Server_with_an_empty_folder_finds_everything_and_a_second_one_waits_for_it()
     {
         var bucket = minio.NewBucket();
@@ -47,7 +47,7 @@ public sealed class LostMachineTests(SharedMinio minio)
         Assert.Empty(second.Server.Complaints().Concat(third.Server.Complaints()));
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public async Task Embedded_database_with_an_empty_folder_finds_everything_and_fences_the_old_one()
     {
         var bucket = minio.NewBucket();

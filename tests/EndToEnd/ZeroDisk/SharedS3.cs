@@ -15,7 +15,7 @@ public sealed class SharedS3 : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Tools.IsLong && ZeroDiskFactAttribute.Missing() is null)
+        if (Tools.IsLong && ZeroDiskTools.SkipReason is null)
         {
             var (code, output) = await RadosgwAsync("start", _folder.Data, $"{_port}", $"{Environment.ProcessId}");
             Assert.True(code == 0, output);

@@ -40,7 +40,7 @@ public sealed class TakeoverTests(SharedMinio minio, ITestOutputHelper output) :
         await Task.WhenAll(_machines.Select(machine => machine.DisposeAsync().AsTask()));
     }
 
-    [MinioFact]
+    [ToolFact("minio")]
     public Task History_is_linearizable_after_a_kill_and_a_freeze() => RunAsync(rounds: 2, latencyMs: 0);
 
     [LongFact("minio")]

@@ -21,7 +21,7 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [ZeroDiskFact]
+    [ConditionalFact<ZeroDiskTools>]
     public async Task After_a_kill_every_acked_row_is_found_once_and_no_file_was_written()
     {
         var nothing = Path.Combine(_folder.Data, "nothing");
@@ -63,13 +63,8 @@ public sealed class ZeroDiskTests(SharedS3 s3) : IAsyncLifetime
     }
 }
 
-/// <summary>A test that needs an etcd, and in long runs a real S3 server.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-internal sealed class ZeroDiskFactAttribute : FactAttribute
+/// <summary>Requires etcd, and in long runs a real S3 server.</summary>
+internal sealed class ZeroDiskTools : ITestCondition
 {
-    public ZeroDiskFactAttribute() => Skip = Missing();
-
-    public static string? Missing() => !Tools.IsOnPath("etcd") ? "etcd is not installed (./test.sh --install installs it)"
-        : Tools.IsLong && !Tools.IsOnPath("radosgw") ? "radosgw is not installed (./test.sh --install installs it)"
-        : null;
+    public static string? SkipReason => Tools.IsLong ? Tools.SkipReason("etcd", "radosgw") : Tools.SkipReason("etcd");
 }

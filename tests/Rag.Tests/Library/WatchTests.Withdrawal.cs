@@ -12,7 +12,7 @@ public sealed partial class WatchTests
     private static readonly string[] Secret =
         ["armored.md", "binary.md", "closed/a.md", "deleted.md", "denied.md", "emptied.md", "excluded.md", "ignored/a.md", "large.md"];
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     [SupportedOSPlatform("linux")]
     public async Task Files_that_become_secret_are_deleted_from_the_store_and_reported_by_reason()
     {
@@ -29,7 +29,7 @@ public sealed partial class WatchTests
         await UntilAsync(() => Indexed.SequenceEqual(["a.txt", "closed/a.md", "denied.md"]));
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     [SupportedOSPlatform("linux")]
     public async Task Files_that_became_secret_while_unwatched_are_not_served_before_the_next_scan()
     {
@@ -104,7 +104,7 @@ public sealed partial class WatchTests
         Assert.Equal(["a.txt", "edited.txt", "new.txt"], await FoundAsync(_library));
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task Only_indexed_folders_are_watched_and_a_recreated_source_keeps_one_instance()
     {
         string[] folders = ["..", "kept", "later/sub", "node_modules/a", "out/a", ".cache", "store"];
@@ -170,10 +170,5 @@ public sealed partial class WatchTests
     {
         File.WriteAllBytes(At(path), [.. Enumerable.Range(0, 999).Select(b => (byte)(b * 37))]);
         File.SetLastWriteTimeUtc(At(path), modified);
-    }
-
-    private sealed class LinuxFactAttribute : FactAttribute
-    {
-        public LinuxFactAttribute() => Skip = OperatingSystem.IsLinux() ? null : "needs Linux";
     }
 }

@@ -9,7 +9,7 @@ public sealed class PrivateStoreTests(LibraryServer server) : IClassFixture<Libr
 {
     private readonly string _alias = server.NewAlias();
 
-    [LinuxTheory]
+    [ConditionalTheory<Linux>]
     [InlineData("dropped/a.md", "700")]
     [InlineData("unrelated.md", "755")]
     [SupportedOSPlatform("linux")]

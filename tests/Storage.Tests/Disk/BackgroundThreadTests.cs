@@ -5,7 +5,7 @@ namespace MiniMilvus.Storage.Tests.Disk;
 
 public sealed class BackgroundThreadTests
 {
-    [LinuxTheory]
+    [ConditionalTheory<Linux>]
     [InlineData(BackgroundThread.Graphs, 0)]
     [InlineData(BackgroundThread.Files, 0)]
     [InlineData(BackgroundThread.Graphs, 19)]

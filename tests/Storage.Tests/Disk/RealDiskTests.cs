@@ -7,7 +7,7 @@ public sealed class RealDiskTests
 {
     private static readonly CancellationToken Never = CancellationToken.None;
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task More_files_are_written_than_descriptors_are_held()
     {
         var folder = new TemporaryFolder();
@@ -39,7 +39,7 @@ public sealed class RealDiskTests
         folder.Delete();
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public async Task A_file_keeps_its_descriptor_until_a_flush_has_covered_its_bytes()
     {
         var folder = new TemporaryFolder();
@@ -128,7 +128,7 @@ public sealed class RealDiskTests
         folder.Delete();
     }
 
-    [LinuxFact]
+    [ConditionalFact<Linux>]
     public void Failed_flush_throws()
     {
         using var device = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
