@@ -44,8 +44,8 @@ internal static class PriceRun
             _ when price.Dollars > dollarsMax =>
                 (Rules.Price, $"The log costs ${price.Dollars:N0} a month. The budget is ${dollarsMax:N0}. "
                     + $"The first blocks have {string.Join(", ", price.Blocks.Take(6))} messages."),
-            _ when ms > msMax => (Rules.Price, $"An acknowledgment took {ms:N0} ms. With blocks of up to {policy.BlockMessagesMax} messages, "
-                + $"the budget is {msMax:N0} ms."),
+            _ when ms > msMax => (Rules.Price, $"An acknowledgment took {ms:N0} ms. "
+                + $"With blocks of up to {policy.BlockMessagesMax} messages, the budget is {msMax:N0} ms."),
             _ when uploaded < count => ("S3", $"Well after the last interval, the bucket had only {uploaded} of {count} messages."),
             _ => (null, ""),
         };
