@@ -4,6 +4,7 @@ using MiniMilvus.Benchmarks.Freshness;
 using MiniMilvus.Benchmarks.Headline;
 using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Ingest;
+using MiniMilvus.Benchmarks.InProcess;
 using MiniMilvus.Benchmarks.LiveFolder;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Benchmarks.Memory;
@@ -26,6 +27,7 @@ using MiniMilvus.Storage.Objects;
 //   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
 //   index [rows] [--dimension N] [--data real] | ivf [rows] | filters
 //   vectors [rows] [--data real] [--rounds N] [--plot FILE.svg]
+//   embedded [rows] [--dimension N] [--data real]
 //   recover [rows …] | streaming [minutes] [--rate N] [--dimension N] | upserts [rows] | window [rows]
 //   startup [SERVER …]
 //   snapshots [rows] [--dimension N]
@@ -63,10 +65,7 @@ try
         case "freshness": await FreshnessBenchmark.RunAsync(report); break;
         case "strong": await StrongBenchmark.RunAsync(report, Values(args, "--before").FirstOrDefault()); break;
         case "ticks": await TicksBenchmark.RunAsync(report); break;
-        case "index":
-            var data = await SentenceData.OpenAsync(report, Values(args, "--data"), Rows(args), Dimension(args));
-            await IndexBenchmark.RunAsync(report, data);
-            break;
+        case "index": await IndexBenchmark.RunAsync(report, await DataAsync(report, args)); break;
         case "ivf": await IvfBenchmark.RunAsync(report, Rows(args)); break;
         case "vectors":
             await VectorServersBenchmark.RunAsync(
@@ -74,6 +73,8 @@ try
                 int.Parse(Values(args, "--rounds").FirstOrDefault("3"), CultureInfo.InvariantCulture),
                 Values(args, "--plot").FirstOrDefault(Path.Combine(Path.GetTempPath(), "minimilvus-vectors.svg")));
             break;
+        case "embedded": await EmbeddedBenchmark.RunAsync(report, await DataAsync(report, args)); break;
+        case EmbeddedBenchmark.ReopenVerb: await EmbeddedBenchmark.ReopenAsync(args[1], args[2], args[3]); return 0;
         case "folder": await LiveFolderBenchmark.RunAsync(report, Plain(args).FirstOrDefault()); break;
         case "filters": FilterSweep.Run(report); break;
         case "recover": await RecoverBenchmark.RunAsync(report, Sizes(args)); break;
@@ -105,7 +106,7 @@ try
         default:
             Console.Error.WriteLine(
                 "expected one of headline, ingest, keys, watched, search, segments, snapshots, freshness, strong, ticks, index, "
-                + "ivf, filters, vectors, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, "
+                + "ivf, filters, vectors, embedded, recover, startup, streaming, subscribe, upserts, window, memory, bucket, text, "
                 + $"bm25, folder, wal; found '{args.FirstOrDefault()}'");
             return 2;
     }
@@ -122,6 +123,9 @@ return report.Holds ? 0 : 1;
 // What stands by itself: neither an option nor its value.
 static List<string> Plain(string[] args) =>
     [.. args.Where((a, i) => i > 0 && !a.StartsWith('-') && (!args[i - 1].StartsWith('-') || args[i - 1] is "--json" or "--peers"))];
+
+static Task<IndexData> DataAsync(Report report, string[] args) =>
+    SentenceData.OpenAsync(report, Values(args, "--data"), Rows(args), Dimension(args));
 
 static string? WalPart(string[] args) => Plain(args).FirstOrDefault();
 

@@ -7,7 +7,7 @@ namespace MiniMilvus.Benchmarks.Headline;
 /// <summary>The generated tables of the benchmark page and the README. Each replaces the paragraph that starts with its marker.</summary>
 internal static partial class HeadlineTables
 {
-    private const string Startup = "startup NATIVE COMPOSITE", Index = "index --data real";
+    private const string Startup = "startup NATIVE COMPOSITE", Index = "index --data real", Embedded = "embedded --data real";
     private const string Vectors = "vectors --data real --plot docs/images/vector-servers.svg";
 
     private static readonly Row[] s_rows =
@@ -18,7 +18,8 @@ internal static partial class HeadlineTables
         new("log", "wal throughput", "64 KiB records, 64 producers: against", "64 KiB records, 64 producers", "fastest write loop"),
         new("log", "wal throughput", "64 KiB records, 1 producer: against", "64 KiB records, one producer", "disk limit", "limit: best"),
         new("log readme", "wal latency", "lone append of 4 KiB", "single 4 KiB append, p50", "write and sync"),
-        new("fresh readme", "ingest", "durable", "durable inserts", "write and sync"),
+        new("fresh readme", "ingest", "durable", "durable inserts, burst", "write and sync"),
+        new("fresh readme", "ingest", "sustained", "durable inserts, until indexed"),
         new("fresh", "ingest", "server memory", "memory after the last insert", "raw vectors"),
         new("fresh readme", "freshness", "hit, p99", "acknowledgment to first hit, p99", "one insert, p50"),
         new("fresh", "strong", "4 shards, during writes", "Strong search during writes to MinIO, p50", "Eventually"),
@@ -28,6 +29,12 @@ internal static partial class HeadlineTables
         new("servers readme", Vectors, "k 10, recall 0.95, one client: MiniMilvus", "one client, recall@10 0.95"),
         new("servers", Vectors, "MiniMilvus: CPU to load", "CPU to load and index", "Redis", "Redis.*: CPU to load"),
         new("servers readme", Vectors, "MiniMilvus: resident", "memory with 40,000 embeddings", "Redis", "Redis.*: resident"),
+        new("embedded readme", Embedded, "warm search", "embedded: warm search"),
+        new("embedded readme", Embedded, "reopen", "embedded: reopen and first search"),
+        new("embedded", Embedded, "recall", "embedded: recall@10"),
+        new("embedded", Embedded, "load", "embedded: load"),
+        new("embedded", Embedded, "memory", "embedded: peak memory after reopening"),
+        new("embedded", Embedded, "disk", "embedded: disk space"),
         new("index", Index, "build: rows/s", "indexing"),
         new("index", Index, "by codes.*0.95", "search at recall@10 0.95"),
         new("index", Index, "by codes.*0.99", "search at recall@10 0.99"),

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using MiniMilvus.Benchmarks.Peers;
 
 namespace MiniMilvus.Benchmarks.IndexAlone;
 
@@ -29,7 +30,7 @@ internal sealed class NativePeer : IDisposable
         Add(Start("faiss-hnsw", s_faiss, data, [m, efConstruction], out missing), missing);
         try
         {
-            string[] options = ["-ffast-math", "-I", await UsearchHeaders.FetchAsync()];
+            string[] options = ["-ffast-math", "-I", await NpmPackage.FetchAsync("usearch", "2.25.3", "include")];
             Add(Start("usearch", options, data, [m, efConstruction], out missing), missing);
         }
         catch (Exception e) when (e is InvalidOperationException or TimeoutException or System.ComponentModel.Win32Exception)

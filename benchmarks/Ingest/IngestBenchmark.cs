@@ -4,13 +4,21 @@ using MiniMilvus.Client;
 
 namespace MiniMilvus.Benchmarks.Ingest;
 
-/// <summary>Durable inserts of 128 floats in batches of 1,000 through the gRPC port; client and server share the machine.</summary>
+/// <summary>
+/// Durable inserts of 128-dimensional vectors in batches of 1,000 through the gRPC port. Inserts do not wait for indexing, so the rate of
+/// a burst is followed by the sustained rate, which includes the time until the rows are in a graph.
+/// </summary>
 internal static class IngestBenchmark
 {
     private const int Batch = 1_000;
     private const int Batches = 200;
     private const int InFlight = 4;
     private const int Runs = 3;
+    private const int WarmUpBatches = 20;
+
+    /// <summary>The last rows of a growing segment are not indexed until more arrive.</summary>
+    private const int BacklogAtRest = 2_048;
+    private const string Backlog = "minimilvus_querynode_rows_waiting_for_graph";
 
     public static async Task RunAsync(Report report)
     {
@@ -20,15 +28,17 @@ internal static class IngestBenchmark
         using var client = server.Connect();
         var collection = await Bench.CollectionAsync(client, "ingest");
         var source = new Vectors(Bench.Dim, 1);
-        var batches = Enumerable.Range(0, Batches).Select(i => source.Make(Batch, i)).ToArray();
-        await InsertAsync(collection, batches, 0, 20);
+        // No vector is repeated, because a graph indexes a duplicate at almost no cost.
+        var batches = Enumerable.Range(0, WarmUpBatches + (Runs * Batches)).Select(i => source.Make(Batch, i)).ToArray();
+        var sinceFirstInsert = Stopwatch.StartNew();
+        await InsertAsync(collection, batches, 0, WarmUpBatches);
         var rates = new List<double>();
-        var first = 20L * Batch;
+        var first = WarmUpBatches * Batch;
         for (var run = 0; run < Runs; run++)
         {
             var cpu = server.CpuTime;
             var began = Stopwatch.GetTimestamp();
-            await InsertAsync(collection, batches, first, Batches);
+            await InsertAsync(collection, batches[(first / Batch)..], first, Batches);
             var seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
             rates.Add(Batches * Batch / seconds);
             first += Batches * Batch;
@@ -38,11 +48,19 @@ internal static class IngestBenchmark
         report.Add(
             Measurement.AtLeast("ingest, 128 floats, batches of 1,000, durable", Bench.Median(rates), "rows/s", 50_000, raw,
                 "raw write + flush of the same bytes"));
-        report.Add(Measurement.Info(
-            "exact-scan backlog after the last ack", await server.MetricAsync("minimilvus_querynode_rows_waiting_for_graph"), "rows"));
+        report.Add(Measurement.Info("unindexed after the last ack", await server.MetricAsync(Backlog), "rows"));
         report.Add(Measurement.Info("server memory", server.WorkingSet / 1e6, "MB", first * Bench.Dim * 4 / 1e6, "raw vector bytes"));
         var count = await collection.CountAsync(consistencyLevel: ConsistencyLevel.Strong);
         report.Check("every acked row is counted", count == first, $"{count} of {first} rows");
+
+        // The Strong count has waited for the query node, so the backlog includes every row.
+        while (await server.MetricAsync(Backlog) > BacklogAtRest)
+        {
+            await Task.Delay(250);
+        }
+
+        report.Add(Measurement.Info(
+            "sustained ingest, until indexed", first / sinceFirstInsert.Elapsed.TotalSeconds, "rows/s", Bench.Median(rates), "burst"));
     }
 
     /// <summary>Interleaved runs against another build. Each has a server to itself, so that no background indexing overlaps.</summary>
