@@ -5,14 +5,14 @@ using Xunit.Abstractions;
 namespace MiniMilvus.EndToEnd;
 
 [Collection(nameof(WholeCluster))]
-public sealed class RollingRestartTests(ITestOutputHelper output)
+public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelper output)
 {
     /// <summary>ClusterVersionDelay. The test must wait for it twice, so only long runs use the default.</summary>
     private static readonly TimeSpan s_versionDelay = TimeSpan.FromSeconds(Tools.IsLong ? 60 : 8);
 
     private static string Current => ServerProcess.Executable;
 
-    [ConditionalFact<GitHistory>]
+    [ConditionalFact<ReleaseBuilds>]
     public Task Cluster_of_5bf0dced_is_upgraded_under_load_and_then_rejects_that_release() => UpgradeAsync("5bf0dced", old: 3);
 
     [LongFact("git", "tar")]
@@ -49,14 +49,10 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         await AssertRejectedAsync(cluster.Command("proxy-2", Current, ["--roleSecret", "new"]), "found a plaintext connection");
     }
 
-    /// <summary>MINIMILVUS_RELEASE_5bf0dced, for example, may name the folder of an existing build.</summary>
     private async Task UpgradeAsync(string release, int old)
     {
         const int New = ProtocolVersion.Current;
-        using var build = new DataFolder(isUnderTest: false);
-        var previous = Path.Combine(
-            Environment.GetEnvironmentVariable($"MINIMILVUS_RELEASE_{release}") ?? await BuildReleaseAsync(release, build.Path),
-            "minimilvus.dll");
+        var previous = await releases.ServerAsync(release);
         await using var cluster = new RollingCluster(output);
         await cluster.StartAsync(previous);
         foreach (var node in RollingCluster.Nodes[..^1])
@@ -116,45 +112,11 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<string> BuildReleaseAsync(string release, string folder)
-    {
-        string[][] steps =
-        [
-            ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), release],
-            ["tar", "-xf", "release.tar"],
-            [
-                "dotnet", "build", "src/Host", "-c", "Release", "-m:1", "-p:RunAnalyzers=false;BuildReadyToRun=false",
-                // A release needs no diagnostics, symbols or documentation, which take a third of the compiler's time.
-                "-p:Nullable=annotations;WarningLevel=0;TreatWarningsAsErrors=false;NuGetAudit=false;DiscoverEditorConfigFiles=false",
-                "-p:EnableNETAnalyzers=false;EnforceCodeStyleInBuild=false;EnableTrimAnalyzer=false;IsAotCompatible=false",
-                "-p:DebugType=none;ProduceReferenceAssembly=false;GenerateDocumentationFile=false",
-            ],
-        ];
-        foreach (var step in steps)
-        {
-            var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(20), step[0], step[1..], folder);
-            Assert.True(code == 0, $"Cannot build {release}, which needs the repository's history: {printed}");
-        }
-
-        return Path.Combine(folder, "src/Host/bin/Release/net10.0");
-    }
-
     private async Task AssertRejectedAsync(string[] command, string reason)
     {
         var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(1), ServerProcess.RunnerOf(command[0]), command);
         output.WriteLine($"exit code {code}: {printed}");
         Assert.NotEqual(0, code);
         Assert.Contains(reason, Assert.Single(printed.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
-    }
-
-    /// <summary>A shallow clone or a source archive lacks the commit that the test builds.</summary>
-    private sealed class GitHistory : ITestCondition
-    {
-        private const string Commit = "5bf0dced";
-
-        public static string? SkipReason => Tools.SkipReason("git", "tar")
-            ?? (Tools.RunAsync(TimeSpan.FromMinutes(1), "git", ["cat-file", "-e", Commit]).GetAwaiter().GetResult().Code == 0
-                ? null
-                : $"not applicable: this checkout lacks commit {Commit} (git fetch --unshallow gets it)");
     }
 }

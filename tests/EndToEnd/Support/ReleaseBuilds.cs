@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+
+namespace MiniMilvus.EndToEnd;
+
+/// <summary>Servers of earlier releases, each built once from the repository's history.</summary>
+public sealed class ReleaseBuilds : ITestCondition, IDisposable
+{
+    /// <summary>Release 0.4.0.</summary>
+    public const string Previous = "5bf0dced";
+
+    private readonly DataFolder _folder = new(isUnderTest: false);
+    private readonly ConcurrentDictionary<string, Task<string>> _builds = new();
+
+    /// <summary>A shallow clone or a source archive lacks the commit.</summary>
+    public static string? SkipReason => Tools.SkipReason("git", "tar")
+        ?? (Tools.RunAsync(TimeSpan.FromMinutes(1), "git", ["cat-file", "-e", Previous]).GetAwaiter().GetResult().Code == 0
+            ? null
+            : $"not applicable: this checkout lacks commit {Previous} (git fetch --unshallow gets it)");
+
+    /// <summary>MINIMILVUS_RELEASE_5bf0dced, for example, may name the folder of an existing build.</summary>
+    public async Task<string> ServerAsync(string release) => Path.Combine(
+        Environment.GetEnvironmentVariable($"MINIMILVUS_RELEASE_{release}") ?? await _builds.GetOrAdd(release, BuildAsync),
+        "minimilvus.dll");
+
+    public void Dispose() => _folder.Dispose();
+
+    private async Task<string> BuildAsync(string release)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_folder.Path, release)).FullName;
+        string[][] steps =
+        [
+            ["git", "-C", Tools.Root, "archive", "--output", Path.Combine(folder, "release.tar"), release],
+            ["tar", "-xf", "release.tar"],
+            [
+                "dotnet", "build", "src/Host", "-c", "Release", "-m:1", "-p:RunAnalyzers=false;BuildReadyToRun=false",
+                // A release needs no diagnostics, symbols or documentation, which take a third of the compiler's time.
+                "-p:Nullable=annotations;WarningLevel=0;TreatWarningsAsErrors=false;NuGetAudit=false;DiscoverEditorConfigFiles=false",
+                "-p:EnableNETAnalyzers=false;EnforceCodeStyleInBuild=false;EnableTrimAnalyzer=false;IsAotCompatible=false",
+                "-p:DebugType=none;ProduceReferenceAssembly=false;GenerateDocumentationFile=false",
+            ],
+        ];
+        foreach (var step in steps)
+        {
+            var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(20), step[0], step[1..], folder);
+            Assert.True(code == 0, $"Cannot build {release}, which needs the repository's history: {printed}");
+        }
+
+        return Path.Combine(folder, "src/Host/bin/Release/net10.0");
+    }
+}
