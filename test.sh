@@ -249,7 +249,8 @@ fi
 
 if [ -n "$server" ]; then
   begin_stage "$server server"
-  dotnet publish src/Host -c Release -p:$server=true -o "$results/server" --nologo -v quiet || { fail "$server server"; finish; }
+  dotnet publish src/Host -c Release -p:$server=true -p:BuildProjectReferences=false -o "$results/server" --nologo -v quiet ||
+    { fail "$server server"; finish; }
   export MINIMILVUS_NATIVE=$results/server/minimilvus
   pass "$server server"
 fi

@@ -22,7 +22,7 @@ jobs:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2 # for MinIO
       # As root: tests of full and failing disks mount their own.
-      - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --analyzers --mutations=ci --install
+      - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --analyzers --composite --mutations=ci --install
       - name: Quantized search with narrower SIMD registers and without SIMD
         run: for off in AVX512 AVX2 HWIntrinsic; do sudo -E env "PATH=$PATH" "DOTNET_Enable$off=0" dotnet test tests/Index.Tests --filter FullyQualifiedName~Quantized || exit 1; done
 

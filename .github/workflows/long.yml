@@ -16,7 +16,6 @@ jobs:
         arguments:
           - --long EndToEnd
           - --native EndToEnd
-          - --composite EndToEnd
           - --long Simulation
           - --long $(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | grep -vE 'EndToEnd|Simulation')
           - --mutations --arm Tidy

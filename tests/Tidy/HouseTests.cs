@@ -30,7 +30,7 @@ public sealed class HouseTests
     [Fact]
     public void Continuous_integration_runs_the_command_of_the_readme()
     {
-        const string Command = "./test.sh --require-all --analyzers --mutations=ci";
+        const string Command = "./test.sh --require-all --analyzers --composite --mutations=ci";
         Assert.Contains("./test.sh", Repository.Read("README.md"), StringComparison.Ordinal);
         Assert.Contains($"exec {Command}", Repository.Read(".ci/run"), StringComparison.Ordinal);
         Assert.Contains(Command, Repository.Read(".github/workflows/ci.yml"), StringComparison.Ordinal);
