@@ -55,7 +55,7 @@ internal sealed record RagOptions
     public static RootCommand Command(string defaultDataFolder, Func<RagOptions, CancellationToken, Task<int>> run)
     {
         var ask = new Option<string?>("--ask") { Description = "Answer one question and exit." };
-        var mcp = new Option<bool>("--mcp") { Description = "Serve the MCP tools search, read and status on standard input and output." };
+        var mcp = new Option<bool>("--mcp") { Description = "Serve MCP (search, list, read and status) on standard input and output." };
         var documents = new Option<string[]>("--documents")
         {
             Description = "A folder or file to search: PDF, Word, Excel, PowerPoint, EPUB, Markdown, text, HTML, CSV, TSV, email, "
