@@ -4,7 +4,7 @@ using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Schema;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Ranking;
 using MiniMilvus.Index.Scan;

@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host;
-using MiniMilvus.Host.Configuration;
 
 namespace MiniMilvus.Embedded;
 

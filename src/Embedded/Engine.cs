@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core.Memory;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
-using MiniMilvus.Host.Configuration;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Proxy.Grpc;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
-using MiniMilvus.Host;
+using MiniMilvus.Engine;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;

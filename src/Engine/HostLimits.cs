@@ -1,4 +1,4 @@
-namespace MiniMilvus.Host;
+namespace MiniMilvus.Engine;
 
 /// <summary>Timeouts for starting and stopping a server process.</summary>
 internal static class HostLimits

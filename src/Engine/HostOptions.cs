@@ -4,6 +4,7 @@ using System.Net;
 using MiniMilvus.Coordinator;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode;
+using MiniMilvus.Engine.Http;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Maintenance.Verifying;
@@ -167,9 +168,9 @@ public sealed record HostOptions : IValidatableObject
             yield return new("a DNS name", ["InternalTls:Sni"]);
         }
 
-        if (!Http.AdvertisedAddress.IsValid(RoleAdvertise))
+        if (!AdvertisedAddress.IsValid(RoleAdvertise))
         {
-            yield return new(Http.AdvertisedAddress.Expected, [nameof(RoleAdvertise)]);
+            yield return new(AdvertisedAddress.Expected, [nameof(RoleAdvertise)]);
         }
 
         if (SimdType != InstructionSet.Auto && !InstructionSets.Available.Contains(SimdType))

@@ -1,7 +1,8 @@
 using MiniMilvus.Coordinator.Health;
+using MiniMilvus.Host;
 using MiniMilvus.Index.Quantized.Kernels;
 
-namespace MiniMilvus.Host;
+namespace MiniMilvus.Engine;
 
 /// <summary>Log messages of the host: 1000-1099; the scrub's are in Maintenance.</summary>
 internal static partial class Log

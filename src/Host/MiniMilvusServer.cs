@@ -9,10 +9,14 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Host.ClusterView;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine;
+using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Engine.Http;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Engine.Telemetry;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
-using MiniMilvus.Host.Links;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Host.Telemetry;
 using MiniMilvus.Host.Wiring;
@@ -22,6 +26,7 @@ using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;
+using Log = MiniMilvus.Engine.Log;
 
 namespace MiniMilvus.Host;
 

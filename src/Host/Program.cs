@@ -1,5 +1,5 @@
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Wiring;
 
 if (args is [] or ["run", ..] or [['-', ..], ..])
 {

@@ -1,5 +1,6 @@
 using System.ComponentModel.DataAnnotations;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Http;
 using MiniMilvus.Host.Http;
 
 namespace MiniMilvus.Host.Tests;

@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 

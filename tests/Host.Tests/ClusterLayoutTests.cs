@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Cluster;
-using MiniMilvus.Host.Configuration;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host.Cli;
 using MiniMilvus.Host.Cluster;
+using MiniMilvus.Host.Http;
 using MiniMilvus.LiveView;
 using MiniMilvus.LiveView.Cluster;
 

@@ -10,7 +10,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Configuration;
 
 namespace MiniMilvus.Host.Tests;
 

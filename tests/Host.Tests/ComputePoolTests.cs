@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Host.Tests;

@@ -2,8 +2,9 @@ using System.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Links;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Catalog;
@@ -79,7 +80,7 @@ public sealed class LinkHealthTests : IDisposable
             Roles = Roles.Coordinator | Roles.DataNode, StorageType = StorageType.Remote, MetaType = MetaType.Etcd,
             Etcd = new HostOptions().Etcd with { SessionTimeToLive = TimeSpan.FromMinutes(5) },
         };
-        var hooks = new Wiring.ServerHooks { Bucket = _bucket, SharedMeta = new Storage.Meta.MemoryMetaStore(TimeProvider.System) };
+        var hooks = new ServerHooks { Bucket = _bucket, SharedMeta = new Storage.Meta.MemoryMetaStore(TimeProvider.System) };
         await using var server = await MiniMilvusServer.StartAsync(options, hooks, default);
 
         _bucket.Intercept = _ => throw MiniMilvusException.Unavailable("down");

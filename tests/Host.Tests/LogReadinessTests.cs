@@ -6,7 +6,8 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 

@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Host.Cli;
 
 namespace MiniMilvus.Host.Tests;
 

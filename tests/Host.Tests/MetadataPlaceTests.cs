@@ -1,6 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;

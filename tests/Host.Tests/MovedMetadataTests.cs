@@ -1,6 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Host.Tests;

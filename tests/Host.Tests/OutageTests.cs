@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
 

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Tests.Compatibility;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;

@@ -1,5 +1,5 @@
-using MiniMilvus.Host.Configuration;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Engine.Wiring;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Configuration;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Cache;

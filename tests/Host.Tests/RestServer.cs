@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Grpc.Net.Client;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 
 namespace MiniMilvus.Host.Tests;
 

@@ -3,7 +3,8 @@ using System.Globalization;
 using System.Reflection;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Host.Cli;
 using MiniMilvus.Index.Quantized.Kernels;
 using MiniMilvus.Woodpecker;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Configuration;
 
 namespace MiniMilvus.Host.Tests;
 

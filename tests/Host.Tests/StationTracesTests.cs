@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Events;
-using MiniMilvus.Host.Telemetry;
+using MiniMilvus.Engine.Telemetry;
 
 namespace MiniMilvus.Host.Tests;
 

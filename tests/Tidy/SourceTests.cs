@@ -137,6 +137,18 @@ public sealed class SourceTests
         Repository.None(Matches(Trees, new(@"^namespace [\w.]*\.(Utils?|Common|Helpers?|Misc)\b"), _ => true), "Name the concern:");
     }
 
+    /// <summary>A released type that has moved keeps its namespace, and the internal types beside it may share that.</summary>
+    [Fact]
+    public void Internal_namespaces_match_their_projects() => Repository.None(
+        from path in Repository.Sources("src")
+        let text = Repository.Read(path)
+        let name = Regex.Match(text, @"^namespace ([\w.]+);", RegexOptions.Multiline).Groups[1].Value
+        where name != "" && !$"{name}.".StartsWith($"MiniMilvus.{path.Split('/')[1]}.", StringComparison.Ordinal)
+        group text by (Folder: Path.GetDirectoryName(path), name) into files
+        where !files.Any(text => text.Contains("\npublic ", StringComparison.Ordinal))
+        select $"{files.Key.Folder}: {files.Key.name}",
+        "Use the namespace of the project:");
+
     [Fact]
     public void Native_calls_live_in_one_file()
     {

@@ -4,6 +4,7 @@ using System.Reflection;
 using Grpc.Core;
 using MiniMilvus.Client;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage.Disk;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Launcher;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;

@@ -2,9 +2,9 @@ using System.Diagnostics.Metrics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host;
 using MiniMilvus.Host.Cli;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 

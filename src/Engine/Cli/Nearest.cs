@@ -1,4 +1,4 @@
-namespace MiniMilvus.Host.Cli;
+namespace MiniMilvus.Engine.Cli;
 
 /// <summary>
 /// The name that somebody meant who mistyped it: a letter more, less, other or in the wrong place, more of them in longer words.

@@ -2,7 +2,7 @@ using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>Adds the contents of the link reports to a snapshot.</summary>
 internal static class BrokenLinks

@@ -4,7 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>
 /// Calls the cluster service of other processes, with short deadlines. A connection is closed when a call fails or when it has been idle

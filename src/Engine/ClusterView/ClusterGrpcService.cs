@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Cluster;
-using MiniMilvus.Host.Links;
+using MiniMilvus.Engine.Links;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>Serves the cluster view to other processes.</summary>
 internal sealed class ClusterGrpcService(ProcessView view) : ClusterService.ClusterServiceBase

@@ -1,7 +1,7 @@
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>
 /// The other processes of a cluster. Each call has its own deadline. Errors: NotFound if the peer has no cluster service; Unavailable if it

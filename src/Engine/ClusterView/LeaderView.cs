@@ -7,7 +7,7 @@ using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>Takes a snapshot on the leader. It asks all nodes in parallel, and neither reads nor writes the metadata store.</summary>
 /// <param name="address">The leader's own.</param>

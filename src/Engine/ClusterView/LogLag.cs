@@ -4,7 +4,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>
 /// Converts a consumer's position into lag. Only a channel's owner knows the time and size of its entries, so it sends a sample of them,

@@ -6,9 +6,10 @@ using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Links;
-using MiniMilvus.Host.Telemetry;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Engine.Telemetry;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.Storage;
@@ -19,7 +20,7 @@ using MiniMilvus.StreamingNode;
 using MiniMilvus.StreamingNode.Reading;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>One process's part in the cluster view: it reports on its own roles, and takes or fetches snapshots on request.</summary>
 internal sealed class ProcessView(HostOptions options, IClusterPeers peers, TimeProvider time)

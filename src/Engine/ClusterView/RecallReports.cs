@@ -4,7 +4,7 @@ using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>Combines the recall that the query nodes have measured, for the cluster view and for <c>doctor</c>.</summary>
 internal static class RecallReports

@@ -3,7 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>
 /// Fetches a snapshot from whichever coordinator leads. It outlives leaders: it keeps the last snapshot while there is none, and the events

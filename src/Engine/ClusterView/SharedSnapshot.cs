@@ -1,6 +1,6 @@
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>Lets concurrent viewers share one snapshot, so that the load on the cluster does not grow with their number.</summary>
 /// <param name="take">Must finish in bounded time. Calls do not overlap.</param>

@@ -6,7 +6,7 @@ using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Host.ClusterView;
+namespace MiniMilvus.Engine.ClusterView;
 
 /// <summary>Combines the leader's catalog with the reports of the other processes.</summary>
 /// <param name="reports">By address. Null: the process did not answer. Absent: it was not asked, or is too old to report.</param>

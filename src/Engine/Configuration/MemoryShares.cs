@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using MiniMilvus.DataNode;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Segments.Compaction;
 using MiniMilvus.StreamingNode;
 
-namespace MiniMilvus.Host.Configuration;
+namespace MiniMilvus.Engine.Configuration;
 
 /// <summary>
 /// Fits the limits of the parts into the memory of the process. Only limits that nobody has set change, and only downwards: with 8 GiB or

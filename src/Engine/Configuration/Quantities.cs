@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace MiniMilvus.Host.Configuration;
+namespace MiniMilvus.Engine.Configuration;
 
 /// <summary>Parses the sizes and durations of settings. Throws <see cref="FormatException"/> or <see cref="OverflowException"/>.</summary>
 internal static partial class Quantities

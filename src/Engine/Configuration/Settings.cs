@@ -6,7 +6,8 @@ using MiniMilvus.Coordinator;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode;
-using MiniMilvus.Host.Cli;
+using MiniMilvus.Engine.Cli;
+using MiniMilvus.Host;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Proxy;
@@ -17,7 +18,7 @@ using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode;
 using MiniMilvus.Woodpecker;
 
-namespace MiniMilvus.Host.Configuration;
+namespace MiniMilvus.Engine.Configuration;
 
 /// <summary>One setting with its effective value and where that came from.</summary>
 internal sealed record EffectiveSetting(string Key, string Value, string Source);

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Net;
+using MiniMilvus.Host;
 
-namespace MiniMilvus.Host.Http;
+namespace MiniMilvus.Engine.Http;
 
 /// <summary>The address that a process registers for other roles, which <see cref="HostOptions.RoleAdvertise"/> overrides.</summary>
 internal static class AdvertisedAddress

@@ -1,7 +1,7 @@
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Errors;
 
-namespace MiniMilvus.Host.Links;
+namespace MiniMilvus.Engine.Links;
 
 /// <summary>
 /// Measures how long each peer has been silent. Silence is counted in ticks, so a process that was itself stalled accuses no peer. Probes

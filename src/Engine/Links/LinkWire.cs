@@ -2,9 +2,10 @@ using Grpc.Core;
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Links;
+namespace MiniMilvus.Engine.Links;
 
 /// <summary>Carries link reports to the coordinator, and its verdicts back.</summary>
 internal static class LinkWire

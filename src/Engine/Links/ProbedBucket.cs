@@ -6,7 +6,7 @@ using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
 
-namespace MiniMilvus.Host.Links;
+namespace MiniMilvus.Engine.Links;
 
 /// <summary>
 /// Judges the link to the bucket by the progress of the process's own requests, and sends a request only if they prove nothing. A probe

@@ -1,9 +1,10 @@
 using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Host.Links;
+namespace MiniMilvus.Engine.Links;
 
 /// <summary>Whether a process should receive requests. A ready process that has a problem is <i>degraded</i>.</summary>
 /// <param name="Problem">Names the link but not the error, because health checks need no login.</param>

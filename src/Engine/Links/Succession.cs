@@ -3,7 +3,7 @@ using MiniMilvus.Coordinator.Health;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Host.Links;
+namespace MiniMilvus.Engine.Links;
 
 /// <summary>
 /// Replaces a leader that holds its lease in etcd but is cut off from peers that the cluster needs. The leader cannot tell whether these

@@ -1,6 +1,6 @@
 using MiniMilvus.Core.Events;
 
-namespace MiniMilvus.Host.Telemetry;
+namespace MiniMilvus.Engine.Telemetry;
 
 /// <summary>Two that hear the stations, each when it wants to.</summary>
 internal sealed class BothSinks(IStationSink one, IStationSink other) : IStationSink

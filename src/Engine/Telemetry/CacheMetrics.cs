@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Objects;
 
-namespace MiniMilvus.Host.Telemetry;
+namespace MiniMilvus.Engine.Telemetry;
 
 /// <summary>Publishes the statistics of a query node's cache.</summary>
 internal static class CacheMetrics

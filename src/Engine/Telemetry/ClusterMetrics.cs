@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.LiveView.Cluster;
 
-namespace MiniMilvus.Host.Telemetry;
+namespace MiniMilvus.Engine.Telemetry;
 
 /// <summary>The cluster view as metrics of the leader. A snapshot is taken only when the metrics are collected.</summary>
 internal sealed class ClusterMetrics : IDisposable

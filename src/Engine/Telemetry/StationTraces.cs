@@ -4,7 +4,7 @@ using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.LiveView.Events;
 
-namespace MiniMilvus.Host.Telemetry;
+namespace MiniMilvus.Engine.Telemetry;
 
 /// <summary>
 /// Makes a span of each station that a traced request passes. An insert is followed beyond its answer, into the log and files, because its

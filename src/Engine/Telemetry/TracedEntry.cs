@@ -5,7 +5,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 using MiniMilvus.LiveView.Events;
 
-namespace MiniMilvus.Host.Telemetry;
+namespace MiniMilvus.Engine.Telemetry;
 
 /// <summary>A log entry whose request is traced.</summary>
 internal sealed class TracedEntry(string log, LogMessage message)

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Finds the owner of a pchannel in the catalog: either the local streaming node or a remote one, reached over gRPC.</summary>
 internal sealed class AssignmentResolver(

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
@@ -7,7 +8,7 @@ using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 using MiniMilvus.Storage.S3;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Decides whether a coordinator keeps its metadata in the bucket, and makes it the owner (decision 30).</summary>
 internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, TimeProvider time, Action<Exception> failed, ILogger logger)

@@ -1,12 +1,13 @@
 using System.Text;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Links;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>A coordinator that competes for the lease in etcd. It outlives restarts of the roles within a process.</summary>
 /// <param name="isAlone">Whether it is the only one in this process, so that a key with the process's own mark is stale.</param>

@@ -4,7 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// A node's first call to the coordinator, made before it opens a port or registers. A wrong secret, certificate or version ends the

@@ -1,12 +1,13 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker.Quorum;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// The active coordinator's side of a rolling upgrade. It raises the cluster version once no older process has called for a while, and

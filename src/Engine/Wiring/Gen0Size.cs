@@ -1,6 +1,6 @@
 using MiniMilvus.Storage.Disk;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Enlarges generation 0 of the garbage collector. .NET sizes it by the processor's cache, which many virtual machines misreport; it then

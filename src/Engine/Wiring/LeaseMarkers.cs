@@ -5,7 +5,7 @@ using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Looks for the marker of a <see cref="CatalogLease"/>. A proxy need not have access to the cluster's object store, so it also asks the

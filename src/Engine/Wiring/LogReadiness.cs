@@ -4,7 +4,7 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Keeps a starting proxy from reporting ready until every log can be written. It requests a timetick from each owner, which answers only

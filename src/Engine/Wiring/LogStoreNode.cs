@@ -1,10 +1,11 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// The role LogStore: a store on a folder of its own, which tells the metadata who and where it is. While the metadata is away it goes on

@@ -2,12 +2,13 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Moving;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Progress;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Gives <see cref="MetadataMover"/> its stores. They are opened as a coordinator opens them, which excludes a server.</summary>
 internal sealed class MetadataStores(

@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Collections.Immutable;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>What a node says of itself, in Milvus's environment variables: <c>MILVUS_SERVER_LABEL_zone=a</c>.</summary>
 internal static class NodeLabels

@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Distinguishes an unreachable coordinator, etcd or bucket, which a process waits for, from failures that end it.</summary>
 internal static class Outage

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Metadata in a shared store, as its owner writes it: nothing goes in any more once another owner has it. A coordinator that was paused

@@ -1,4 +1,4 @@
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>What the process has opened, to be closed in reverse order.</summary>
 internal sealed class OwnedResources : IAsyncDisposable

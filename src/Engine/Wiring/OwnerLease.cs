@@ -5,7 +5,7 @@ using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Exclusive ownership of a key in the shared metadata store, held by a lease. Acquisition fails while another owner is alive. A dead owner

@@ -5,7 +5,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>The clock, randomness, network and threads of a process. The cluster simulation replaces them.</summary>
 internal sealed record Platform

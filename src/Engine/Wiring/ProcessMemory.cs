@@ -1,7 +1,7 @@
 using System.Globalization;
 using MiniMilvus.Core.Memory;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Measures the memory of the process for its <see cref="MemoryBudget"/>. Mapped files are omitted, because the operating system can evict

@@ -1,7 +1,7 @@
 using MiniMilvus.Proxy;
 using MiniMilvus.Storage.Disk;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Measures the CPU, memory and disk use of this process.</summary>
 /// <param name="disk">The data folder; null if there is none.</param>

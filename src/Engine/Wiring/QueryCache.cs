@@ -1,7 +1,8 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Host.Telemetry;
+using MiniMilvus.Engine.Telemetry;
+using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
 using MiniMilvus.Storage.Catalog;
@@ -9,7 +10,7 @@ using MiniMilvus.Storage.Disk;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Opens a query node's cache. Processes that share a folder each lock the first free slot, so a restart reuses one.</summary>
 internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILogger logger)

@@ -4,7 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Takes a segment's graph over from a query node that has its shard, in this process or another one. Whatever goes wrong, there is none:

@@ -2,7 +2,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.DataNode;
 using MiniMilvus.Woodpecker;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 // A process that runs for seconds never reaches its periodic cleanup, and its exit would interrupt the same flush or compaction every
 // time. Overdue work is therefore done shortly after the start, and again when a standalone process stops after a short run.

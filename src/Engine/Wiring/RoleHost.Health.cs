@@ -1,12 +1,13 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.ClusterView;
-using MiniMilvus.Host.Links;
+using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Host;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker.LogStore;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Decides whether the process is ready: at startup by its recovery, and afterwards by its links (decision 31).</summary>
 internal sealed partial class RoleHost

@@ -1,9 +1,10 @@
 using MiniMilvus.Coordinator.Sessions;
+using MiniMilvus.Host;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Transport;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Wires both sides of the catalog leases (decision 29).</summary>
 internal sealed partial class RoleHost

@@ -12,9 +12,10 @@ using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode;
-using MiniMilvus.Host.ClusterView;
-using MiniMilvus.Host.Http;
-using MiniMilvus.Host.Telemetry;
+using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Http;
+using MiniMilvus.Engine.Telemetry;
+using MiniMilvus.Host;
 using MiniMilvus.LiveView.Events;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Maintenance.Verifying;
@@ -40,7 +41,7 @@ using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Quorum;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// The composition root: makes the stores, then the roles, and joins them by interfaces - in this process directly, else over gRPC. Here,

@@ -12,7 +12,7 @@ using MiniMilvus.StreamingNode;
 using MiniMilvus.StreamingNode.Reading;
 using MiniMilvus.Woodpecker;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Asks the roles of this process, and the catalog for what they share.</summary>
 internal sealed class RolePipelineSource(

@@ -1,4 +1,4 @@
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Keeps the roles' loops. The first that fails stops the process: a role never limps.</summary>
 internal sealed class RoleRunner(ILogger logger) : IAsyncDisposable

@@ -1,10 +1,11 @@
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Imports;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>What the program that starts a server, such as samples/Experiments, may observe or replace. No setting reaches it.</summary>
 internal sealed record ServerHooks

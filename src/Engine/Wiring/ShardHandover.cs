@@ -3,7 +3,7 @@ using MiniMilvus.Core.Streaming;
 using MiniMilvus.QueryNode;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Keeps a stopping query node serving until other nodes have its shards and the proxies have switched (Q9).</summary>
 internal static class ShardHandover

@@ -1,7 +1,7 @@
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Decides when a streaming, query or data node warms up: only while other processes serve every loaded shard. A node that joins such a

@@ -3,7 +3,8 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
-using MiniMilvus.Host.Links;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Cache;
@@ -19,7 +20,7 @@ using MiniMilvus.Woodpecker;
 using MiniMilvus.Woodpecker.Inspection;
 using MiniMilvus.Woodpecker.Quorum;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Opens what the process keeps its state in, by configuration: a folder, a bucket, an etcd, or the coordinator of another process.

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Disk;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// CPU-heavy work on its own threads, so that it never starves the loops that move the log; background work also yields the processors to

@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Host;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Distances;
 using MiniMilvus.Index.Hnsw;
@@ -13,7 +14,7 @@ using MiniMilvus.Index.Vectors;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
-namespace MiniMilvus.Host.Wiring;
+namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>
 /// Runs on made-up data what a start and its first searches need, while the start itself keeps only one processor busy. Thousands of

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Cluster;
-using MiniMilvus.Host.Configuration;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Configuration;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Engine.Wiring;
 
 namespace MiniMilvus.Host.Cli;
 

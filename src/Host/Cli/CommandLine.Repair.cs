@@ -1,5 +1,5 @@
 using System.CommandLine;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Configuration;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -4,7 +4,7 @@ using System.Text;
 using Grpc.Core;
 using MiniMilvus.Contracts;
 using MiniMilvus.Contracts.Subscriptions;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Configuration;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Proxy.Subscriptions;
 using MiniMilvus.Transport;

@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Cli;
+using MiniMilvus.Engine.Configuration;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -1,4 +1,4 @@
-using MiniMilvus.Host.Configuration;
+using MiniMilvus.Engine.Configuration;
 
 namespace MiniMilvus.Host.Cli;
 

@@ -1,5 +1,5 @@
 using MiniMilvus.Core.Concurrency;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Maintenance;
 
 namespace MiniMilvus.Host.Cli;

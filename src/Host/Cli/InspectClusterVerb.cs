@@ -1,7 +1,7 @@
 using System.Text;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Host.Cluster;
-using MiniMilvus.Host.ClusterView;
 using MiniMilvus.Host.Security;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Transport;

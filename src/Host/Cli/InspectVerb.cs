@@ -2,6 +2,7 @@ using System.Globalization;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Engine;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Woodpecker;

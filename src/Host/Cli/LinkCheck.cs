@@ -1,6 +1,6 @@
 using MiniMilvus.Contracts.Internal.Cluster;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.Storage.Catalog;
 

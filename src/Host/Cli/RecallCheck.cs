@@ -2,7 +2,7 @@ using System.Text.Json;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.Maintenance.Doctor;
 using MiniMilvus.QueryNode.Recall;

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
-using MiniMilvus.Host.Wiring;
 
 namespace MiniMilvus.Host.Cli;
 

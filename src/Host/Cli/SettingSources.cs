@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Configuration.EnvironmentVariables;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Configuration;
 
-namespace MiniMilvus.Host.Configuration;
+namespace MiniMilvus.Host.Cli;
 
 /// <summary>
 /// A server reads appsettings.json, then the environment (<c>MINIMILVUS__Section__Key</c>), then the command line

@@ -1,6 +1,6 @@
 using MiniMilvus.Contracts;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Storage;
 using MiniMilvus.Transport;

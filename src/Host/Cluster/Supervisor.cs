@@ -1,7 +1,7 @@
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.Cli;
+using MiniMilvus.Engine.Cli;
 using MiniMilvus.LiveView.Cluster;
 
 namespace MiniMilvus.Host.Cluster;

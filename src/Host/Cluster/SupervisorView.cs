@@ -1,6 +1,6 @@
 using MiniMilvus.Coordinator.History;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.LiveView.Cluster;
 
 namespace MiniMilvus.Host.Cluster;

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
+using MiniMilvus.Engine;
 
 namespace MiniMilvus.Host.Http;
 

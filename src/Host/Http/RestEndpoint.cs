@@ -1,3 +1,4 @@
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Wiring;
 using MiniMilvus.Proxy.Rest;
 

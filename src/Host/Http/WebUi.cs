@@ -2,10 +2,11 @@ using System.Collections.Frozen;
 using System.Reflection;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.LiveView;
 using MiniMilvus.LiveView.Cluster;
 using MiniMilvus.LiveView.Events;
 
-namespace MiniMilvus.LiveView;
+namespace MiniMilvus.Host.Http;
 
 /// <summary>The pages at <c>/webui/</c>: their files, which are embedded in the assembly, and the routes that feed them.</summary>
 /// <param name="reject">Returns why a request is rejected, or null.</param>

@@ -1,4 +1,5 @@
 using System.Net;
+using MiniMilvus.Engine;
 
 namespace MiniMilvus.Host.Security;
 

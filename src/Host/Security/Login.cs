@@ -1,8 +1,8 @@
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
-using MiniMilvus.Host.Wiring;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Rest;

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine;
 
 namespace MiniMilvus.Host.Security;
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using MiniMilvus.Engine;
 using MiniMilvus.Host.Http;
 
 namespace MiniMilvus.Host.Security;

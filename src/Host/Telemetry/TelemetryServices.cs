@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Diagnostics.Metrics;
+using MiniMilvus.Engine.Telemetry;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Host.Wiring;
 using OpenTelemetry.Exporter;

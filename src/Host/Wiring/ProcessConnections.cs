@@ -1,4 +1,4 @@
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
 using MiniMilvus.Host.Security;
 using MiniMilvus.Maintenance;
 using MiniMilvus.Storage.Meta;

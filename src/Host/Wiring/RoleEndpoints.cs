@@ -1,5 +1,6 @@
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Host.ClusterView;
+using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
 using MiniMilvus.Proxy.Grpc;
 using MiniMilvus.Proxy.Subscriptions;

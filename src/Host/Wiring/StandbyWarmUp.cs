@@ -2,12 +2,14 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.S3;
 using MiniMilvus.Transport;
 using MiniMilvus.Woodpecker;
+using Log = MiniMilvus.Engine.Log;
 
 namespace MiniMilvus.Host.Wiring;
 

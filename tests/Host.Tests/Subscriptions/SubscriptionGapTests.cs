@@ -1,5 +1,5 @@
 using MiniMilvus.Contracts.Subscriptions;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Storage.Meta;
 using static MiniMilvus.Host.Tests.Subscriptions.EventReader;
 

@@ -5,7 +5,7 @@ using Grpc.Net.Client;
 using MiniMilvus.Contracts.Subscriptions;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 
 namespace MiniMilvus.Host.Tests.Subscriptions;
 

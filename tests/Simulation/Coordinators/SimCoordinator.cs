@@ -6,7 +6,7 @@ using MiniMilvus.Coordinator.Replicas;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Host.Wiring;
+using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage;
