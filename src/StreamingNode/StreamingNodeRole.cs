@@ -50,6 +50,7 @@ public sealed class StreamingNodeRole(
 
     private readonly AppendService _service = new(time, stations);
     private readonly ReopenBackoff _backoff = new();
+    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<PChannel, (ChannelAssignment Assignment, CancellationTokenSource Stop, Task Running)> _ownerships = [];
 
     private readonly ConcurrentDictionary<ChannelOwner, LogTruncation> _truncations = new();
@@ -66,8 +67,8 @@ public sealed class StreamingNodeRole(
     /// <summary>The endpoint for appends, timetick signals and tail subscriptions.</summary>
     public IStreamingHandler Handler => _service;
 
-    /// <summary>Completes when the next channel opens or is found to be corrupt.</summary>
-    public Task Changed => _service.Changed;
+    /// <summary>Completes when the node has registered, or the next channel opens or is found to be corrupt.</summary>
+    public Task Changed => _registered.Task.IsCompleted ? _service.Changed : _registered.Task;
 
     /// <summary>The channels that are open on this node.</summary>
     public IEnumerable<PChannel> Channels => _service.Owners.Select(o => o.Assignment.Channel);
@@ -121,6 +122,7 @@ public sealed class StreamingNodeRole(
     {
         using var metrics = new Metrics(_service);
         _node = await coordinator.RegisterAsync(NodeSession.StreamingNode, address, ct);
+        _registered.TrySetResult(); // A spare is ready now, and the catalog may already have shown its session.
         _rebalancer = new ChannelRebalancer(
             woodpecker, assigner, catalog, options, (a, token) => WaitUntilOpenAsync(a, s_openTimeMax, token), time, logger)
         {
