@@ -68,6 +68,9 @@ export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 export DOTNET_GCgen0size=4000000
 # Test processes share the cores, so their idle threads spin as briefly as the server's.
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=10
+# The server builds indexes at nice 15 (BackgroundThread.Files), and tests at a higher priority would starve those builds.
+# The tests therefore run at 15 as well: 10 from here, and 5 more from run_job.
+renice 10 $$ > /dev/null 2>&1
 passed=0 failed=0 skipped=0 running='' stage=''
 started=$SECONDS
 results=$(mktemp -d "${TMPDIR:-/tmp}/minimilvus-test.XXXXXX")
