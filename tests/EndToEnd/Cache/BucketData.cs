@@ -128,7 +128,8 @@ public sealed class BucketData : IAsyncLifetime
 
         await books.DeleteAsync($"id in [{string.Join(',', all.Except(LiveKeys(hasArchive: true)))}]");
         await books.FlushAsync(Poll, Deadline);
-        await books.WaitForIndexBuildAsync("vector", waitingInterval: Poll, timeout: Deadline);
+        var error = await Record.ExceptionAsync(() => books.WaitForIndexBuildAsync("vector", waitingInterval: Poll, timeout: Deadline));
+        Assert.True(error is null, $"{error?.Message}\n-- server --\n{server.Log()}");
         Assert.Equal(0, await server.StopAsync());
     }
 }
