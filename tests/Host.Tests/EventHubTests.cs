@@ -192,6 +192,27 @@ public sealed class EventHubTests
             _pipeline.Hub.Emit(new StationEvent(station, FakePipeline.Shard, tick, default, count));
     }
 
+    [Theory]
+    [InlineData(false, false, 1900)]
+    [InlineData(true, false, 1900)]
+    [InlineData(false, true, 1950)]
+    public async Task Shard_that_a_search_checks_twice_is_listed_once(bool firstWaits, bool secondWaits, int applied)
+    {
+        await using var watcher = await WatchAsync();
+        Emit(Station.SearchRequested, FakePipeline.Shard);
+        Emit(Station.SafeTimeReached, FakePipeline.Shard, 1900, firstWaits);
+        Emit(Station.SafeTimeReached, "other", 2000);
+        Emit(Station.SafeTimeReached, FakePipeline.Shard, 1950, secondWaits);
+        Emit(Station.ResultReduced, FakePipeline.Shard);
+        await _pipeline.FrameAsync();
+        var shards = (await watcher.NextAsync())!.Value[0].Data.GetProperty("shards").EnumerateArray().Select(s =>
+            (s.GetProperty("shard").GetString(), s.GetProperty("waited").GetBoolean(), s.GetProperty("had_applied_up_to").GetInt32()));
+        Assert.Equal([(FakePipeline.Shard, firstWaits || secondWaits, applied), ("other", false, 2000)], shards);
+
+        void Emit(Station station, string shard, long tick = 0, bool waits = false) =>
+            _pipeline.Hub.Emit(new StationEvent(station, shard, Timestamp.FromUnixMilliseconds(tick), default, waits ? 1 : 0));
+    }
+
     [Fact]
     public async Task Stream_holds_nothing_of_a_row_and_beyond_loopback_no_name()
     {

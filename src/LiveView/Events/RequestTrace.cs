@@ -10,12 +10,14 @@ namespace MiniMilvus.LiveView.Events;
 /// </summary>
 internal sealed class RequestTrace(long id, StationWay way)
 {
+    private readonly ConcurrentDictionary<string, ShardWait> _shards = [];
+
     public long Id => id;
 
     public StationTimes Times { get; } = new(way);
 
     /// <summary>The shards of a search, as the query node found them.</summary>
-    public ConcurrentQueue<ShardWait> Shards { get; } = [];
+    public IEnumerable<ShardWait> Shards => _shards.Values.OrderBy(s => s.Shard, StringComparer.Ordinal);
 
     /// <summary>A shard's name; everything up to this the search will show.</summary>
     public string Shard { get; private set; } = "";
@@ -32,8 +34,10 @@ internal sealed class RequestTrace(long id, StationWay way)
             case Station.ReadTimestampChosen:
                 (Shard, Guarantee) = (value.Channel, value.Tick);
                 break;
-            case Station.SafeTimeReached when Shards.Count < Bounds.ShardsOfSearch:
-                Shards.Enqueue(new ShardWait(value.Channel, value.Tick, value.Count > 0, at));
+            case Station.SafeTimeReached when _shards.Count < Bounds.ShardsOfSearch:
+                // A retry, a hybrid search or a slow log owner causes several checks of a shard. The first counts, or the first that waits.
+                var check = new ShardWait(value.Channel, value.Tick, value.Count > 0, at);
+                _shards.AddOrUpdate(check.Shard, check, (_, earlier) => check.HasWaited && !earlier.HasWaited ? check : earlier);
                 break;
             case Station.ResultReduced:
                 Results = value.Count;
