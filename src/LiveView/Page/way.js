@@ -49,15 +49,20 @@ export function wayOfSearch(search, stations) {
 export function waitedFor(search) {
   const waited = search.shards.filter(shard => shard.waited);
   if (waited.length === 0) return 'It did not wait: the query node had already read every entry that the search needed.';
-  const last = Math.max(...waited.map(shard => shard.ready));
   const shards = waited.length === 1 ? `shard ${waited[0].shard}` : `${count(waited.length)} shards`;
-  return `It waited ${duration(last - search.stations.sent)} until the query node had read ${shards} up to the timestamp of the search.`;
+  return `It waited ${timeWaited(search, waited)} until the query node had read ${shards} up to the timestamp of the search.`;
 }
 
 /** A short form of waitedFor. */
 export function waitedBriefly(search) {
   const waited = search.shards.filter(shard => shard.waited);
-  return waited.length === 0 ? 'did not wait for the log' : `waited ${duration(Math.max(...waited.map(shard => shard.ready)) - search.stations.sent)} for the log`;
+  return waited.length === 0 ? 'did not wait for the log' : `waited ${timeWaited(search, waited)} for the log`;
+}
+
+function timeWaited({ stations }, shards) {
+  // If the owner of a log is slow to confirm its tick, the proxy waits for the shards before it sends the search.
+  const ready = Math.max(...shards.map(shard => shard.ready));
+  return duration(ready - (ready < stations.sent ? stations.received : stations.sent));
 }
 
 export const took = search => Math.max(...Object.values(search.stations)) - Math.min(...Object.values(search.stations));

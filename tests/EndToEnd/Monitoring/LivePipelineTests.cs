@@ -70,4 +70,23 @@ public sealed class LivePipelineTests : IDisposable
             throw new InvalidOperationException($"the stream ended before the {type} that was awaited:\n{told}");
         }
     }
+
+    [ToolFact("node")]
+    public async Task Page_reports_a_wait_that_ended_before_the_search_was_sent()
+    {
+        foreach (var script in Directory.GetFiles(Path.Combine(Tools.Root, "src/LiveView/Page"), "*.js"))
+        {
+            File.Copy(script, Path.Combine(_folder.Path, Path.GetFileName(script)));
+        }
+
+        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "package.json"), """{ "type": "module" }""");
+        const string Script = """
+            import { waitedBriefly } from './way.js';
+            for (const ready of [135, 125]) {
+              console.log(waitedBriefly({ stations: { received: 100, sent: 130 }, shards: [{ waited: true, ready }] }));
+            }
+            """;
+        var result = await Tools.RunAsync(TimeSpan.FromMinutes(1), "node", ["--input-type=module", "--eval", Script], _folder.Path);
+        Assert.Equal((0, "waited 5.0 ms for the log\nwaited 25.0 ms for the log\n"), result);
+    }
 }
