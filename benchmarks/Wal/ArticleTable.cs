@@ -43,8 +43,8 @@ internal static class ArticleTable
 
             report.Note(text);
             report.Add(
-                Measurement.Info($"article's table, {backend}: share of the raw limit (lone ack p50 {lone})", rate.Value / limit * 100, "%",
-                    limit, $"raw limit in MB/s; published, other hardware: {published}"));
+                Measurement.Info($"article's table, {backend}: share of the raw limit (lone ack p50 {lone})", rate.Value, "MB/s",
+                    limit, $"raw limit; published, other hardware: {published}"));
         }
     }
 }
