@@ -3,6 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Tests.Cold;
 using MiniMilvus.Storage.Catalog;
 
@@ -14,6 +15,7 @@ public sealed class AssignmentTests
     private const int CaughtUp = 6001;
     private const int Left = 6009;
     private const int Failed = 6002;
+    private const int LoadFailed = 6005;
     private const long Self = 7;
     private static readonly QueryNodeOptions s_apart = new() { Address = "host:7" };
 
@@ -192,6 +194,68 @@ public sealed class AssignmentTests
 
         Assert.True(await IsReportedAsync(world));
         Assert.Equal([2L], node.Resident);
+    }
+
+    [Theory, InlineData("bucket recovers"), InlineData("old node evicts it"), InlineData("old node dies")]
+    public async Task Moving_shard_with_an_unreadable_segment_is_not_reported_ready(string until) // Q9
+    {
+        await using var world = await MovingAsync();
+        await using var node = await StartWithColdSegmentAsync(world, s_apart, _ => throw MiniMilvusException.Unavailable("denied"));
+        Assert.False(await IsReportedAsync(world));
+        await node.Journal.WaitAsync(LoadFailed);
+        Assert.False(await IsReportedAsync(world));
+        world.Time.Advance(MoveReadiness.WaitMax);
+        Assert.False(await IsReportedAsync(world));
+
+        switch (until)
+        {
+            case "bucket recovers":
+                node.Bucket.BeforeRead = _ => Task.CompletedTask;
+                break;
+            case "old node evicts it":
+                world.Peer.Segments = [];
+                break;
+            default:
+                await world.DeleteKeyAsync(CatalogKeys.Session(8));
+                break;
+        }
+
+        await UntilReportedAsync(world, EvictionPolicy.Hysteresis);
+        Assert.Equal(until == "bucket recovers" ? [1L] : [], node.Resident);
+    }
+
+    [Fact]
+    public async Task Moving_shard_does_not_wait_for_a_segment_that_does_not_fit()
+    {
+        await using var world = await MovingAsync();
+        await using var node = await StartWithColdSegmentAsync(world, s_apart with { SealedBytesMax = 1 }, _ => Task.CompletedTask);
+        await UntilReportedAsync(world, TimeSpan.Zero);
+        Assert.Empty(node.Resident);
+    }
+
+    /// <summary>Starts a node that will find at its next check that the old node has a segment in memory.</summary>
+    private static async Task<LazyNode> StartWithColdSegmentAsync(World world, QueryNodeOptions options, Func<string, Task> beforeRead)
+    {
+        world.Insert(1, [1]);
+        await world.FlushAsync(1);
+        world.Tick(2);
+        world.Peer.SafeTime = Timestamp.Max;
+        var node = await LazyNode.StartAsync(world, options);
+        Assert.False(await IsReportedAsync(world));
+        node.Bucket.BeforeRead = beforeRead;
+        world.Peer.SafeTime = Timestamp.Zero;
+        world.Peer.Segments = [new(new(1), World.Partition, false, Rows: 1, Bytes: 1, false)];
+        return node;
+    }
+
+    private static async Task UntilReportedAsync(World world, TimeSpan step)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (!await IsReportedAsync(world))
+        {
+            world.Time.Advance(step);
+            await Task.Delay(20, timeout.Token); // Segments load in the background.
+        }
     }
 
     private static async Task<World> MovingAsync(QueryNodeOptions? options = null)

@@ -16,7 +16,8 @@ namespace MiniMilvus.QueryNode.Channels;
 internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardParts parts, TimeProvider time)
 {
     /// <summary>
-    /// After this long, a replica counts as ready regardless, because under heavy writes indexing never catches up on either node (W13).
+    /// After this long, a replica that can read its segments counts as ready, because under heavy writes indexing never catches up on
+    /// either node (W13).
     /// </summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
 
@@ -31,10 +32,12 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
             return false;
         }
 
+        var isOverdue = time.GetElapsedTime(runner.ReadySince) >= WaitMax;
         return view.ReplicasOf(runner.Channel).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old
             || view.Sessions[old.NodeId].Exclusion is not null
-            || time.GetElapsedTime(runner.ReadySince) >= WaitMax
-            || (IsIndexed(shard.Snapshot) && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
+            || (isOverdue && !shard.Snapshot.Cold.Any(s => s.HasFailedToLoad))
+            || ((isOverdue || IsIndexed(shard.Snapshot))
+                && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
     }
 
     private bool IsIndexed(ShardSnapshot shard) =>
@@ -67,15 +70,16 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
     }
 
     /// <summary>
-    /// Requests a load of the segments that are cold here but resident on the old node, and returns their number. Segments that recently
-    /// failed to load are skipped.
+    /// Requests a load of the segments that are cold here but resident on the old node, and returns their number. A segment that recently
+    /// did not fit is skipped, because it can be read on demand. An unreadable segment still counts, because searches would fail on it.
     /// </summary>
     private int RequestSegments(LoadStatus old, IEnumerable<StoredSegment> cold)
     {
         var (resident, now) = (old.Segments.Where(s => s.Bytes > 0).Select(s => s.Id).ToHashSet(), parts.Eviction.Now);
 
         // HasExpired(now) is true only if the idle timeout is zero, in which case segments in a bucket are never loaded.
-        var missing = cold.Where(s => resident.Contains(s.Id) && s.RetryAt <= now && !parts.Eviction.HasExpired(now)).ToList();
+        var missing = cold
+            .Where(s => resident.Contains(s.Id) && (s.RetryAt <= now || s.HasFailedToLoad) && !parts.Eviction.HasExpired(now)).ToList();
         foreach (var segment in missing)
         {
             segment.UsedAt = now;

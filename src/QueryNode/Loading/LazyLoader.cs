@@ -130,7 +130,9 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         var mustStayCold = true;
         try
         {
-            if (await parts.Store.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct)))
+            var isPromoted = await parts.Store.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct));
+            stored.HasFailedToLoad = false;
+            if (isPromoted)
             {
                 Log.Promoted(logger, shard.Channel, stored.Id);
                 return;
@@ -138,8 +140,9 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            Log.LoadFailed(logger, e, shard.Channel, stored.Id, EvictionPolicy.Hysteresis);
             mustStayCold = SealedBudget.IsShortage(e);
+            stored.HasFailedToLoad = !mustStayCold;
+            Log.LoadFailed(logger, e, shard.Channel, stored.Id, EvictionPolicy.Hysteresis);
         }
 
         if (mustStayCold && IsPrewarming && (!parts.Sealed.HasTransientUse || ++stored.Shortages >= PrewarmAttemptsMax))
