@@ -128,7 +128,7 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
 
     /// <summary>
     /// Retries an idempotent call until it succeeds or the store timeout expires. The timeout grows by one second per 8 MiB, and each
-    /// attempt may use half of it.
+    /// attempt may use half of it, or the remainder if that is less.
     /// </summary>
     public async ValueTask<T> CallAsync<T>(
         string id, long bytes, Func<ILogStore, CancellationToken, ValueTask<T>> call, CancellationToken ct)
@@ -136,9 +136,10 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
         var store = stores.Connect(id);
         var startedAt = time.GetTimestamp();
         var timeout = TimeoutFor(bytes);
+        var remaining = timeout;
         while (true)
         {
-            using var timeoutSource = new CancellationTokenSource(timeout / 2, time);
+            using var timeoutSource = new CancellationTokenSource(remaining < timeout / 2 ? remaining : timeout / 2, time);
             using var linkedSource = ct.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(ct, timeoutSource.Token) : null;
             Exception failure;
             try
@@ -157,7 +158,8 @@ internal sealed class StoreHealth(ILogStores stores, WoodpeckerOptions options, 
                 failure = e;
             }
 
-            if (time.GetElapsedTime(startedAt) + options.StoreRetryDelay >= timeout)
+            remaining = timeout - time.GetElapsedTime(startedAt) - options.StoreRetryDelay;
+            if (remaining <= TimeSpan.Zero)
             {
                 MarkSuspected(id);
                 throw MiniMilvusException.Unavailable($"log store {id}: no answer within {timeout}: {failure.Message}", failure);

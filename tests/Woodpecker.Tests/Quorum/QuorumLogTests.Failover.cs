@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Woodpecker.Blocks;
 using MiniMilvus.Woodpecker.LogStore;
 using MiniMilvus.Woodpecker.Quorum;
@@ -80,6 +81,27 @@ public sealed partial class QuorumLogTests
         Stores.Start(1);
         time.Advance(s_options.StoreRetryDelay);
         Assert.Equal([false, true, true], (await listing.WaitAsync(TimeSpan.FromMinutes(1))).Select(s => s.IsUp));
+    }
+
+    [Fact]
+    public async Task Last_attempt_to_call_a_store_ends_with_the_timeout()
+    {
+        var time = new ManualTime();
+        var (options, started) = (s_options with { StoreRetryDelay = TimeSpan.Zero }, time.GetTimestamp());
+        var health = new StoreHealth(Stores, options, time);
+        await Assert.ThrowsAsync<MiniMilvusException>(() => health.CallAsync("store-0", bytes: 0, FailSlowly, default).AsTask());
+        Assert.Equal((options.StoreTimeMax, true), (time.GetElapsedTime(started), health.IsSuspected("store-0")));
+
+        ValueTask<int> FailSlowly(ILogStore store, CancellationToken ct)
+        {
+            for (var i = 0; i < 4; i++)
+            {
+                time.Advance(options.StoreTimeMax / 10);
+                ct.ThrowIfCancellationRequested();
+            }
+
+            throw MiniMilvusException.Unavailable("cannot connect");
+        }
     }
 
     [Fact]
