@@ -33,7 +33,7 @@ internal static partial class CommandLine
     /// Parses and runs. Settings by their own keys (<c>--section.key VALUE</c>) are taken out first: the parser does not know them, and
     /// would take their values for a verb's arguments.
     /// </summary>
-    public static Task<int> RunAsync(string[] args)
+    public static Task<int> RunAsync(string[] args, CancellationToken ct = default)
     {
         var (settings, rest) = TakeSettings(args);
         var isAsked = rest.Any(t => t is "--help" or "-h" or "-?" or "--version");
@@ -45,7 +45,7 @@ internal static partial class CommandLine
                 EnableDefaultExceptionHandler = true,
                 // A server hears signals by itself, and what only looks ends at once.
                 ProcessTerminationTimeout = parsed.CommandResult.Command.Name is "backup" or "restore" ? s_cleaningTimeMax : null,
-            });
+            }, ct);
     }
 
     internal static ParseResult ParseForHelp(IReadOnlyList<string> args)

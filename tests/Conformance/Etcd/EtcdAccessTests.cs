@@ -36,8 +36,8 @@ public sealed class EtcdAccessTests : EtcdScenario
     public async Task A_watch_alone_comes_back_after_its_token_is_lost()
     {
         var (server, options) = await StartWithUsersAsync();
-        await using var proxy = new LossyProxy(server.Endpoint);
-        var store = await OpenAsync(options with { Endpoints = [proxy.Endpoint] });
+        using var proxy = new Relay(new Uri(server.Endpoint).Port);
+        var store = await OpenAsync(options with { Endpoints = [proxy.Url] });
         await using var watch = await WatchAsync(store, "", 2);
         await DropTokensAsync(options);
         proxy.Break();

@@ -146,9 +146,9 @@ public sealed class EtcdOutageTests : EtcdScenario
     public async Task A_transaction_whose_reply_was_lost_is_Unavailable_and_is_not_sent_again()
     {
         var server = await StartAsync();
-        await using var proxy = new LossyProxy(server.Endpoint);
+        using var proxy = new Relay(new Uri(server.Endpoint).Port);
         var options = server.Options;
-        var store = await OpenAsync(options with { Endpoints = [proxy.Endpoint] });
+        var store = await OpenAsync(options with { Endpoints = [proxy.Url] });
         var beside = await OpenAsync(options);
         await using var watch = await WatchAsync(beside, "a", 1);
         proxy.WithholdReplies();
@@ -163,8 +163,8 @@ public sealed class EtcdOutageTests : EtcdScenario
     public async Task A_read_whose_reply_was_lost_is_sent_again()
     {
         var server = await StartAsync();
-        await using var proxy = new LossyProxy(server.Endpoint);
-        var store = await OpenAsync(server.Options with { Endpoints = [proxy.Endpoint] });
+        using var proxy = new Relay(new Uri(server.Endpoint).Port);
+        var store = await OpenAsync(server.Options with { Endpoints = [proxy.Url] });
         await PutAsync(store, "a", "1");
         proxy.WithholdReplies();
         var read = store.GetAsync("a", Soon).AsTask();
@@ -177,8 +177,8 @@ public sealed class EtcdOutageTests : EtcdScenario
     public async Task A_call_ends_when_it_is_cancelled()
     {
         var server = await StartAsync();
-        await using var proxy = new LossyProxy(server.Endpoint);
-        var store = await OpenAsync(server.Options with { Endpoints = [proxy.Endpoint] });
+        using var proxy = new Relay(new Uri(server.Endpoint).Port);
+        var store = await OpenAsync(server.Options with { Endpoints = [proxy.Url] });
         proxy.WithholdReplies();
         using var stop = new CancellationTokenSource();
         var read = store.RangeAsync("", stop.Token).AsTask();

@@ -35,7 +35,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
     {
         await StartAsync(_cache.Data);
         await AssertResidentAsync(0);
-        Assert.Empty(data.Proxy.Reads);
+        Assert.Empty(data.Reads);
 
         using var channel = GrpcChannel.ForAddress($"http://{_server!.GrpcAddress}");
         var service = new MilvusService.MilvusServiceClient(channel);
@@ -142,7 +142,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
         await KillAsync();
         await StartAsync(_cache.Data);
         await PrewarmAsync();
-        Assert.False(WasRead(".col") || WasRead(".idx"), string.Join('\n', data.Proxy.Reads));
+        Assert.False(WasRead(".col") || WasRead(".idx"), string.Join('\n', data.Reads));
 
         await KillAsync();
         CorruptCache();
@@ -173,7 +173,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
 
     private async Task StartAsync(string cache, params string[] settings)
     {
-        data.Proxy.Reads.Clear();
+        data.Reads.Clear();
         _server = await data.StartServerAsync(["--cache.folder", cache, .. settings]);
         _client?.Dispose();
         _client = _server.Connect();
@@ -195,9 +195,9 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
     {
         await PrewarmAsync();
         await AssertResidentAsync(SegmentCount);
-        data.Proxy.Reads.Clear();
+        data.Reads.Clear();
         await data.AssertAnswersAsync(Books);
-        Assert.Empty(data.Proxy.Reads);
+        Assert.Empty(data.Reads);
     }
 
     private async Task AssertResidentAsync(int expected)
@@ -210,7 +210,7 @@ public sealed class BucketCacheTests(BucketData data) : IClassFixture<BucketData
             lines.Single(line => line.StartsWith($"minimilvus_querynode_{state}_segments", StringComparison.Ordinal)).Split(' ')[1]);
     }
 
-    private bool WasRead(string pathPart) => data.Proxy.Reads.Any(path => path.Contains(pathPart, StringComparison.Ordinal));
+    private bool WasRead(string pathPart) => data.Reads.Any(path => path.Contains(pathPart, StringComparison.Ordinal));
 
     private string[] CachedFiles(string pattern = "mmcache*") => Directory.GetFiles(_cache.Data, pattern, SearchOption.AllDirectories);
 

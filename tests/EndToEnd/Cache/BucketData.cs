@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using MiniMilvus.Client;
 using MiniMilvus.Conformance.S3;
 
@@ -24,14 +25,17 @@ public sealed class BucketData : IAsyncLifetime
 
     internal static TimeSpan Deadline => TimeSpan.FromSeconds(90);
 
-    internal BucketProxy Proxy { get; private set; } = null!;
+    internal Relay Proxy { get; private set; } = null!;
+
+    /// <summary>The path of each GET of a segment file.</summary>
+    internal ConcurrentQueue<string> Reads { get; } = new();
 
     public async Task InitializeAsync()
     {
         if (Tools.IsOnPath("minio"))
         {
             _minio = await MinioServer.StartAsync();
-            Proxy = new BucketProxy(_minio.Options.Endpoint!.Port);
+            Proxy = new Relay(_minio.Options.Endpoint!.Port) { OnGet = RecordRead };
             await FillAsync();
         }
     }
@@ -45,7 +49,7 @@ public sealed class BucketData : IAsyncLifetime
 
     internal Task<ServerProcess> StartServerAsync(params string[] settings) => ServerProcess.StartAsync(_folder.Data,
     [
-        "--storageType", "remote", "--minio.cloudProvider", "minio", "--minio.address", Proxy.Address,
+        "--storageType", "remote", "--minio.cloudProvider", "minio", "--minio.address", Proxy.Url,
         "--minio.accessKeyId", MinioServer.User, "--minio.secretAccessKey", MinioServer.Secret,
         "--dataCoord.enableCompaction", "false", .. settings,
     ]);
@@ -99,6 +103,14 @@ public sealed class BucketData : IAsyncLifetime
             }
 
             return sum;
+        }
+    }
+
+    private void RecordRead(string get)
+    {
+        if (get.Split(' ', '?') is [_, var path, ..] && path.Contains("/segments/", StringComparison.Ordinal))
+        {
+            Reads.Enqueue(path);
         }
     }
 

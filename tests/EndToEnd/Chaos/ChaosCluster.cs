@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using MiniMilvus.Core;
+using MiniMilvus.Host.Cluster;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd.Chaos;
@@ -11,7 +12,6 @@ namespace MiniMilvus.EndToEnd.Chaos;
 /// </summary>
 internal sealed class ChaosCluster : IAsyncDisposable
 {
-    private const string AccessKey = "chaos", SecretKey = "only-the-tests-know";
     private static readonly IPAddress s_advertised = IPAddress.Parse("127.0.0.2");
     private static readonly TimeSpan s_exitTimeMax = TimeSpan.FromMinutes(1);
 
@@ -29,39 +29,24 @@ internal sealed class ChaosCluster : IAsyncDisposable
         DefaultRequestHeaders = { Authorization = new("Bearer", $"{ClusterWorkload.Root.User}:{ClusterWorkload.Root.Password}") },
     };
 
-    private readonly int _etcdPort = ReservedPorts.Take();
-    private readonly int _minioPort = ReservedPorts.Take();
-    private readonly int[] _coordinatorPorts = [ReservedPorts.Take(), ReservedPorts.Take()];
-    private readonly List<Relay> _toCoordinator1 = [], _toCoordinator2 = [];
-    private readonly List<ChaosNode> _nodes = [];
-    private readonly string _folder;
-    private readonly bool _hasLogStores;
+    private readonly List<(string Node, FaultKind Kind, Relay Relay)> _links = [];
+    private readonly List<ClusterNode> _nodes;
 
     /// <param name="hasLogStores">Whether the log is on three log stores instead of in the bucket.</param>
     public ChaosCluster(string folder, bool hasLogStores)
     {
-        (_folder, _hasLogStores) = (folder, hasLogStores);
-        AddStorage();
-        // The coordinators come last, because their partitions cut the relays of the other nodes.
-        foreach (var role in (string[])["logstore", "streamingnode", "querynode", "datanode", "proxy", "coordinator"])
+        var specs = ClusterNode.Layout(folder, hasServices: true).Where(spec => hasLogStores || spec.Stage != Stage.LogStores).ToList();
+        string[] settings = [.. s_settings, "--woodpecker.storage.type", hasLogStores ? "quorum" : "default"];
+        _nodes = specs.ConvertAll(spec => new ClusterNode(spec.Stage == Stage.Storage ? spec : spec with
         {
-            for (var index = 0; index < (role != "logstore" ? 2 : hasLogStores ? 3 : 0); index++)
-            {
-                AddRole(role, index);
-            }
-        }
+            Command = [.. ThroughRelays(spec, specs), .. settings, "--dataFolder", Path.Combine(folder, spec.Name)],
+        }, folder));
     }
 
-    public IReadOnlyList<ChaosNode> Nodes => _nodes;
+    public IReadOnlyList<ClusterNode> Nodes => _nodes;
 
     /// <summary>No partition cuts the client addresses.</summary>
-    public Target Target => new([.. _nodes.Where(node => node.Role == "proxy").Select(ClientAddressOf)])
-    {
-        Login = ClusterWorkload.Root,
-        ProcessAt = proxy => _nodes.Single(node => node.Port == proxy.Port).Process,
-    };
-
-    public static Uri ClientAddressOf(ChaosNode proxy) => new($"http://127.0.0.1:{proxy.Port}");
+    public Target Target => ClusterNode.TargetOf(_nodes);
 
     /// <returns>The nodes that are not ready, except for one standby coordinator.</returns>
     public async Task<List<string>> NotReadyAsync()
@@ -76,7 +61,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     }
 
     /// <returns>Null while no node of the role serves the fault's shard.</returns>
-    public async Task<ChaosNode?> FindVictimAsync(Fault fault)
+    public async Task<ClusterNode?> FindVictimAsync(Fault fault)
     {
         var nodes = _nodes.FindAll(node => node.Role == fault.Role);
         if (fault.Role is "streamingnode" or "querynode" or "datanode")
@@ -90,26 +75,26 @@ internal sealed class ChaosCluster : IAsyncDisposable
     }
 
     /// <summary>Returns when the fault is in effect, which for SIGTERM is when the node has exited.</summary>
-    public static async Task InjectAsync(FaultKind kind, ChaosNode node)
+    public async Task InjectAsync(FaultKind kind, ClusterNode node)
     {
         switch (kind)
         {
             case FaultKind.Kill or FaultKind.Terminate:
                 await node.SignalAsync(kind == FaultKind.Kill ? "KILL" : "TERM");
-                var code = await node.WaitForExitAsync(s_exitTimeMax);
+                var code = await node.Run.WaitForExitAsync(s_exitTimeMax);
                 Assert.True(code == 0 || kind == FaultKind.Kill, $"{node.Name} exited with code {code} after SIGTERM");
                 break;
             case FaultKind.Pause:
                 await node.SignalAsync("STOP");
                 break;
             default:
-                Assert.NotEmpty(node.Links[kind]);
-                node.Links[kind].ToList().ForEach(relay => relay.Cut());
+                Assert.NotEmpty(LinksOf(node, kind));
+                LinksOf(node, kind).ForEach(relay => relay.Cut());
                 break;
         }
     }
 
-    public static async Task RepairAsync(Fault fault, ChaosNode node)
+    public async Task RepairAsync(Fault fault, ClusterNode node)
     {
         switch (fault.Kind)
         {
@@ -123,7 +108,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
                 await node.SignalAsync("CONT");
                 break;
             default:
-                node.Links[fault.Kind].ToList().ForEach(relay => relay.Heal());
+                LinksOf(node, fault.Kind).ForEach(relay => relay.Heal());
                 break;
         }
     }
@@ -131,11 +116,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
-        foreach (var relay in _nodes.SelectMany(node => node.Links).SelectMany(relays => relays).Distinct())
-        {
-            relay.Dispose();
-        }
-
+        _links.ForEach(link => link.Relay.Dispose());
         _http.Dispose();
     }
 
@@ -163,78 +144,45 @@ internal sealed class ChaosCluster : IAsyncDisposable
             : null;
     }
 
-    private void AddStorage()
-    {
-        var (client, peer) = ($"http://127.0.0.1:{_etcdPort}", $"http://127.0.0.1:{ReservedPorts.Take()}");
-        Add("etcd", "etcd", _etcdPort, $"{client}/health", [],
-        [
-            "etcd", "--data-dir", Path.Combine(_folder, "etcd"), "--initial-cluster", $"default={peer}", "--listen-client-urls", client,
-            "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-        ]);
-        Add("minio", "minio", _minioPort, $"http://127.0.0.1:{_minioPort}/minio/health/cluster", [],
-            ["minio", "server", Path.Combine(_folder, "minio"), "--address", $"127.0.0.1:{_minioPort}", "--certs-dir", "certs"],
-            ("MINIO_ROOT_USER", AccessKey), ("MINIO_ROOT_PASSWORD", SecretKey), ("MINIO_BROWSER", "off"), ("MINIO_UPDATE", "off"));
-    }
+    private List<Relay> LinksOf(ClusterNode node, FaultKind kind) =>
+        [.. _links.Where(link => link.Node == node.Name && link.Kind == kind).Select(link => link.Relay)];
 
-    private void AddRole(string role, int index)
+    /// <summary>The node's command, with a relay in place of each address that it connects to or advertises.</summary>
+    private List<string> ThroughRelays(NodeSpec node, List<NodeSpec> all)
     {
-        var (name, health) = ($"{role}-{index + 1}", ReservedPorts.Take());
-        var port = role == "coordinator" ? _coordinatorPorts[index] : ReservedPorts.Take();
-        var links = new List<(FaultKind Kind, Relay Relay)>();
-        List<string> command =
-        [
-            ServerProcess.Runner, ServerProcess.Executable, "run", "--exit-on-stdin-close", "--roles", role,
-            "--data", Path.Combine(_folder, name),
-            "--http-port", $"{health}", "--storageType", "remote", "--minio.cloudProvider", "minio", "--minio.accessKeyId", AccessKey,
-            "--minio.secretAccessKey", SecretKey, "--minio.address", $"http://{Link(FaultKind.CutFromBucket, new(_minioPort)).Address}",
-            .. ClusterWorkload.LoginSettings, .. ClusterWorkload.RoleSecret,
-            .. s_settings, .. _hasLogStores ? ["--woodpecker.storage.type", "quorum"] : Array.Empty<string>(),
-            .. role == "proxy" ? ["--grpc-port", $"{port}"] : new[] { "--grpc-port", "0", "--rolePort", $"{port}" },
-        ];
-        if (role == "coordinator")
+        var (command, role) = (node.Command.ToList(), NodeSpec.RoleOf(node.Name));
+        foreach (var peer in all.Where(peer => node.Command.Any(argument => argument.Contains(peer.Address, StringComparison.Ordinal))))
         {
-            links.AddRange((index == 0 ? _toCoordinator1 : _toCoordinator2).Select(relay => (FaultKind.CutFromPeers, relay)));
-            command.AddRange(["--coordinator.enableActiveStandby", "true", "--metaType", "etcd"]);
-            command.AddRange(["--etcd.endpoints", Link(FaultKind.CutFromEtcd, new(_etcdPort)).Address]);
-        }
-        else
-        {
-            _toCoordinator1.Add(Link(FaultKind.CutFromCoordinators, new(_coordinatorPorts[0])));
-            _toCoordinator2.Add(Link(FaultKind.CutFromCoordinators, new(_coordinatorPorts[1])));
-            command.AddRange(["--coordinator", $"{_toCoordinator1[^1].Address},{_toCoordinator2[^1].Address}"]);
+            var relay = Link(new(peer.Ports[0]), peer.Name switch
+            {
+                "etcd" => FaultKind.CutFromEtcd,
+                "minio" => FaultKind.CutFromBucket,
+                _ => FaultKind.CutFromCoordinators,
+            });
+            _links.Add((peer.Name, FaultKind.CutFromPeers, relay));
+            command = command.ConvertAll(argument => argument.Replace(peer.Address, relay.Address, StringComparison.Ordinal));
         }
 
         if (role is "streamingnode" or "querynode" or "logstore")
         {
-            command.AddRange(["--roleAdvertise", Link(FaultKind.CutFromPeers, new(port, new(s_advertised, port))).Address]);
+            command.AddRange(["--roleAdvertise", Advertise(node.Ports[0]).Address]);
         }
 
         if (role == "logstore")
         {
             var appends = ReservedPorts.Take();
-            Link(FaultKind.CutFromPeers, new(appends, new(s_advertised, appends)));
+            Advertise(appends);
             command.AddRange(["--logStore.appendPort", $"{appends}"]);
         }
 
-        Add(role, name, port, $"http://127.0.0.1:{health}/healthz", links, command);
+        return command;
 
-        Relay Link(FaultKind kind, Relay relay)
+        Relay Advertise(int port) => Link(new(port, new(s_advertised, port)), FaultKind.CutFromPeers);
+
+        Relay Link(Relay relay, FaultKind kind)
         {
-            links.Add((kind, relay));
+            _links.Add((node.Name, kind, relay));
             return relay;
         }
-    }
-
-    private void Add(string role, string name, int port, string health, List<(FaultKind Kind, Relay Relay)> links, List<string> command,
-        params (string Name, string Value)[] environment)
-    {
-        var start = ClusterWorkload.WithDefaultEnvironment(Tools.StartInfo(command[0], command.Skip(1), _folder));
-        start.RedirectStandardInput = true;
-        Array.ForEach(environment, variable => start.Environment[variable.Name] = variable.Value);
-        _nodes.Add(new ChaosNode(role, name, start, new Uri(health), Path.Combine(_folder, $"{name}.log"))
-        {
-            Port = port,
-            Links = links.ToLookup(link => link.Kind, link => link.Relay),
-        });
     }
 }

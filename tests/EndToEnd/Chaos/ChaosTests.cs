@@ -76,7 +76,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         await RecoverAsync(cluster, workload, includesUsers: true);
         foreach (var step in schedule)
         {
-            var nodes = new ChaosNode?[step.Length];
+            var nodes = new ClusterNode?[step.Length];
             await UntilEmptyAsync("no node serves the workload", async () =>
             {
                 nodes = await Task.WhenAll(step.Select(cluster.FindVictimAsync));
@@ -84,10 +84,10 @@ public sealed class ChaosTests(ITestOutputHelper output)
             });
             var faults = step.Zip(nodes, (fault, node) => (Fault: fault, Node: node!)).ToList();
             Report(string.Join(" and ", faults.Select(f => $"{f.Fault} ({f.Node.Name})")));
-            await (step[0].Duration is null ? OutlastAsync(workload, faults) : Task.WhenAll(faults.Select(async f =>
+            await (step[0].Duration is null ? OutlastAsync(cluster, workload, faults) : Task.WhenAll(faults.Select(async f =>
             {
-                await Task.WhenAll(ChaosCluster.InjectAsync(f.Fault.Kind, f.Node), Task.Delay(f.Fault.Duration!.Value));
-                await ChaosCluster.RepairAsync(f.Fault, f.Node);
+                await Task.WhenAll(cluster.InjectAsync(f.Fault.Kind, f.Node), Task.Delay(f.Fault.Duration!.Value));
+                await cluster.RepairAsync(f.Fault, f.Node);
             })));
             await RecoverAsync(cluster, workload, includesUsers: step[0].Duration is not null);
         }
@@ -96,16 +96,16 @@ public sealed class ChaosTests(ITestOutputHelper output)
     }
 
     /// <summary>Repairs the faults only after a flush and every client of a healthy proxy have succeeded.</summary>
-    private async Task OutlastAsync(ClusterWorkload workload, List<(Fault Fault, ChaosNode Node)> faults)
+    private async Task OutlastAsync(ChaosCluster cluster, ClusterWorkload workload, List<(Fault Fault, ClusterNode Node)> faults)
     {
-        await Task.WhenAll(faults.Select(f => ChaosCluster.InjectAsync(f.Fault.Kind, f.Node)));
+        await Task.WhenAll(faults.Select(f => cluster.InjectAsync(f.Fault.Kind, f.Node)));
         var injected = _clock.Elapsed;
-        var faultyProxy = faults.Where(f => f.Node.Role == "proxy").Select(f => ChaosCluster.ClientAddressOf(f.Node)).SingleOrDefault();
+        var faultyProxy = faults.Where(f => f.Node.Role == "proxy").Select(f => f.Node.Address).SingleOrDefault();
         await UntilEmptyAsync(
             "no progress during the fault", () => Task.FromResult(workload.Stalled(injected, includesUsers: true, faultyProxy)));
         await workload.FlushAsync(faultyProxy);
         Report($"    progressed in {(_clock.Elapsed - injected).TotalSeconds:0.0} s");
-        await Task.WhenAll(faults.Select(f => ChaosCluster.RepairAsync(f.Fault, f.Node)));
+        await Task.WhenAll(faults.Select(f => cluster.RepairAsync(f.Fault, f.Node)));
     }
 
     private async Task RecoverAsync(ChaosCluster cluster, ClusterWorkload workload, bool includesUsers)

@@ -27,14 +27,6 @@ internal sealed class ClusterWorkload(Target target, int seed, Stopwatch clock) 
         .GroupBy(o => o.Kind, o => o.Outcome).OrderBy(g => g.Key, StringComparer.Ordinal)
         .Select(g => $"{g.Key}: {string.Join(", ", g.CountBy(o => o).OrderBy(c => c.Key).Select(c => $"{c.Value} {c.Key}"))}");
 
-    /// <summary>Removes what the test assembly sets for the other servers that it starts, except the limits on disk usage.</summary>
-    public static ProcessStartInfo WithDefaultEnvironment(ProcessStartInfo start)
-    {
-        start.Environment.Remove("MINIMILVUS_REHEARSE");
-        start.Environment.Remove("MINIMILVUS_POISON");
-        return start;
-    }
-
     public async Task StartAsync()
     {
         await Task.WhenAll(_admins[0].CreateCollectionAsync(), _catalog.CreateCollectionsAsync());

@@ -17,7 +17,7 @@ public sealed partial class RestTests
         var example = Example().Match(page);
         Assert.True(example.Success, "docs/rest.md: expected a block of commands and one of their answers");
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(folder.Data);
+        await using var server = await ServerProcess.HostAsync(folder.Data);
         var commands = example.Groups[1].Value.Replace("127.0.0.1:19530", server.GrpcAddress, StringComparison.Ordinal);
         var (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(30), "sh", ["-ec", commands]);
         Assert.Equal((0, example.Groups[2].Value), (code, output));

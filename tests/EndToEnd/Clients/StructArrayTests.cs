@@ -13,7 +13,7 @@ public sealed class StructArrayTests
             await server.KillAsync();
         }
 
-        await using (var server = await ServerProcess.StartAsync(folder.Data))
+        await using (var server = await ServerProcess.HostAsync(folder.Data))
         {
             using var client = server.Connect();
             await client.GetCollection("books").WaitForCollectionLoadAsync();

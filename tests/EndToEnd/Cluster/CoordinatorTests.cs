@@ -16,9 +16,9 @@ public sealed class CoordinatorTests
             "--grpc-port", $"{ReservedPorts.Take()}", "--http-port", "0"];
         await using var killed = await ServerProcess.StartAsync(command);
         string[] coordinator = ["--coordinator", killed.GrpcAddress];
-        await using var writer = await ServerProcess.StartAsync(folder.Data, ["--roles", "streamingnode,datanode", .. coordinator]);
-        await using var reader = await ServerProcess.StartAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
-        await using var proxy = await ServerProcess.StartAsync(folder.Data, ["--roles", "proxy", .. coordinator]);
+        await using var writer = await ServerProcess.HostAsync(folder.Data, ["--roles", "streamingnode,datanode", .. coordinator]);
+        await using var reader = await ServerProcess.HostAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
+        await using var proxy = await ServerProcess.HostAsync(folder.Data, ["--roles", "proxy", .. coordinator]);
         using var client = proxy.Connect();
         var ledger = new Ledger("kept");
         await ledger.CreateAsync(client);
@@ -59,7 +59,7 @@ public sealed class CoordinatorTests
         using var folder = new DataFolder();
         await using var killed = await ServerProcess.StartAsync(folder.Data, "--roles", "coordinator");
         await using var standby = new Standby(folder);
-        await using var others = await ServerProcess.StartAsync(folder.Data,
+        await using var others = await ServerProcess.HostAsync(folder.Data,
             "--roles", "streamingnode,datanode,querynode,proxy", "--coordinator", $"{standby.Address},{killed.GrpcAddress}");
         using var client = others.Connect();
         var ledger = new Ledger("kept");
@@ -79,12 +79,12 @@ public sealed class CoordinatorTests
     {
         using var folder = new DataFolder();
         await using var lost = await ServerProcess.StartAsync(folder.Data, ["--roles", "coordinator", .. ServerProcess.SlowFailover]);
-        using var wire = new CutOffPort(lost.GrpcAddress);
+        using var wire = new Relay(new Uri($"http://{lost.GrpcAddress}").Port);
         await using var standby = new Standby(folder);
         string[] coordinator = ["--coordinator", $"{wire.Address},{standby.Address}"];
-        await using var writer = await ServerProcess.StartAsync(folder.Data, ["--roles", "streamingnode,datanode,proxy", .. coordinator]);
-        await using var first = await ServerProcess.StartAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
-        await using var second = await ServerProcess.StartAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
+        await using var writer = await ServerProcess.HostAsync(folder.Data, ["--roles", "streamingnode,datanode,proxy", .. coordinator]);
+        await using var first = await ServerProcess.HostAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
+        await using var second = await ServerProcess.HostAsync(folder.Data, ["--roles", "querynode", .. coordinator]);
         using var client = writer.Connect();
         Ledger[] ledgers = [new("a"), new("b")];
         foreach (var ledger in ledgers)

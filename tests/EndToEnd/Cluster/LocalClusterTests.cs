@@ -114,8 +114,9 @@ public sealed class LocalClusterTests : IAsyncLifetime
 
     private async Task<string> ClusterAsync(int expectedCode, params string[] arguments)
     {
-        var (code, output) = await Tools.RunAsync(
-            s_deadline, ServerProcess.Runner, [ServerProcess.Executable, "cluster", .. arguments], _folder.Path);
+        var (code, output) = arguments is ["status"] && expectedCode == 0 // It is polled.
+            ? await Verbs.RunAsync("cluster", "status", "--data", Path.Combine(_folder.Path, "minimilvus-data"))
+            : await Tools.RunAsync(s_deadline, ServerProcess.Runner, [ServerProcess.Executable, "cluster", .. arguments], _folder.Path);
         Assert.True(code == expectedCode, $"cluster {arguments[0]} exited with code {code}: {output}\n{_supervisor}");
         return output;
     }

@@ -16,7 +16,7 @@ public sealed class QueryNodeTests(ITestOutputHelper output)
     public async Task Searches_go_on_and_see_every_row_while_replicas_are_killed_hang_and_join()
     {
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(
+        await using var server = await ServerProcess.HostAsync(
             folder.Data, ["--roles", "coordinator,streamingnode,datanode,proxy", .. ServerProcess.SlowFailover]);
         await using var first = await JoinAsync(folder, server);
         await using var second = await JoinAsync(folder, server);

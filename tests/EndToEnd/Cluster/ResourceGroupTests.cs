@@ -22,11 +22,12 @@ public sealed class ResourceGroupTests
     public async Task No_read_fails_or_misses_a_row_while_a_collection_moves_between_groups_and_nodes()
     {
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(
+        await using var server = await ServerProcess.HostAsync(
             folder.Data, ["--roles", "coordinator,streamingnode,datanode,proxy", .. ServerProcess.SlowFailover]);
         using var channel = GrpcChannel.ForAddress($"http://{server.GrpcAddress}");
         var service = new MilvusService.MilvusServiceClient(channel);
-        await using var first = await JoinAsync(folder, server);
+        var joining = Task.CompletedTask;
+        await using var first = await JoinAsync();
         using var client = server.Connect();
         var ledger = new Ledger("moved");
         await ledger.CreateAsync(client);
@@ -49,10 +50,10 @@ public sealed class ResourceGroupTests
             NumReplica = 1,
         }));
         var old = Assert.Single((await ReplicaAsync()).NodeIds); // which answers, as the group has no node yet
-        await using var second = await JoinAsync(folder, server, "MILVUS_SERVER_LABEL_zone=east");
+        await using var second = await JoinAsync("MILVUS_SERVER_LABEL_zone=east");
         await UntilAsync(async () => await ReplicaAsync() is { NumOutboundNode.Count: 0 } moved && !moved.NodeIds.Contains(old));
 
-        await using var third = await JoinAsync(folder, server, "MILVUS_SERVER_LABEL_zone=east");
+        await using var third = await JoinAsync("MILVUS_SERVER_LABEL_zone=east");
         await UntilAsync(async () => (await GroupAsync("east")).NumAvailableNode == 2);
         Assert.Equal(old, Assert.Single((await GroupAsync(All)).Nodes).NodeId);
         var source = Assert.Single((await ReplicaAsync()).NodeIds);
@@ -68,11 +69,20 @@ public sealed class ResourceGroupTests
         await work;
         await ledger.AssertByQueryAsync(client);
 
+        Task<ServerProcess> JoinAsync(params string[] environment)
+        {
+            var command = ServerProcess.Command(folder.Data, "--roles", "querynode", "--coordinator", server.GrpcAddress);
+            var node = ServerProcess.StartAsync(["env", .. environment, .. command]);
+            joining = node;
+            return node;
+        }
+
         // Each row is written and then found by a Strong search: none of them may fail, or miss it.
         async Task WorkAsync()
         {
             for (var next = 0L; !isDone; next += BatchRows)
             {
+                await Task.WhenAny(joining, Task.Delay(100)); // Full load would only slow down the start of a process.
                 Assert.True(await ledger.InsertAsync(client, next, BatchRows), server.Log());
                 var found = await client.GetCollection("moved").SearchAsync<float>(
                     "vector", [Ledger.VectorOf(next)], SimilarityMetricType.L2, limit: 1,
@@ -97,9 +107,4 @@ public sealed class ResourceGroupTests
     }
 
     private static void Ok(Status status) => Assert.Equal((0, ""), (status.Code, status.Reason));
-
-    /// <param name="environment">NAME=VALUE each.</param>
-    private static Task<ServerProcess> JoinAsync(DataFolder folder, ServerProcess server, params string[] environment) =>
-        ServerProcess.StartAsync(
-            ["env", .. environment, .. ServerProcess.Command(folder.Data, "--roles", "querynode", "--coordinator", server.GrpcAddress)]);
 }

@@ -21,11 +21,11 @@ public sealed partial class RolePortTests
         using var folder = new DataFolder();
         string[] settings = ["--common.security.tlsMode", "1", "--tls.serverPemPath", files.Server, "--tls.serverKeyPath", files.ServerKey,
             "--roleSecret", Secret];
-        await using var coordinator = await ServerProcess.StartAsync(folder.Data, ["--roles", "coordinator", .. settings]);
+        await using var coordinator = await ServerProcess.HostAsync(folder.Data, ["--roles", "coordinator", .. settings]);
         var address = coordinator.LogLines.Select(l => RoleLine().Match(l)).Single(m => m.Success).Groups[1].Value;
         string[] others = ["--coordinator", address, .. settings];
-        await using var workers = await ServerProcess.StartAsync(folder.Data, ["--roles", "streamingnode,querynode,datanode", .. others]);
-        await using var proxy = await ServerProcess.StartAsync(folder.Data, ["--roles", "proxy", .. others]);
+        await using var workers = await ServerProcess.HostAsync(folder.Data, ["--roles", "streamingnode,querynode,datanode", .. others]);
+        await using var proxy = await ServerProcess.HostAsync(folder.Data, ["--roles", "proxy", .. others]);
 
         using (var channel = TlsChannel.Open(proxy.GrpcAddress, files.Authority))
         using (var client = new MilvusClient(channel))

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using MiniMilvus.EndToEnd.Chaos;
 using MiniMilvus.Launcher;
@@ -11,23 +10,22 @@ internal sealed class RollingCluster : IAsyncDisposable
 {
     private readonly ITestOutputHelper _output;
     private readonly DataFolder _folder = new();
-    private readonly ConcurrentDictionary<string, BackgroundProcess> _running = [];
-    private readonly ConcurrentDictionary<string, (bool IsCurrent, int Starts)> _launched = [];
-    private readonly int _firstPort = ReservedPorts.Take(Nodes.Length);
+    private readonly List<ClusterNode> _nodes;
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly ClusterWorkload _workload;
     private volatile string? _restarting;
 
     public RollingCluster(ITestOutputHelper output)
     {
-        var target = new Target([.. Nodes.Where(IsProxy).Select(proxy => new Uri($"http://{AddressOf(proxy)}"))])
+        var specs = ClusterNode.Layout(_folder.Data, hasServices: false).ToDictionary(spec => spec.Name);
+        _nodes = [.. Nodes.Select(name => new ClusterNode(specs[name], _folder.Path))];
+        var proxies = ClusterNode.TargetOf(_nodes);
+        var target = proxies with
         {
-            Login = ClusterWorkload.Root,
-            ProcessAt = proxy => LaunchAt(proxy) is (true, var starts) ? $"{proxy}#{starts}" : null,
-            HasCatalogLeases = () => _launched.Values.All(launch => launch.IsCurrent),
+            HasCatalogLeases = () => _nodes.All(node => node.Process is not null),
 
             // A proxy of release 0.4.0 or earlier fails a call if a stopping streaming node rejects its new stream.
-            IsKnownBug = (proxy, error) => _restarting == "streamingnode-1" && !LaunchAt(proxy).IsCurrent
+            IsKnownBug = (proxy, error) => _restarting == "streamingnode-1" && proxies.ProcessAt(proxy) is null
                 && error.Contains("unexpected HttpRequestException: The request was aborted", StringComparison.Ordinal),
         };
         (_output, _workload) = (output, new ClusterWorkload(target, seed: 1, _clock));
@@ -42,20 +40,15 @@ internal sealed class RollingCluster : IAsyncDisposable
 
     public string Coordinators => $"{AddressOf("coordinator-1")},{AddressOf("coordinator-2")}";
 
-    public string AddressOf(string node) => $"127.0.0.1:{PortOf(node)}";
+    private List<BackgroundProcess> Runs => _nodes.ConvertAll(node => node.Run);
 
-    public string LogOf(string node) => _running[node].Log;
+    public string AddressOf(string node) => Find(node).Address.Authority;
 
+    public string LogOf(string node) => Find(node).Run.Log;
+
+    /// <summary>For a run whose standard input is not held open.</summary>
     public string[] Command(string node, string executable, string[] settings) =>
-    [
-        executable, "run", "--roles", node[..^2], "--http-port", "0", "--woodpecker.storage.type", "quorum",
-        "--data", node.StartsWith("logstore", StringComparison.Ordinal) ? Path.Combine(_folder.Path, node) : _folder.Data,
-        .. IsProxy(node) ? ["--grpc-port", $"{PortOf(node)}"] : new[] { "--grpc-port", "0", "--rolePort", $"{PortOf(node)}" },
-        .. node.StartsWith("coordinator", StringComparison.Ordinal)
-            ? ["--coordinator.enableActiveStandby", "true"]
-            : new[] { "--coordinator", Coordinators },
-        .. ClusterWorkload.LoginSettings, .. settings.Contains("--roleSecret") ? [] : ClusterWorkload.RoleSecret, .. settings,
-    ];
+        [.. Find(node).Command(executable, settings).Where(argument => argument != "--exit-on-stdin-close")];
 
     public async Task StartAsync(string executable, params string[] settings)
     {
@@ -81,45 +74,30 @@ internal sealed class RollingCluster : IAsyncDisposable
         _output.WriteLine($"{_clock.Elapsed.TotalSeconds,7:0.0} s final reads\n{string.Join('\n', _workload.Summary)}");
         var violations = _workload.Violations();
         Assert.True(violations.Count == 0,
-            $"{violations.Count} violations:\n{string.Join('\n', violations.Take(10))}\n{string.Join('\n', _running.Values)}");
+            $"{violations.Count} violations:\n{string.Join('\n', violations.Take(10))}\n{string.Join('\n', Runs)}");
     }
 
-    public async Task StopAsync(string node)
-    {
-        var process = _running[node];
-        await process.StopAsync(TimeSpan.FromMinutes(1));
-        _running.TryRemove(node, out _);
-        await process.DisposeAsync();
-    }
+    public Task StopAsync(string node) => Find(node).Run.StopAsync(TimeSpan.FromMinutes(1));
 
     public Task FlushAsync() => _workload.FlushAsync();
 
     public Task WaitForLogAsync(string text, params string[] nodes) => BackgroundProcess.WaitAsync(
-        [.. nodes.Select(node => _running[node])],
+        [.. nodes.Select(node => Find(node).Run)],
         () => Task.FromResult((nodes.Any(node => LogOf(node).Contains(text, StringComparison.Ordinal)) ? 0 : 1, $"expected '{text}'")));
 
     public async ValueTask DisposeAsync()
     {
         await _workload.DisposeAsync();
-        foreach (var process in _running.Values)
-        {
-            await process.DisposeAsync();
-        }
-
+        await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
         _folder.Dispose();
     }
 
-    private static bool IsProxy(string node) => node.StartsWith("proxy", StringComparison.Ordinal);
-
-    private int PortOf(string node) => _firstPort + Array.IndexOf(Nodes, node);
-
-    private (bool IsCurrent, int Starts) LaunchAt(Uri proxy) => _launched[Nodes[proxy.Port - _firstPort]];
+    private ClusterNode Find(string name) => _nodes.Single(node => node.Name == name);
 
     private Task LaunchAsync(string node, string executable, string[] settings)
     {
-        _launched[node] = (executable == ServerProcess.Executable, _launched.GetValueOrDefault(node).Starts + 1);
-        var start = Tools.StartInfo(ServerProcess.RunnerOf(executable), Command(node, executable, settings), _folder.Path);
-        var process = _running[node] = new(node, ClusterWorkload.WithDefaultEnvironment(start));
+        Find(node).Start(executable, settings);
+        var process = Find(node).Run;
         string[] signs = [node.StartsWith("logstore", StringComparison.Ordinal) ? "is up at" : "MiniMilvus is ready", "standing by"];
         return BackgroundProcess.WaitAsync(
             [process], () => Task.FromResult((signs.Any(process.Log.Contains) ? 0 : 1, $"expected {node} to be ready")),
@@ -129,8 +107,8 @@ internal sealed class RollingCluster : IAsyncDisposable
     private async Task ProgressAsync(string step, bool includesUsers)
     {
         var since = _clock.Elapsed;
-        await BackgroundProcess.WaitAsync([.. _running.Values], Check, (int)ClusterWorkload.ProgressTimeMax.TotalSeconds, 100);
-        Assert.DoesNotContain(_running.Values, process => process.HasExited);
+        await BackgroundProcess.WaitAsync(Runs, Check, (int)ClusterWorkload.ProgressTimeMax.TotalSeconds, 100);
+        Assert.DoesNotContain(Runs, process => process.HasExited);
         _output.WriteLine($"{since.TotalSeconds,7:0.0} s {step}: progressed in {(_clock.Elapsed - since).TotalSeconds:0.0} s");
 
         Task<(int, string)> Check()

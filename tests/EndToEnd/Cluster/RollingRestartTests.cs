@@ -114,7 +114,7 @@ public sealed class RollingRestartTests(ReleaseBuilds releases, ITestOutputHelpe
 
     private async Task AssertRejectedAsync(string[] command, string reason)
     {
-        var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(1), ServerProcess.RunnerOf(command[0]), command);
+        var (code, printed) = await Tools.RunAsync(TimeSpan.FromMinutes(1), command[0], command[1..]);
         output.WriteLine($"exit code {code}: {printed}");
         Assert.NotEqual(0, code);
         Assert.Contains(reason, Assert.Single(printed.Split('\n', StringSplitOptions.RemoveEmptyEntries)));

@@ -15,8 +15,9 @@ public sealed class StreamingNodeTests(SharedS3 s3, ITestOutputHelper output)
     {
         using var folder = new DataFolder();
         string[] bucket = ["--storageType", "remote", .. await s3.BucketAsync("channels")];
-        await using var server = await ServerProcess.StartAsync(
+        await using var server = await ServerProcess.HostAsync(
             folder.Data, ["--roles", "coordinator,datanode,querynode,proxy", .. bucket, .. ServerProcess.SlowFailover]);
+        var joining = Task.CompletedTask;
         await using var first = await JoinAsync();
         using var client = server.Connect();
         Ledger[] ledgers = [new("a"), new("b")]; // one in each log
@@ -43,8 +44,12 @@ public sealed class StreamingNodeTests(SharedS3 s3, ITestOutputHelper output)
             await ledger.AssertByQueryAsync(client);
         }
 
-        Task<ServerProcess> JoinAsync() =>
-            ServerProcess.StartAsync(folder.Data, ["--roles", "streamingnode", "--coordinator", server.GrpcAddress, .. bucket]);
+        Task<ServerProcess> JoinAsync()
+        {
+            var node = ServerProcess.StartAsync(folder.Data, ["--roles", "streamingnode", "--coordinator", server.GrpcAddress, .. bucket]);
+            joining = node;
+            return node;
+        }
 
         async Task WriteAsync(Ledger ledger)
         {
@@ -52,6 +57,7 @@ public sealed class StreamingNodeTests(SharedS3 s3, ITestOutputHelper output)
             long next = 0;
             for (; !isOver; next += 10)
             {
+                await Task.WhenAny(joining, Task.Delay(100)); // Full load would only slow down the start of a process.
                 var began = Stopwatch.GetTimestamp();
                 Assert.True(await ledger.InsertAsync(client, next, 10), server.Log());
                 slowest = new[] { slowest, Stopwatch.GetElapsedTime(began) }.Max();

@@ -50,7 +50,7 @@ public sealed class FolderTests
             Assert.Empty(first.Complaints());
         }
 
-        await using var second = await Deployment.StartAsync(Topology.OneProcess, folder.Data);
+        await using var second = await Deployment.HostAsync(folder.Data);
         using var again = second.Connect();
         await Recovery.WaitUntilLoadedAsync(again, "stops", second);
         await ledger.AssertByQueryAsync(again);

@@ -59,7 +59,7 @@ public sealed class BackupTests
 
         var (down, said) = await Verbs.RunAsync("backup", "museum", "--to", now, "--data", folder.Data);
         Assert.True(down == 0, said);
-        await using (var server = await ServerProcess.StartAsync(other.Data))
+        await using (var server = await ServerProcess.HostAsync(other.Data))
         {
             using var client = server.Connect();
             var (code, text) = await Verbs.RunAsync("restore", "--from", now, "--to", server.GrpcAddress);

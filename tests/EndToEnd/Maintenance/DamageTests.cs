@@ -136,7 +136,7 @@ public sealed class DamageTests
 
         var damaged = Find(folder, "*.idx");
         Verbs.Flip(damaged, (int)new FileInfo(damaged).Length / 2);
-        await using var second = await Deployment.StartAsync(Topology.OneProcess, folder.Data);
+        await using var second = await Deployment.HostAsync(folder.Data);
         using var again = second.Connect();
         await Recovery.WaitUntilLoadedAsync(again, "mended", second);
         await ledger.AssertByQueryAsync(again);
@@ -208,7 +208,7 @@ public sealed class DamageTests
 
         column = Directory.GetFiles(Path.GetDirectoryName(column)!, "*.col").MaxBy(File.GetLastWriteTimeUtc)!; // one that was written again
         Verbs.Flip(column, (int)new FileInfo(column).Length / 2);
-        await using var last = await ServerProcess.StartAsync(folder.Data);
+        await using var last = await ServerProcess.HostAsync(folder.Data);
         using var reader = last.Connect();
         var error = await FinalErrorAsync(reader, "scarred");
         Assert.Matches("segment [0-9]+ is damaged", error.Message);
@@ -220,7 +220,7 @@ public sealed class DamageTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("scrubbed");
-        await using var server = await ServerProcess.StartAsync(
+        await using var server = await ServerProcess.HostAsync(
             folder.Data, "--scrub.interval", "00:00:01", "--streamingnode.truncationInterval", "01:00:00");
         using var client = server.Connect();
         await ledger.CreateAsync(client);

@@ -31,7 +31,7 @@ public sealed class DamagedLogTests
 
         var log = Largest();
         Verbs.Flip(Directory.GetFiles(log, "*.wal").Order().First(f => new FileInfo(f).Length > 60_000), 30_000);
-        await using var again = await ServerProcess.StartAsync(folder.Data, s_logs);
+        await using var again = await ServerProcess.HostAsync(folder.Data, s_logs);
         using var reader = again.Connect();
         await well.AssertByQueryAsync(reader);
         Assert.True(await well.InsertAsync(reader, Ledger.BatchRows));

@@ -130,5 +130,5 @@ public sealed class DoctorTests
     }
 
     private static Task<(int Code, string Output)> RunServerAsync(string data, int port) =>
-        Verbs.RunAsync("run", "--data", data, "--grpc-port", $"{port}", "--http-port", "0", "--log-level", "Warning");
+        Verbs.RunProcessAsync("run", "--data", data, "--grpc-port", $"{port}", "--http-port", "0", "--log-level", "Warning");
 }

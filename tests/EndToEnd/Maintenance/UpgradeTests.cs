@@ -52,7 +52,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     {
         await UpgradeAsync();
 
-        await using var server = await ServerProcess.StartAsync(_folder.Data);
+        await using var server = await ServerProcess.HostAsync(_folder.Data);
         await AssertUnchangedAsync(server);
     }
 
@@ -69,7 +69,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
 
         await RunAsync("is now in bucket", "move-metadata", "--to", "bucket");
         Directory.Delete(_folder.Data, recursive: true);
-        await using var server = await ServerProcess.StartAsync(_folder.Data, _settings);
+        await using var server = await ServerProcess.HostAsync(_folder.Data, _settings);
         await AssertUnchangedAsync(server);
     }
 

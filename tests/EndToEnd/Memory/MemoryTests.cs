@@ -54,7 +54,7 @@ public sealed class MemoryTests
     public async Task Mapped_files_larger_than_the_memory_for_sealed_segments_are_loaded()
     {
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(folder.Data, "--queryNode.sealedBytesMax", "500000");
+        await using var server = await ServerProcess.HostAsync(folder.Data, "--queryNode.sealedBytesMax", "500000");
         using var client = server.Connect();
         var collection = await CreateAsync(client);
         await collection.InsertAsync(Rows(0, 2 * Batch)); // 2 MB of vectors

@@ -76,7 +76,7 @@ public sealed partial class PackageTests
         await File.WriteAllTextAsync(
             Path.Combine(sample, "Sample.csproj"),
             Project(Path.Combine(folder.Path, "cache"), [CorePackage, "MiniMilvus.VectorData", .. packages]));
-        await PackageFolder.DotnetAsync(sample, "publish", "-o", "out", "-v", "quiet", $"-p:{properties}", "-p:UseSharedCompilation=false");
+        await PackageFolder.DotnetAsync(sample, "publish", "-o", "out", "-v", "quiet", $"-p:{properties}");
         return Path.Combine(sample, "out");
     }
 

@@ -31,7 +31,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             """);
         await File.WriteAllTextAsync(
             Path.Combine(sample, "Sample.csproj"), Project(cache, "MiniMilvus.Rpc", "MiniMilvus.Woodpecker"));
-        await PackageFolder.DotnetAsync(sample, "build", "-c", "Release", "--nologo", "-v", "quiet", "-p:UseSharedCompilation=false");
+        await PackageFolder.DotnetAsync(sample, "build", "-c", "Release", "--nologo", "-v", "quiet");
         Assert.All(
             new[] { "Core", "Rpc", "Storage", "Woodpecker" }, p => Assert.True(
                 Directory.Exists(Path.Combine(cache, $"minimilvus.{p}".ToLowerInvariant())), $"expected the package of {p} to be used"));
@@ -60,7 +60,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
         Directory.CreateDirectory(sample);
         File.Copy(Path.Combine(Tools.Root, "samples/HelloVectors/Program.cs"), Path.Combine(sample, "Program.cs"));
         await File.WriteAllTextAsync(Path.Combine(sample, "Sample.csproj"), Project(cache, "MiniMilvus.Client"));
-        await PackageFolder.DotnetAsync(sample, "build", "-c", "Release", "--nologo", "-v", "quiet", "-p:UseSharedCompilation=false");
+        await PackageFolder.DotnetAsync(sample, "build", "-c", "Release", "--nologo", "-v", "quiet");
         var (code, output) = await Tools.RunAsync(TimeSpan.FromSeconds(60), "dotnet",
             [Path.Combine(sample, "bin/Release/net10.0/Sample.dll"), "--address", server.GrpcAddress], sample,
             ("MILVUS_TOKEN", "root:Milvus"));
@@ -79,7 +79,7 @@ public sealed partial class PackageTests(PackageFolder made) : IClassFixture<Pac
             Path.Combine(sample, "Sample.csproj"),
             Project(Path.Combine(folder.Path, "cache"), "MiniMilvus.Embedded", "MiniMilvus.VectorData"));
 
-        await PackageFolder.DotnetAsync(sample, "build", "-v", "quiet", "-warnaserror:MSB3277", "-p:UseSharedCompilation=false");
+        await PackageFolder.DotnetAsync(sample, "build", "-v", "quiet", "-warnaserror:MSB3277");
 
         Assert.Equal("Foxes hunt at dusk.", (await PackageFolder.DotnetAsync(sample, "bin/Debug/net10.0/Sample.dll")).Trim());
         var image = $"runtimes/{RuntimeInformation.RuntimeIdentifier}/lib/net10.0/MiniMilvus.Core.dll";

@@ -32,7 +32,7 @@ public sealed class LoginTests
         }
 
         // Users outlive the process; the default password no longer counts.
-        await using var again = await ServerProcess.StartAsync(folder.Data, ["--common.security.authorizationEnabled", "true"]);
+        await using var again = await ServerProcess.HostAsync(folder.Data, ["--common.security.authorizationEnabled", "true"]);
         Assert.Equal(HttpStatusCode.OK, await PageAsync(again, $"root:{Password}"));
         Assert.Equal(HttpStatusCode.Unauthorized, await PageAsync(again, "root:Milvus"));
     }
@@ -41,7 +41,7 @@ public sealed class LoginTests
     public async Task The_page_is_for_administrators_and_health_for_everybody()
     {
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(folder.Data, s_settings);
+        await using var server = await ServerProcess.HostAsync(folder.Data, s_settings);
         Assert.Equal(HttpStatusCode.Unauthorized, await PageAsync(server, null));
         Assert.Equal(HttpStatusCode.Unauthorized, await PageAsync(server, "root:a guess"));
         Assert.Equal(HttpStatusCode.Unauthorized, await PageAsync(server, null, "webui/events"));
@@ -54,7 +54,7 @@ public sealed class LoginTests
     {
         using var files = new CertificateFolder();
         using var folder = new DataFolder();
-        await using var server = await ServerProcess.StartAsync(folder.Data, [.. s_settings,
+        await using var server = await ServerProcess.HostAsync(folder.Data, [.. s_settings,
             "--common.security.tlsMode", "1", "--tls.serverPemPath", files.Server, "--tls.serverKeyPath", files.ServerKey]);
         using var channel = TlsChannel.Open(server.GrpcAddress, files.Authority);
         using var client = new MilvusClient(channel, "root", Password);

@@ -82,7 +82,7 @@ public sealed class TlsTests(TlsServer shared) : IClassFixture<TlsServer>, IDisp
     public async Task In_mode_2_restore_shows_its_certificate()
     {
         var (backup, ledger) = (Path.Combine(_folder.Path, "backup"), new Ledger("kept"));
-        await using (var plain = await ServerProcess.StartAsync(_folder.Data))
+        await using (var plain = await ServerProcess.HostAsync(_folder.Data))
         {
             using var client = plain.Connect();
             await ledger.CreateAsync(client);
@@ -92,7 +92,7 @@ public sealed class TlsTests(TlsServer shared) : IClassFixture<TlsServer>, IDisp
 
         var (code, text) = await Verbs.RunAsync("backup", "kept", "--to", backup, "--data", _folder.Data);
         Assert.True(code == 0, text);
-        await using var server = await ServerProcess.StartAsync(_folder.Data, TlsServer.Settings(_files, 2));
+        await using var server = await ServerProcess.HostAsync(_folder.Data, TlsServer.Settings(_files, 2));
         string[] restore = [ServerProcess.Executable, "restore", "--from", backup, "--to", $"https://{server.GrpcAddress}",
             "--collection", "copy"];
         (code, text) = await RunAsync(restore);

@@ -19,6 +19,10 @@ internal sealed class Deployment : IAsyncDisposable
 
     public string Address => Proxy.GrpcAddress;
 
+    /// <inheritdoc cref="ServerProcess.HostAsync"/>
+    public static async Task<Deployment> HostAsync(string dataFolder, params string[] more) =>
+        new() { _processes = { await ServerProcess.HostAsync(dataFolder, more) } };
+
     public static async Task<Deployment> StartAsync(Topology topology, string dataFolder, params string[] more)
     {
         var deployment = new Deployment();

@@ -1,27 +1,35 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using MiniMilvus.Client;
 using MiniMilvus.Launcher;
 
 namespace MiniMilvus.EndToEnd;
 
-/// <summary>One <c>minimilvus</c> process, from its ready line to its end.</summary>
+/// <summary>One <c>minimilvus</c> server, in a process of its own or hosted in the test process.</summary>
 internal sealed partial class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(180);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(30);
-    private readonly BackgroundProcess _process;
+    private readonly BackgroundProcess? _process;
+    private readonly HostedRun? _hosted;
 
     private ServerProcess(BackgroundProcess process) => _process = process;
 
-    public int Id => _process.Id;
+    private ServerProcess(HostedRun hosted) => _hosted = hosted;
+
+    private BackgroundProcess Process => _process ?? throw new InvalidOperationException("A hosted server has no process; use StartAsync.");
+
+    private IEnumerable<string> Lines => _hosted?.Output.Split(Environment.NewLine)[..^1] ?? Process.Lines;
+
+    public int Id => Process.Id;
 
     public string GrpcAddress { get; private set; } = "";
 
     public string HttpAddress { get; private set; } = "";
 
-    public IReadOnlyCollection<string> LogLines => [.. _process.Lines.Where(line => !BackgroundProcess.ReadyLine.IsMatch(line))];
+    public IReadOnlyCollection<string> LogLines => [.. Lines.Where(line => !BackgroundProcess.ReadyLine.IsMatch(line))];
 
-    public bool HasExited => _process.HasExited;
+    public bool HasExited => _hosted?.Exited.IsCompleted ?? Process.HasExited;
 
     public static string Assembly { get; } = Path.Combine(
         Tools.Root, "src/Host/bin", AppContext.BaseDirectory.Contains("/Release/", StringComparison.Ordinal) ? "Release" : "Debug",
@@ -30,13 +38,11 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     /// <summary>The server under test. <c>./test.sh --native</c> sets the variable.</summary>
     public static string Executable { get; } = Environment.GetEnvironmentVariable("MINIMILVUS_NATIVE") ?? Assembly;
 
-    public static string Runner => RunnerOf(Executable);
+    /// <summary>The program that takes the server's path as its first argument and runs it.</summary>
+    public static string Runner => Executable.EndsWith(".dll", StringComparison.Ordinal) ? "dotnet" : "env";
 
     /// <summary>For a coordinator whose test counts takeovers, which a busy machine must not add to.</summary>
     public static string[] SlowFailover { get; } = ["--coordinator.failoverTimeout", "00:00:10"];
-
-    /// <summary>The program that takes a server's path as its first argument and runs it.</summary>
-    public static string RunnerOf(string server) => server.EndsWith(".dll", StringComparison.Ordinal) ? "dotnet" : "env";
 
     /// <summary>The command line, for tests that start the server under another program.</summary>
     public static string[] Command(string dataFolder, params string[] more)
@@ -54,33 +60,54 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     public static Task<ServerProcess> StartAsync(IReadOnlyList<string> command, CancellationToken ct = default) =>
         Launch(command).ReadyAsync(ct);
 
+    /// <summary>For a server whose process is not under test. It cannot be killed or paused, and disposal stops it gracefully.</summary>
+    public static async Task<ServerProcess> HostAsync(string dataFolder, params string[] more)
+    {
+        if (!HostedRun.IsEnabled)
+        {
+            return await StartAsync(dataFolder, more);
+        }
+
+        var server = new ServerProcess(new HostedRun(Command(dataFolder, more)[2..]));
+        for (var waited = Stopwatch.StartNew(); !server.HasExited && waited.Elapsed < StartTime; await Task.Delay(50))
+        {
+            if (server.Lines.Select(line => BackgroundProcess.ReadyLine.Match(line)).FirstOrDefault(match => match.Success) is { } ready)
+            {
+                (server.GrpcAddress, server.HttpAddress) = (ready.Groups[1].Value, ready.Groups[2].Value);
+                return server;
+            }
+        }
+
+        throw new InvalidOperationException($"The server did not start (exit code {await server.StopAsync()}):\n{server.Log()}");
+    }
+
     public static ServerProcess Launch(IReadOnlyList<string> command) =>
-        new(new("the server", Tools.StartInfo(command[0], command.Skip(1), Path.GetTempPath())));
+        new(new BackgroundProcess("the server", Tools.StartInfo(command[0], command.Skip(1), Path.GetTempPath())));
 
     public async Task<ServerProcess> ReadyAsync(CancellationToken ct = default)
     {
-        (GrpcAddress, HttpAddress) = await _process.WaitForAddressesAsync(StartTime, ct);
+        (GrpcAddress, HttpAddress) = await Process.WaitForAddressesAsync(StartTime, ct);
         return this;
     }
 
-    public Task WaitForLogAsync(string pattern) => _process.WaitUntilReadyAsync(line => Regex.IsMatch(line, pattern), StartTime);
+    public Task WaitForLogAsync(string pattern) => Process.WaitUntilReadyAsync(line => Regex.IsMatch(line, pattern), StartTime);
 
     /// <summary>A client without retries, so that a test sees every error that the server returns.</summary>
     public MilvusClient Connect() => new(new Uri($"http://{GrpcAddress}"), new MilvusClientOptions { Retry = MilvusRetryPolicy.None });
 
     /// <summary>SIGKILL: no handler runs, nothing is flushed.</summary>
-    public Task KillAsync() => _process.KillAsync();
+    public Task KillAsync() => Process.KillAsync();
 
     /// <summary>Freezes the process. Its connections stay open.</summary>
-    public void Pause() => _process.Signal("STOP");
+    public void Pause() => Process.Signal("STOP");
 
-    public void Resume() => _process.Signal("CONT");
+    public void Resume() => Process.Signal("CONT");
 
     /// <summary>Sends SIGTERM and returns the exit code.</summary>
-    public Task<int> StopAsync() => _process.StopAsync(StopTime);
+    public Task<int> StopAsync() => _hosted?.StopAsync().WaitAsync(StopTime) ?? Process.StopAsync(StopTime);
 
     /// <summary>Waits for the server to exit without a signal, and returns the exit code.</summary>
-    public Task<int> EndedAsync() => _process.WaitForExitAsync(StopTime);
+    public Task<int> EndedAsync() => Process.WaitForExitAsync(StopTime);
 
     public string Log() => string.Join('\n', LogLines.TakeLast(200));
 
@@ -90,7 +117,7 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     public IEnumerable<string> Complaints(params string[] askedFor)
         => LogLines.Where(line => Complaint().IsMatch(line) && !askedFor.Any(a => Regex.IsMatch(line, a)));
 
-    public ValueTask DisposeAsync() => _process.DisposeAsync();
+    public ValueTask DisposeAsync() => _process?.DisposeAsync() ?? new(_hosted!.StopAsync().WaitAsync(StartTime));
 
     [GeneratedRegex(
         @"UNIMPLEMENTED|INTERNAL|\bretr(y|ies|ied|ying)\b|\(attempt \d|^\S* ?(fail|crit): |Unhandled exception",

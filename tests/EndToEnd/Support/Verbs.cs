@@ -9,8 +9,16 @@ internal static class Verbs
     public const string HealthyChannel = @"ok +channel \S+ +node \d+ at \(the coordinator's own process\) holds term 1, "
         + "its session is alive; its log is at epoch 1";
 
-    public static Task<(int Code, string Output)> RunAsync(params string[] arguments) =>
-        Tools.RunAsync(TimeSpan.FromSeconds(60), ServerProcess.Runner, [ServerProcess.Executable, .. arguments]);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(60);
+
+    public static async Task<(int Code, string Output)> RunAsync(params string[] arguments)
+    {
+        var run = HostedRun.IsEnabled ? new HostedRun(arguments) : null;
+        return run is null ? await RunProcessAsync(arguments) : (await run.Exited.WaitAsync(s_timeout), run.Output);
+    }
+
+    public static Task<(int Code, string Output)> RunProcessAsync(params string[] arguments) =>
+        Tools.RunAsync(s_timeout, ServerProcess.Runner, [ServerProcess.Executable, .. arguments]);
 
     public static SortedDictionary<string, string> Hashes(string folder) => new(
         Directory.GetFiles(folder, "*", SearchOption.AllDirectories).ToDictionary(

@@ -45,7 +45,7 @@ public sealed class LockedStoreTests : IAsyncLifetime
             await first.KillAsync();
         }
 
-        await using (var second = await ServerProcess.StartAsync(nothing, _services.Arguments))
+        await using (var second = await ServerProcess.HostAsync(nothing, _services.Arguments))
         {
             using var client = second.Connect();
             await ledger.AssertByQueryAsync(client);

@@ -1,6 +1,5 @@
 using MiniMilvus.Conformance.S3;
 using MiniMilvus.Embedded;
-using MiniMilvus.EndToEnd.Chaos;
 using MiniMilvus.Storage.S3;
 
 namespace MiniMilvus.EndToEnd;
@@ -17,7 +16,7 @@ internal sealed class Machine(S3Options bucket, TimeSpan latency = default) : IA
 
     private KeyValuePair<string, string?>[] Settings =>
     [
-        new("StorageType", "remote"), new("Minio:Address", $"http://{Network.Address}"), new("Minio:BucketName", bucket.Bucket),
+        new("StorageType", "remote"), new("Minio:Address", Network.Url), new("Minio:BucketName", bucket.Bucket),
         new("Minio:AccessKeyId", MinioServer.User), new("Minio:SecretAccessKey", MinioServer.Secret),
     ];
 

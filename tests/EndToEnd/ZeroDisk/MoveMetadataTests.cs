@@ -59,7 +59,7 @@ public sealed class MoveMetadataTests : IDisposable
 
         await RunAsync(0, "is now in folder", "move-metadata", "--to", "folder", "--metaType", "etcd");
         await services.StopEtcdAsync();
-        await using var last = await ServerProcess.StartAsync(Data, _settings);
+        await using var last = await ServerProcess.HostAsync(Data, _settings);
         await UseAsync(last);
     }
 
@@ -69,7 +69,7 @@ public sealed class MoveMetadataTests : IDisposable
         await using var bucket = await FakeS3.StartAsync();
         bucket.Conditions["If-None-Match"] = OnCondition.Rejects;
         _settings = BucketAt(bucket.Endpoint, FakeS3.AccessKey, FakeS3.SecretKey);
-        await using var server = await ServerProcess.StartAsync(Data, _settings);
+        await using var server = await ServerProcess.HostAsync(Data, _settings);
         Assert.Equal(0, await server.StopAsync());
 
         await RunAsync(0, "warning .*move-metadata --to etcd", "doctor");
