@@ -33,6 +33,25 @@ public sealed class CheckoutTests : IDisposable
         Assert.Equal(isTest, result.GetProperty("Properties").GetProperty("NoWarn").GetString()!.Contains("CA1707"));
     }
 
+    [Fact]
+    [Trait("Speed", "Slow")]
+    public async Task Analyzers_reject_bad_formatting_except_in_exempt_files()
+    {
+        var clone = _folder.CreateSubdirectory("o'brien's clone");
+        var project = clone.CreateSubdirectory("samples/Example").FullName;
+        File.Copy(Repository.Full("Directory.Build.props"), Path.Combine(clone.FullName, "Directory.Build.props"));
+        File.Copy(Repository.Full(".editorconfig"), Path.Combine(clone.FullName, ".editorconfig"));
+        File.WriteAllText(Path.Combine(clone.CreateSubdirectory(".config").FullName, "format-exempt.txt"), "samples/Example/Old.cs");
+        File.WriteAllText(Path.Combine(project, "Example.csproj"), """<Project Sdk="Microsoft.NET.Sdk" />""");
+        Array.ForEach(["Old", "New"], name => File.WriteAllText(Path.Combine(project, $"{name}.cs"), $"static   class {name};\n"));
+
+        var (_, output) = await Tests.Tools.RunAsync(
+            TimeSpan.FromMinutes(8), "dotnet", ["build", "-p:RunAnalyzers=true", "--disable-build-servers"], project);
+
+        Assert.Matches(@"New\.cs\S+ error IDE0055", output);
+        Assert.DoesNotContain("Old.cs", output);
+    }
+
     [ToolFact("git")]
     public async Task Git_does_not_convert_line_endings_on_checkout()
     {
