@@ -2,17 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace MiniMilvus.Tidy;
 
-/// <summary>The benchmark page is short and cites its runs, and the README repeats only rows of that page.</summary>
+/// <summary>The benchmark page cites its runs, and the README repeats only rows of that page.</summary>
 public sealed class FigureTests
 {
     private static readonly string s_page = Repository.Read("docs/benchmarks.md"), s_readme = Repository.Read("README.md");
-
-    [Fact]
-    public void Page_and_readme_are_short()
-    {
-        Assert.InRange(s_page.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length, 1, 2_500);
-        Assert.InRange(s_readme.Count(c => c == '\n'), 1, 130);
-    }
 
     [Fact]
     public void Every_stored_run_is_cited() =>

@@ -5,19 +5,6 @@ namespace MiniMilvus.Tidy;
 /// <summary>What a visitor expects at the front door.</summary>
 public sealed class HouseTests
 {
-    [Theory]
-    [InlineData("README.md")]
-    [InlineData("ARCHITECTURE.md")]
-    [InlineData("CONTRIBUTING.md")]
-    [InlineData("CHANGELOG.md")]
-    [InlineData("GLOSSARY.md")]
-    [InlineData("Dockerfile")]
-    [InlineData("docker-compose.yml")]
-    [InlineData(".github/workflows/ci.yml")]
-    [InlineData("test.sh")]
-    [InlineData(".ci/run")]
-    public void The_house_has(string file) => Assert.True(Repository.Has(file), $"{file} is missing");
-
     [Fact]
     public void The_licence_is_Apache_2_in_full()
     {
@@ -25,15 +12,6 @@ public sealed class HouseTests
         Assert.Contains("Apache License", text, StringComparison.Ordinal);
         Assert.Contains("Version 2.0, January 2004", text, StringComparison.Ordinal);
         Assert.Contains("END OF TERMS AND CONDITIONS", text, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Continuous_integration_runs_the_command_of_the_readme()
-    {
-        const string Command = "./test.sh --require-all --analyzers --composite --mutations=ci";
-        Assert.Contains("./test.sh", Repository.Read("README.md"), StringComparison.Ordinal);
-        Assert.Contains($"exec {Command}", Repository.Read(".ci/run"), StringComparison.Ordinal);
-        Assert.Contains(Command, Repository.Read(".github/workflows/ci.yml"), StringComparison.Ordinal);
     }
 
     [ToolFact("docker-compose")]

@@ -11,6 +11,13 @@ public sealed partial class InvariantTests
     private static Dictionary<string, string> Rules =>
         Rule().Matches(Repository.Read(Page)).ToDictionary(m => m.Groups["code"].Value, m => m.Groups["text"].Value);
 
+    private static IEnumerable<string> SimulationChecks =>
+        from path in Repository.Sources("tests/Simulation")
+        from line in File.ReadLines(Repository.Full(path))
+        from Match name in Violation().Matches(line[..^Comment(line).Length])
+        from Match code in Code().Matches(name.Groups["codes"].Value)
+        select code.Value;
+
     [Fact]
     public void Every_rule_that_is_cited_is_defined()
     {
@@ -28,13 +35,14 @@ public sealed partial class InvariantTests
     [Fact]
     public void Every_rule_has_a_test_or_is_marked_as_not_built()
     {
-        var tests = new[] { ".cs", ".golden", ".patch" }.SelectMany(e => Repository.Files("tests", e))
-            .Where(p => !p.StartsWith("tests/Tidy/", StringComparison.Ordinal)).Select(Repository.Read).ToList();
-        var cited = tests.SelectMany(text => Citation().Matches(text)).Select(m => m.Value).ToHashSet();
+        var tests = Repository.Sources("tests").Select(Repository.Read).ToList();
+        var claims = Repository.Files("tests/Mutations", ".patch").SelectMany(p => File.ReadLines(Repository.Full(p)))
+            .Where(line => line.StartsWith("# claim:", StringComparison.Ordinal));
         Repository.None(
-            Rules.Where(r => !cited.Contains(r.Key) && !r.Value.StartsWith(Open, StringComparison.Ordinal) && !TestName().IsMatch(r.Value))
-                .Select(r => r.Key),
-            $"No test cites these, and {Page} neither names one nor says '{Open}':");
+            Rules.Where(r => !r.Value.StartsWith(Open, StringComparison.Ordinal) && !TestName().IsMatch(r.Value)
+                    && !r.Value.Contains(".golden)", StringComparison.Ordinal)).Select(r => r.Key)
+                .Except(SimulationChecks).Except(claims.SelectMany(line => Code().Matches(line)).Select(m => m.Value)),
+            $"No mutation or simulation checks these, and {Page} neither names a test or a golden script nor says '{Open}':");
         Repository.None(
             Rules.Values.SelectMany(text => TestName().Matches(text))
                 .Where(m => !tests.Exists(text => Declares(text, m.Groups["class"].Value, m.Groups["method"].Value))).Select(m => m.Value),
@@ -46,14 +54,10 @@ public sealed partial class InvariantTests
     [InlineData("tests/Simulation/README.md", "Checked, by the names of the violations:")]
     public void The_pages_list_what_the_simulation_checks(string page, string start)
     {
-        var checks = from path in Repository.Sources("tests/Simulation")
-                     from Match name in Violation().Matches(Repository.Read(path))
-                     from Match code in Code().Matches(name.Groups["codes"].Value)
-                     select code.Value;
         var line = Repository.Read(page).Split('\n').Single(l => l.Contains(start, StringComparison.Ordinal));
         line = line[line.IndexOf(start, StringComparison.Ordinal)..];
         var listed = Code().Matches(line[..line.IndexOf('.', StringComparison.Ordinal)]).Select(m => m.Value);
-        Assert.Equal(checks.Distinct().Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));
+        Assert.Equal(SimulationChecks.Distinct().Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));
     }
 
     private static string Comment(string line) => line.IndexOf("//", StringComparison.Ordinal) is >= 0 and var at ? line[at..] : "";
@@ -66,13 +70,6 @@ public sealed partial class InvariantTests
 
     [GeneratedRegex(@"\b[WTSQFCD]\d{1,2}\b")]
     private static partial Regex Code();
-
-    /// <summary>
-    /// S3 is a kind of store too. So in a test a code counts before a colon or a closing bracket, alone or in a list, and as the name of a
-    /// violation.
-    /// </summary>
-    [GeneratedRegex(@"(?<![.\w])[WTSQFCD]\d{1,2}(?=(?:, [WTSQFCD]\d{1,2})*[:)])|(?<=violations\.Add\("")[WTSQFCD]\d{1,2}\b")]
-    private static partial Regex Citation();
 
     [GeneratedRegex(@"""\[?(?<codes>[WTSQFCD]\d+(?:, [WTSQFCD]\d+)*) [a-z]")]
     private static partial Regex Violation();
