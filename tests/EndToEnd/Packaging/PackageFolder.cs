@@ -6,7 +6,7 @@ namespace MiniMilvus.EndToEnd;
 public sealed class PackageFolder : IAsyncLifetime
 {
     // A long test compiles natively, which takes several CPU minutes, while the clusters of other tests compete for the cores.
-    private static readonly TimeSpan s_bound = TimeSpan.FromMinutes(Tools.IsLong ? 80 : 4);
+    private static readonly TimeSpan s_bound = TimeSpan.FromMinutes(Tools.IsLong ? 80 : 10);
     private static readonly (string Name, string Value)[] s_quiet = [("DOTNET_NOLOGO", "1"), ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"),
         ("MSBUILDDISABLENODEREUSE", "1"), ("DOTNET_CLI_UI_LANGUAGE", "en")];
     private readonly DataFolder _folder = new();
@@ -24,8 +24,9 @@ public sealed class PackageFolder : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await DotnetAsync(
-            Tools.Root, "pack", "src/packages.slnf", "-c", "Release", "--no-build", $"-p:PackageOutputPath={Path}", "-v", "quiet");
+        // This project's own build may be Debug, and omits some packages. test.sh says when it has built the whole solution.
+        var build = Environment.GetEnvironmentVariable("MINIMILVUS_PREBUILT") == "1" ? "--no-build" : "--disable-build-servers";
+        await DotnetAsync(Tools.Root, "pack", "src/packages.slnf", "-c", "Release", build, $"-p:PackageOutputPath={Path}", "-v", "quiet");
         Version = Directory.GetFiles(Path, "*.nupkg")
             .Select(p => Regex.Match(System.IO.Path.GetFileName(p), @"\b\d+\.\d+\.\d+[\w.-]*(?=\.nupkg)").Value).Distinct().Single();
     }
