@@ -1,79 +1,82 @@
 #!/usr/bin/env bash
-# Installs tools, builds, runs the tests and prints one summary line.
-#   ./test.sh --quick [PROJECT…]
-#   ./test.sh [--install] [--require-all] [--analyzers] [--native|--composite] [--long] [--mutations[=ci]] [--arm[=ci]] [PROJECT…]
-#   ./test.sh [--install] --containers
-#   PROJECT        a folder of tests/, such as Proxy.Tests, or just Proxy
-#   --quick        the engine's in-process tests, except those marked slow; needs only the .NET SDK
-#   --install      install missing tools, which CONTRIBUTING.md lists; implied when run as root
+# Builds, runs `dotnet test` and then the tests that it leaves out, and prints a summary.
+#   ./test.sh [OPTION…] [SUITE…]
+#   SUITE          only this row of tests/suites.txt, such as Proxy.Tests or just Proxy; with --long also one slice, such as EndToEnd:3
+#   --quick        only `dotnet test`, or the named suites without their slow tests
+#   --long         add the long tests, all mutations, Arm and new seeds, in slices of at most 30 minutes; run it again to resume
+#   --list         print the suites or slices instead of running them
+#   --install      install missing tools, which CONTRIBUTING.md lists
 #   --require-all  fail if a test is skipped because a tool is missing
 #   --analyzers    build with the analyzers and the formatting rules, as CI does
 #   --native       publish the native server and run the end-to-end tests against it
 #   --composite    the same with the composite server, which the image ships
-#   --long         add the long tests, and more seeds and rows (MINIMILVUS_LONG=1); takes hours
 #   --arm          also run the index tests on an emulated Arm processor, in a quarter of an hour; =ci: only the kernels
 #   --mutations    break the code and require the named tests to fail (tests/Mutations); =ci: only those marked for CI
 #   --containers   only build the image and run both Compose profiles, with Docker or else with Podman (tests/Containers)
 set -uo pipefail
+shopt -s nullglob
 # This script must work in bash 3.2 (macOS) and Git Bash (Windows), which lack timeout and pkill respectively.
 # In braces: bash reads all of it before it runs any of it, so an edit during a run changes nothing.
 {
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
-# The limits only end what hangs. They leave room for a machine that is three times as slow as a usual one.
-quick=0 projects='' install=0 require_all=0 analyzers=false server='' mutations=0 arm=0 containers=0 project_limit=2700 test_limit=10min
-[ "$(id -u)" = 0 ] && install=1
-# The longest projects start first.
-all_projects=$(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | cut -d/ -f2 |
-  awk '/^(EndToEnd|Simulation|Conformance)/{print 0, $0; next} /Book|Cluster|Course|DataNode|Experiments|Fuzzing|Host|Index|QueryNode|Rag/{print 1, $0; next}
-    {print 2, $0}' | sort | cut -d' ' -f2)
-quick_projects=$(grep -vE 'EndToEnd|Simulation|Conformance|Fuzzing|Book|Course|Experiments|Rag' <<< "$all_projects")
+table() { awk -v suite="$1" -v column="$2" '/^[A-Z]/ && (suite == "" || $1 == suite) {print $column}' tests/suites.txt; }
+is_script() { [[ $1 =~ ^(Arm|Mutations|Spec)(:|$) ]]; }
 usage_error() { echo "test.sh: $*" >&2; exit 2; }
+quick='' long='' only_list='' named='' install='' require_all='' analyzers=false server='' mutations='' arm='' containers=''
 for argument in "$@"; do
   case "$argument" in
     --quick) quick=1 ;;
+    --long) long=long; export MINIMILVUS_LONG=1 ;;
+    --list) only_list=1 ;;
     --install) install=1 ;;
     --require-all) require_all=1 ;;
     --analyzers) analyzers=true ;;
     --native) server=Native ;;
     --composite) server=Composite ;;
-    --long) export MINIMILVUS_LONG=1; project_limit=28800 test_limit=90min ;;
     --mutations) mutations=all ;;
     --mutations=ci) mutations=ci ;;
     --arm) arm=all ;;
     --arm=ci) arm=ci ;;
     --containers) containers=1 ;;
-    -h | --help) sed -n '2,16s/^# \{0,1\}//p' test.sh; exit 0 ;;
+    -h | --help) sed -n '2,15s/^# \{0,1\}//p' test.sh; exit 0 ;;
     -*) usage_error "unknown option '$argument' (see --help)" ;;
     *)
-      name=$(basename "$argument" .csproj)
-      name=$(grep -ixF -e "$name" -e "$name.Tests" <<< "$all_projects") ||
-        usage_error "unknown project '$argument'; expected one of:" $(sort <<< "$all_projects")
-      [[ "$projects " = *" $name "* ]] || projects+=" $name" ;;
+      name=$(basename "${argument%%:*}" .csproj) slice=${argument#"${argument%%:*}"}
+      name=$(table '' 1 | grep -ixF -e "$name" -e "$name.Tests") ||
+        usage_error "unknown suite '$argument'; expected one of:" $(table '' 1 | sort)
+      [ -z "$slice" ] || grep -qxF -e "${slice#:}" <<< "$(seq "$(table "$name" 3)")" || usage_error "unknown slice '$argument' (see --list)"
+      named+=" $name$slice" ;;
   esac
 done
-[ "$containers" = 0 ] || [ "$projects$server$quick$mutations$arm$analyzers" = 000false ] ||
+[ -z "$containers" ] || [ "$named$server$quick$long$mutations$arm$analyzers" = false ] ||
   usage_error "--containers cannot be combined with other tests"
-filter=''
-if [ "$quick" = 1 ]; then
-  [ "${MINIMILVUS_LONG:-}" != 1 ] || usage_error "--quick cannot be combined with --long or MINIMILVUS_LONG=1"
-  projects=${projects:-$quick_projects} filter='Speed!=Slow'
-fi
-projects=${projects:-$all_projects}
+[ "$quick${MINIMILVUS_LONG:-}" != 11 ] || usage_error "--quick cannot be combined with --long or MINIMILVUS_LONG=1"
+[[ -n $long || $named != *:* ]] || usage_error "only --long has slices"
 
-export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 DOTNET_CLI_UI_LANGUAGE=en
-# Short runs: profiles for the optimizer, and code pages that are never writable, cost more than they give.
-export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
-# Some virtual machines hide their cache, and .NET then collects garbage all the time (docs/operating/running.md).
-export DOTNET_GCgen0size=4000000
-# Test processes share the cores, so their idle threads spin as briefly as the server's.
-export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=10
+jobs=''
+for name in $(table '' 1); do
+  case "$name" in
+    Mutations) asked=$mutations usual=$long ;;
+    Arm) asked=$arm usual=$long ;;
+    *) asked='' usual=1 ;;
+  esac
+  for job in $([ -z "$long" ] && echo "$name" || seq -f "$name:%g" "$(table "$name" 3)"); do
+    [[ -n $asked || (-n $usual && -z $named$quick) || "$named " =~ \ ($name|$job)\  ]] && jobs+=" $job"
+  done
+done
+[ -z "$only_list" ] || { printf '%s\n' $jobs; exit 0; }
+
+export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
+export $(sed -nE 's/^ *<(DOTNET_[A-Za-z0-9_]+)>([^<]*)<.*/\1=\2/p' tests/test.runsettings)
+for tool in minio actionlint kubernetes; do PATH+=:${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus/$tool/bin; done
 # The server builds indexes at nice 15 (BackgroundThread.Files), and tests at a higher priority would starve those builds.
 # The tests therefore run at 15 as well: 10 from here, and 5 more from run_job.
 renice 10 $$ > /dev/null 2>&1
 passed=0 failed=0 skipped=0 running='' stage=''
 started=$SECONDS
 results=$(mktemp -d "${TMPDIR:-/tmp}/minimilvus-test.XXXXXX")
+mkdir -p obj "$results/cpu" && touch "$results/skips" "$results/failures"
 # One compiler for all projects: starting one for each takes longer than their compiling.
 export UseSharedCompilation=true SharedCompilationId=$(basename "$results")-compiler
 stop_compiler() { pkill -f "VBCSCompiler.*$SharedCompilationId" 2> /dev/null; rm -f "/tmp/$SharedCompilationId"; } # the latter is its socket
@@ -90,10 +93,19 @@ end_stage() {
 }
 begin_stage() { end_stage; stage=$1 stage_began=$SECONDS stage_cpu=$(machine_cpu); step "$1"; }
 list_times() {
-  local columns='{printf "%-34s%s", $0, NR % 4 ? "" : "\n"} END {if (NR % 4) print ""}'
+  local columns='{printf "%-44s%s", $0, NR % 3 ? "" : "\n"} END {if (NR % 3) print ""}'
   awk "$columns" "$results/stages" | list 'Stages, wall/CPU seconds'
-  cat "$results"/*.time 2> /dev/null | sort -k2,2nr | awk '{print $1, $2 "/" $3 + $4}' | awk "$columns" | list 'Projects, wall/CPU seconds'
-  cat "$results"/*.trx 2> /dev/null |
+  # Each test host of `dotnet test` leaves a copy of /proc/self/stat. Its time moves from that job to its suite.
+  awk -v partial="$long$quick" '
+    FILENAME ~ /txt$/ { if (!partial) budget[$1] = $2 }
+    FILENAME ~ /time$/ && NF == 4 { cpu[$1] += $3 + $4 }
+    FILENAME ~ /stat$/ {
+      name = FILENAME; gsub(/.*\/MiniMilvus\.|\.stat$/, "", name)
+      took = ($14 + $15 + $16 + $17) / 100; cpu[name] += took; cpu["dotnet-test"] -= took
+    }
+    END { for (name in cpu) print name, int(cpu[name]) ((max = budget[name]) ? "/" max (int(cpu[name]) > max ? " OVER BUDGET" : "") : "") }
+  ' tests/suites.txt "$results"/cpu/* | sort -k2,2nr | awk "$columns" | list 'Suites, CPU seconds/budget'
+  cat /dev/null "$results"/*/*.trx |
     LC_ALL=C sed -nE 's/.*<UnitTestResult .* testName="MiniMilvus\.([^"(]*).* duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/p' |
     awk '{took[$1] += 3600 * $2 + 60 * $3 + $4} END {for (test in took) printf "%4d %s\n", took[test], substr(test, 1, 130)}' |
     sort -nr | sed -n 1,10p | list 'Slowest tests, wall seconds'
@@ -102,25 +114,31 @@ finish() {
   printf '\n'
   end_stage
   list_times
-  touch "$results/skips" "$results/failures"
   grep -v ': long test' "$results/skips" | list Skips
   list Failures < "$results/failures"
-  local long avoidable
-  long=$(grep -c ': long test' "$results/skips")
-  avoidable=$((skipped - long - $(grep -c ': not applicable' "$results/skips")))
-  [ "$long" = 0 ] || echo "Left out $long long tests, which count as skipped; --long runs them"
-  [ "$quick" = 0 ] || echo "Left out the tests marked slow and $(($(wc -w <<< "$all_projects") - $(wc -w <<< "$projects"))) projects"
-  [ "$require_all" = 1 ] && [ "$avoidable" -gt 0 ] && echo "--require-all: a skip is a failure"
+  grep -c ': long test' "$results/skips" | awk '$1 {print "Left out " $1 " long tests, which count as skipped; --long runs them"}'
+  [ -z "$quick" ] || grep -som1 'Left out: .*\.md\.' "$results/dotnet-test.out" || echo "Left out the tests marked slow"
+  [ "$(problems)" = "$failed" ] || echo "--require-all: a skip is a failure"
   echo "Took $((SECONDS - started)) s"
   echo "$passed passed, $failed failed, $skipped skipped"
-  [ "$failed" = 0 ] && [ "$passed" -gt 0 ] && { [ "$require_all" = 0 ] || [ "$avoidable" -le 0 ]; }
+  [ "$(problems)" = 0 ] && [ "$passed" -gt 0 ]
   exit $?
 }
+problems() {
+  local avoidable=$((skipped - $(grep -cE ': (long test|not applicable)' "$results/skips")))
+  echo $((failed + (require_all && avoidable > 0 ? avoidable : 0)))
+}
 fail() { failed=$((failed + 1)); echo "$1" >> "$results/failures"; echo "FAILED: $1"; }
-pass() { passed=$((passed + 1)); echo "passed: $1"; }
+build() { # stage, arguments of dotnet
+  begin_stage "$1"
+  dotnet "${@:2}" -c Release --nologo -v quiet > "$results/build.log" 2>&1 && { passed=$((passed + 1)); return; }
+  grep -E 'error|warn' "$results/build.log" | sort -u | head -30
+  fail "$1"
+  return 1
+}
 
 report_script() { # name, exit code; the script's last line is "N passed, N failed, N skipped"
-  local log=$results/$1.out good bad left
+  local log=$results/${1/:/-}.out good bad left
   if read -r good bad left < <(tail -1 "$log" | sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p'); then
     passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left))
     sed -n "s/^FAILED: /$1: /p" "$log" >> "$results/failures"
@@ -129,157 +147,6 @@ report_script() { # name, exit code; the script's last line is "N passed, N fail
   else
     fail "$1: no result (exit code $2)"
   fi
-}
-
-# ---- what the tests need ----------------------------------------------------------------------------------------
-as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
-have_sdk() { command -v dotnet > /dev/null && dotnet --list-sdks 2> /dev/null | grep -q '^10\.'; }
-
-set_up_dotnet() {
-  have_sdk && return
-  [ -x "$HOME/.dotnet/dotnet" ] && export DOTNET_ROOT="$HOME/.dotnet" PATH="$HOME/.dotnet:$PATH" && have_sdk && return
-  if [ "$install" = 1 ]; then
-    command -v curl > /dev/null || install_packages curl ca-certificates libicu-dev
-    curl -fsSL --retry 3 https://dot.net/v1/dotnet-install.sh -o "$results/dotnet-install.sh" \
-      && bash "$results/dotnet-install.sh" --channel 10.0 --install-dir "$HOME/.dotnet" > "$results/dotnet-install.log" 2>&1
-    export DOTNET_ROOT="$HOME/.dotnet" PATH="$HOME/.dotnet:$PATH"
-  fi
-  have_sdk && return
-  [ -f "$results/dotnet-install.log" ] && tail -5 "$results/dotnet-install.log"
-  fail "the .NET SDK 10 is missing: run ./test.sh --install, or see https://dotnet.microsoft.com/download/dotnet/10.0"
-  finish
-}
-
-install_packages() {
-  command -v apt-get > /dev/null || { echo "not Debian or Ubuntu: install by hand: $*"; return; }
-  as_root env DEBIAN_FRONTEND=noninteractive sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "$@" \
-    > "$results/apt.log" 2>&1 || { echo "apt-get install $* failed:"; tail -3 "$results/apt.log"; }
-}
-
-set_up_tools() {
-  local missing=()
-  command -v node > /dev/null || missing+=(nodejs)
-  command -v npm > /dev/null || missing+=(npm)
-  command -v curl > /dev/null || missing+=(curl)
-  command -v strace > /dev/null || missing+=(strace)
-  command -v docker-compose > /dev/null || missing+=(docker-compose)
-  command -v radosgw > /dev/null || missing+=(radosgw ceph-mon ceph-osd ceph-common) # about 300 MiB
-  command -v etcd > /dev/null || missing+=(etcd-server)
-  command -v chromium > /dev/null || missing+=(chromium) # about 100 MiB
-  command -v ip > /dev/null || missing+=(iproute2)
-  [ "${MINIMILVUS_LONG:-}" != 1 ] || command -v wine > /dev/null || missing+=(wine wine64)
-  hash spin gcc 2> /dev/null || missing+=(spin gcc libc6-dev) # --native needs the compiler too
-  [ "$arm" = 0 ] || command -v qemu-aarch64 > /dev/null || command -v qemu-aarch64-static > /dev/null || missing+=(qemu-user)
-  [ "$arm" = 0 ] || [ -e /usr/aarch64-linux-gnu/lib/libstdc++.so.6 ] || missing+=(libc6-arm64-cross libstdc++6-arm64-cross)
-  [ "$(id -u)" != 0 ] || command -v mkfs.ext4 > /dev/null || missing+=(e2fsprogs) # only root mounts
-  if [ ${#missing[@]} -gt 0 ] && [ "$install" = 1 ]; then install_packages "${missing[@]}"; fi
-}
-
-# Debian and Ubuntu have no packages of MinIO and actionlint; conda-forge has both.
-conda_home=${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus
-export PATH="$PATH:$conda_home/minio/bin:$conda_home/actionlint/bin"
-set_up_from_conda() { # program, package
-  command -v "$1" > /dev/null || [ "$install" = 0 ] && return
-  command -v micromamba > /dev/null || { echo "no micromamba: install it, or $1 by hand"; return; }
-  micromamba create -q -y -p "$conda_home/$1" -c conda-forge "$2" > "$results/$1.log" 2>&1 \
-    || { echo "micromamba could not install $2:"; tail -3 "$results/$1.log"; }
-}
-
-# Only the long tests of the Helm chart and the compose profile need these. The etcd package provides etcdctl.
-kubernetes_home=${XDG_CACHE_HOME:-$HOME/.cache}/minimilvus/kubernetes
-export PATH="$PATH:$kubernetes_home/bin"
-set_up_kubernetes() {
-  [ "${MINIMILVUS_LONG:-}" = 1 ] && [ "$install" = 1 ] || return
-  hash helm kubectl kube-apiserver kube-controller-manager etcdctl 2> /dev/null && return
-  command -v micromamba > /dev/null || { echo "no micromamba: install it, or Helm, Kubernetes and etcdctl by hand"; return; }
-  micromamba create -q -y -p "$kubernetes_home" -c conda-forge kubernetes-helm kubernetes-server kubernetes-client etcd \
-    > "$results/kubernetes.log" 2>&1 || { echo "micromamba could not install Helm and Kubernetes:"; tail -3 "$results/kubernetes.log"; }
-}
-
-set_up_node_packages() {
-  local folder=tests/EndToEnd/node
-  [ -f "$folder/package-lock.json" ] && command -v npm > /dev/null || return
-  [ "$folder/node_modules/.package-lock.json" -nt "$folder/package-lock.json" ] && return
-  (cd "$folder" && npm ci --ignore-scripts --no-audit --no-fund) > "$results/npm.log" 2>&1 && touch "$folder/node_modules/.package-lock.json" \
-    || { echo "npm ci failed:"; tail -5 "$results/npm.log"; }
-}
-
-set_up_containers() {
-  local packages='curl jq'
-  if [ "$(tests/Containers/run.sh --engine)" = podman ] && [ "$(id -u)" = 0 ]; then
-    set_up_dotnet
-    set_up_from_conda minio minio-server
-    packages+=' podman crun netavark aardvark-dns catatonit iptables iproute2 mmdebstrap debian-archive-keyring docker-compose'
-  fi
-  [ "$install" = 0 ] || dpkg -s $packages > /dev/null 2>&1 || install_packages $packages
-}
-
-begin_stage "Set up"
-if [ "$containers" = 1 ]; then
-  set_up_containers
-  begin_stage "Containers"
-  tests/Containers/run.sh 2>&1 | tee "$results/Containers.out"
-  report_script Containers $?
-  grep '^Engine: ' "$results/Containers.out"
-  finish
-fi
-set_up_dotnet
-if [ "$quick" = 0 ]; then
-  set_up_tools; set_up_from_conda minio minio-server; set_up_from_conda actionlint actionlint; set_up_kubernetes; set_up_node_packages
-fi > "$results/setup.log" 2>&1 &
-setup=$!
-
-# ---- build once, while the tools install ------------------------------------------------------------------------
-begin_stage "Build"
-solution=MiniMilvus.sln platforms='win-x64 osx-arm64' prebuilt=--prebuilt
-if [ "$projects" != "$all_projects" ]; then
-  solution=$selection platforms='' prebuilt=''
-  mkdir -p obj
-  printf '{"solution":{"path":"../MiniMilvus.sln","projects":[%s]}}\n' \
-    "$(for name in $projects; do printf '"tests\\\\%s\\\\%s.csproj"\n' "$name" "$name"; done | paste -sd, -)" > "$selection"
-fi
-dotnet build "$solution" -p:ShouldUnsetParentConfigurationAndPlatform=false -c Release -p:RunAnalyzers="$analyzers" --nologo -v quiet > "$results/build.log" 2>&1
-built=$?
-wait "$setup"
-cat "$results/setup.log"
-if [ "$built" = 0 ]; then
-  pass "build, warnings as errors"
-else
-  grep -E 'error|warn' "$results/build.log" | sort -u | head -30
-  fail "build"
-  finish
-fi
-
-if [ -n "$server" ]; then
-  begin_stage "$server server"
-  dotnet publish src/Host -c Release -p:$server=true -p:BuildProjectReferences=false -o "$results/server" --nologo -v quiet ||
-    { fail "$server server"; finish; }
-  export MINIMILVUS_NATIVE=$results/server/minimilvus
-  pass "$server server"
-fi
-
-# ---- other platforms, without the analyzers ---------------------------------------------------------------------
-for rid in $platforms; do
-  begin_stage "Cross-build for $rid"
-  # Without the native launcher: its pack for a foreign platform is a download that not every feed has.
-  if dotnet build src/Host -c Release --no-dependencies -m:1 -p:ServerRuntime="$rid" -p:SelfContained=false -p:UseAppHost=false \
-    --nologo -v quiet > "$results/$rid.log" 2>&1; then
-    pass "cross-build for $rid"
-  else
-    grep -E 'error' "$results/$rid.log" | sort -u | head -5
-    fail "cross-build for $rid"
-  fi
-done
-
-# ---- every test project -----------------------------------------------------------------------------------------
-counter() { grep -o '<Counters [^>]*>' "$2" | grep -o " $1=\"[0-9]*\"" | grep -o '[0-9]*' | head -1; }
-
-run_tests() { # project
-  local name=$1 limit=''
-  command -v timeout > /dev/null && limit="timeout --kill-after=10 ${MINIMILVUS_TEST_TIMEOUT:-$project_limit}"
-  $nice $limit dotnet test "tests/$name/bin/Release/net10.0/MiniMilvus.$name.dll" --nologo ${filter:+--filter "$filter"} \
-    --blame-hang-timeout "$test_limit" --blame-hang-dump-type none --results-directory "$results" \
-    --logger "trx;LogFileName=$name.trx" --logger "console;verbosity=normal"
 }
 
 # CI may show only the end of the output, so the final list repeats the cause of a project's first five failures: four lines of the
@@ -301,91 +168,145 @@ list_failures() { # project name, log
     }' "$2"
 }
 
-report_tests() { # project, exit code
-  local name=$1 status=$2 log=$results/$1.log trx=$results/$1.trx total good bad left
-  LC_ALL=C tr -d '\r' < "$results/$name.out" > "$log"
-  if [ ! -s "$trx" ] || ! grep -q '<Counters ' "$trx"; then
-    tail -30 "$log"
-    fail "$name: no result (exit code $status)"
-    return
-  fi
-  total=$(counter total "$trx") good=$(counter passed "$trx") bad=$(counter failed "$trx")
-  left=$((total - good - bad))
-  passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left))
-  echo "$good passed, $bad failed, $left skipped"
-  if [ "$left" -gt 0 ]; then
-    awk -v project="$name" '/ \[SKIP\]$/{sub(/^\[xUnit[^]]*\] */,""); sub(/ \[SKIP\]$/,""); test=$0; next}
-      test{sub(/^\[xUnit[^]]*\] */,""); print project ": " test ": " $0; test=""}' "$log" >> "$results/skips"
-  fi
-  if [ "$bad" -gt 0 ]; then
-    list_failures "$name" "$log" >> "$results/failures"
-    awk '/^ *Failed /{show=1} /^ *(Passed|Skipped) /{show=0} /^Test Run Failed/{show=0} show' "$log" | head -150
-  fi
+report_tests() { # job, exit code
+  local name=$1 status=$2 folder=$results/${1/:/-} log=$results/test.log total good bad
+  LC_ALL=C tr -d '\r' < "$folder.out" > "$log"
+  read -r total good bad < <(awk -F'"' '/<Counters /{total += $2; good += $6; bad += $8} END {print total + 0, good + 0, bad + 0}' \
+    /dev/null "$folder"/*.trx)
+  passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + total - good - bad))
+  echo "$good passed, $bad failed, $((total - good - bad)) skipped"
+  # Read from the result files, because `dotnet test` interleaves the output of its projects.
+  awk -v job="$name" '/<UnitTestResult /{test = $0; gsub(/.* testName="|" computerName.*/, "", test); skip = /outcome="NotExecuted"/}
+    skip && gsub(/.*<Message>|<\/Message>.*/, "") {print job ": " test ": " $0; skip = 0}' /dev/null "$folder"/*.trx >> "$results/skips"
+  list_failures "$name" "$log" >> "$results/failures"
+  awk '/^  Failed /{show=1} /^ *(Passed|Skipped) |^Test Run Failed/{show=0} show' "$log" | head -150
   if [ "$status" != 0 ] && [ "$bad" = 0 ]; then
+    grep -E -A3 ': error |aborted|^No test |crash occurred' "$log" | head -30
     tail -15 "$log"
-    fail "$name: the test host ended with exit code $status"
-  elif [ "$total" = 0 ]; then
+    fail "$name: $([ "$status" = 124 ] && echo 'reached its time limit' || echo "exit code $status")"
+  elif [ "$total" = 0 ] && [ -z "$(remainder "$name")" ]; then
     fail "$name: ran no test"
   fi
-  return 0
 }
 
-run_job() { # a folder of tests/, or Spec
-  local TIMEFORMAT="$1 %0R %0U %0S" nice='nice -n 5'
-  export DOTNET_TC_CallCountThreshold=0x1000 # Most processes live for seconds, so the JIT optimizes only the hottest code.
-  case "$1" in
-    # It computes for minutes on one thread, which would get too small a share of the cores at equal priority.
-    Simulation) nice=''; export DOTNET_TC_CallCountThreshold=0x400 DOTNET_TC_CallCountingDelayMs=0 DOTNET_gcConcurrent=0 ;;
-    ClusterSimulation | Index.Tests) DOTNET_TC_CallCountThreshold=0x400 ;;
+remainder() { # Prints the negation of a suite's first-tier filter, if this run includes `dotnet test`.
+  [ -n "$named$long" ] || table "$1" 4 | sed -E 's/^-$//; s/[=~]/!&/g; s/!!//g; s/&/|/g'
+}
+
+run_job() { # a suite, a slice or dotnet-test
+  local TIMEFORMAT="$1 %0R %0U %0S" name=${1%:*} folder=$results/${1/:/-} run='nice -n 5' share='' seconds=2700 hang=10min
+  local filter=$(remainder "$name") settings=tests/$name/test.runsettings
+  [ -z "$quick" ] || filter='Speed!=Slow'
+  [ -f "$settings" ] || settings=tests/test.runsettings
+  # Except for slices, the limits only end what hangs.
+  if is_script "$name" || [ "${MINIMILVUS_LONG:-}" = 1 ]; then seconds=28800 hang=90min; fi
+  [ -z "$long" ] || share=${1#*:}/$(table "$name" 3) seconds=1800
+  # It computes for minutes on one thread, which would get too small a share of the cores at equal priority.
+  [ "$name" != Simulation ] || run=''
+  command -v timeout > /dev/null && run+=" timeout --kill-after=30 ${MINIMILVUS_TEST_TIMEOUT:-$seconds}"
+  [ -z "$share" ] || case "$name" in
+    Simulation | Mutations) export MINIMILVUS_SLICE=$share ;;
+    *) export MINIMILVUS_TEST_SHARE=$share ;;
   esac
-  time case "$1" in
-    Arm) $nice timeout --kill-after=30 7200 tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;
-    Mutations) $nice timeout --kill-after=30 18000 tests/Mutations/run.sh $prebuilt $([ "$mutations" = ci ] && echo --ci) ;;
-    Spec) $nice spec/check.sh ;;
-    *) run_tests "$1" ;;
-  esac > "$results/$1.out" 2>&1
+  local reports=(--blame-hang-timeout $hang --blame-hang-dump-type none --results-directory "$folder"
+    --logger trx --logger 'console;verbosity=normal')
+  time case "$name" in
+    dotnet-test) MINIMILVUS_CPU_REPORTS=$results/cpu VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=5000 $run dotnet test "${reports[@]}" ;;
+    Arm) $run env -u MINIMILVUS_LONG tests/Arm/run.sh $prebuilt $([ "$arm" = ci ] && echo KernelTests QuantizedKernelTests) ;;
+    Mutations) $run env -u MINIMILVUS_LONG tests/Mutations/run.sh $prebuilt $([ "$mutations" = ci ] && echo --ci) ;;
+    Spec) $run spec/check.sh ;;
+    *) $run dotnet test "tests/$name/bin/Release/net10.0/MiniMilvus.$name.dll" -s "$settings" ${filter:+--filter "$filter"} "${reports[@]}" ;;
+  esac > "$folder.out" 2>&1
 }
 
 collect() { # Reports finished jobs until at most $1 are running, or at most $2 after half a core has been idle for six seconds.
   local job pid name begun status allowed=$1 since=$SECONDS idle=$(machine_idle)
-  while [ $(wc -w <<< "$running") -gt "$allowed" ]; do
+  while [ $(wc -w <<< "${running/dotnet-test/counts twice}") -gt "$allowed" ]; do
     sleep 0.3
     if [ -n "$idle" ] && [ $((SECONDS - since)) -ge 6 ]; then
       if [ $((2 * ($(machine_idle) - idle))) -ge $((SECONDS - since)) ]; then allowed=$2; else allowed=$1; fi
       since=$SECONDS idle=$(machine_idle)
     fi
     for job in $running; do
-      IFS=: read -r pid name begun <<< "$job"
+      IFS=: read -r pid begun name <<< "$job"
       kill -0 "$pid" 2> /dev/null && continue
       wait "$pid"
       status=$?
       step "$name, $((SECONDS - begun)) s"
-      case "$name" in
-        Arm | Mutations | Spec) cat "$results/$name.out"; report_script "$name" "$status" ;;
-        *) report_tests "$name" "$status" ;;
-      esac
+      if is_script "$name"; then cat "$results/${name/:/-}.out"; report_script "$name" "$status"; else report_tests "$name" "$status"; fi
       running=${running/ $job/}
     done
   done
 }
-start_jobs() { # how many may run at once, how many if cores are idle, names
-  local name
-  for name in "${@:3}"; do
-    collect $(($1 - 1)) $(($2 - 1))
-    run_job "$name" 2> "$results/$name.time" &
-    running+=" $!:$name:$SECONDS"
-  done
+start() { run_job "$1" 2> "$results/cpu/${1/:/-}.time" & running+=" $!:$SECONDS:$1"; }
+
+have_sdk() { dotnet --list-sdks 2> /dev/null | grep '^10\.' > /dev/null; }
+find_sdk() {
+  have_sdk || export DOTNET_ROOT="$HOME/.dotnet" PATH="$HOME/.dotnet:$PATH"
+  have_sdk || { [ -n "$install" ] && .ci/install sdk && hash -r && have_sdk; } ||
+    { fail "the .NET SDK 10 is missing: run ./test.sh --install, or see https://dotnet.microsoft.com/download/dotnet/10.0"; finish; }
 }
 
-begin_stage "Tests"
-scripts=$([ "$mutations" = 0 ] || echo Mutations; [ "$arm" = 0 ] || echo Arm)
-# Many tests wait, so it takes three or four jobs to keep two cores busy.
-if [ -n "$prebuilt" ]; then
-  start_jobs 3 4 $(sed -n 1,3p <<< "$projects") $scripts $(sed 1,3d <<< "$projects") Spec
-else
-  start_jobs 3 4 $projects
-  start_jobs 1 1 $scripts # They build what they need, which could replace the files of a running test.
+begin_stage "Set up"
+if [ -n "$containers" ]; then
+  if [ "$(tests/Containers/run.sh --engine)" = podman ] && [ "$(id -u)" = 0 ]; then find_sdk; podman=podman; fi
+  [ -z "$install" ] || .ci/install containers ${podman:-}
+  begin_stage "Containers"
+  tests/Containers/run.sh 2>&1 | tee "$results/Containers.out"
+  report_script Containers $?
+  grep '^Engine: ' "$results/Containers.out"
+  finish
 fi
+find_sdk
+if [[ -n $install && -z $quick ]]; then .ci/install tools $long $([[ $jobs = *Arm* ]] && echo arm); fi > "$results/setup.log" 2>&1 &
+
+solution=MiniMilvus.sln prebuilt='' projects=$(for job in $jobs; do is_script "$job" || echo "${job%:*}"; done | uniq)
+if [[ -n $named && ! (-n $long && $jobs =~ EndToEnd|Mutations) ]]; then # The long end-to-end tests run samples and other suites.
+  solution=$selection
+  printf '{"solution":{"path":"../MiniMilvus.sln","projects":[%s]}}\n' \
+    "$(for name in ${projects:-Support}; do printf '"tests\\\\%s\\\\%s.csproj"\n' "$name" "$name"; done | paste -sd, -)" > "$selection"
+elif [ "$quick$server$analyzers" = 1false ]; then
+  solution='' # `dotnet test` builds what it needs.
+else
+  prebuilt=--prebuilt; export MINIMILVUS_PREBUILT=1
+fi
+[ -z "$solution" ] || build Build build "$solution" -p:ShouldUnsetParentConfigurationAndPlatform=false -p:RunAnalyzers=$analyzers
+wait
+cat "$results/setup.log"
+[ "$failed" = 0 ] || finish
+if [ -n "$server" ]; then
+  build "$server server" publish src/Host -p:$server=true -p:BuildProjectReferences=false -o "$results/server" || finish
+  export MINIMILVUS_NATIVE=$results/server/minimilvus
+fi
+# Without the native launcher: its pack for a foreign platform is a download that not every feed has.
+[ -n "$named$quick" ] || for rid in win-x64 osx-arm64; do
+  build "Cross-build for $rid" build src/Host --no-dependencies -m:1 -p:ServerRuntime=$rid -p:SelfContained=false -p:UseAppHost=false
+done
+
+begin_stage "Tests"
+if [ -n "$long" ]; then
+  # A slice's result holds only for the same sources and options.
+  progress=obj/long-$({ echo "$server,$require_all,$mutations,$arm"; git rev-parse HEAD; git diff HEAD
+    git ls-files --others --exclude-standard | git hash-object --stdin-paths; } 2> /dev/null | cksum | cut -d' ' -f1)
+  forget() { grep -svxF "$(printf '%s\n' "$@")" "$progress" > "$progress.new"; mv "$progress.new" "$progress"; }
+  for job in $jobs; do
+    if [[ "$named " != *" $job "* ]] && grep -sqxF "$job" "$progress"; then echo "$job passed earlier ($progress)"; continue; fi
+    before=$(problems)
+    start "$job"
+    collect 0 0
+    if [ "$(problems)" = "$before" ]; then echo "$job" >> "$progress"; else forget "$job"; fi
+  done
+  [[ $named = *:* || $(problems) != 0 ]] || forget $jobs # A complete run starts over next time.
+  finish
+fi
+if [ -z "$named" ]; then
+  start dotnet-test
+  until grep -sq '^Test run for' "$results/dotnet-test.out" || ! kill -0 $! 2> /dev/null; do sleep 1; done # Its build must end first.
+fi
+for job in $jobs; do
+  # Many tests wait, so it takes three or four jobs to keep two cores busy. A script that builds could replace the files of a running test.
+  if is_script "$job" && [ -z "$prebuilt" ]; then collect 0 0; start "$job"; collect 0 0; else collect 2 3; start "$job"; fi
+done
 collect 0 0
 finish
 }

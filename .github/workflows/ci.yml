@@ -9,7 +9,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
@@ -22,7 +22,7 @@ jobs:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2 # for MinIO
       # As root: tests of full and failing disks mount their own.
-      - run: sudo -E env "PATH=$PATH" ./test.sh --require-all --analyzers --composite --mutations=ci --install
+      - run: sudo -E env "PATH=$PATH" .ci/run
       - name: Quantized search with narrower SIMD registers and without SIMD
         run: for off in AVX512 AVX2 HWIntrinsic; do sudo -E env "PATH=$PATH" "DOTNET_Enable$off=0" dotnet test tests/Index.Tests --filter FullyQualifiedName~Quantized || exit 1; done
 
@@ -38,12 +38,11 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
-      - run: dotnet build MiniMilvus.sln -c Release
-      - run: ./test.sh --quick
-        shell: bash
+      - run: dotnet test
+      - run: dotnet build -c Release
       - name: The index on Arm
         if: matrix.os == 'macos-latest'
-        run: dotnet test tests/Index.Tests -c Release
+        run: dotnet test tests/Index.Tests --filter Speed=Slow
 
   containers:
     runs-on: ubuntu-latest

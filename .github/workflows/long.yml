@@ -8,19 +8,25 @@ permissions:
   contents: read
 
 jobs:
+  list:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      runs: ${{ steps.list.outputs.runs }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        shell: bash
+        run: ./test.sh --long --list | jq -Rnr '"runs=\(["--long " + inputs, "--native EndToEnd"])"' >> "$GITHUB_OUTPUT"
+
   test:
+    needs: list
     strategy:
       fail-fast: false
       matrix:
-        # Split because a job may run for six hours at most.
-        arguments:
-          - --long EndToEnd
-          - --native EndToEnd
-          - --long Simulation
-          - --long $(grep -l Microsoft.NET.Test.Sdk tests/*/*.csproj | grep -vE 'EndToEnd|Simulation')
-          - --mutations --arm Tidy
+        arguments: ${{ fromJSON(needs.list.outputs.runs) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:

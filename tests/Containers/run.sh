@@ -18,6 +18,6 @@ if [ "$ENGINE" = docker ]; then
 fi
 
 [ "$(id -u)" = 0 ] && hash podman crun mmdebstrap docker-compose ip minio dotnet ||
-  skip "Docker with Compose, or root and the tools that ./test.sh --containers installs"
+  skip "Docker with Compose, or root and the tools that ./test.sh --install --containers installs"
 echo "Engine: Podman, with stand-ins for the .NET, etcd and MinIO images, because Docker is not available"
 exec tests/Containers/podman.sh

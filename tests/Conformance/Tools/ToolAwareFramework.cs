@@ -9,7 +9,7 @@ namespace MiniMilvus.Conformance.Tools;
 /// xunit's own, but for classes that need a tool which is missing or leave tests to long runs: for xunit both are properties of an
 /// attribute, and a suite's attributes are inherited.
 /// </summary>
-public sealed class ToolAwareFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+internal sealed class ToolAwareFramework(IMessageSink diagnostics) : SuiteFramework(diagnostics)
 {
     protected override ITestFrameworkDiscoverer CreateDiscoverer(IAssemblyInfo assemblyInfo) =>
         new Discoverer(assemblyInfo, SourceInformationProvider, DiagnosticMessageSink);

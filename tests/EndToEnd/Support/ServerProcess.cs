@@ -32,7 +32,7 @@ internal sealed partial class ServerProcess : IAsyncDisposable
     public bool HasExited => _hosted?.Exited.IsCompleted ?? Process.HasExited;
 
     public static string Assembly { get; } = Path.Combine(
-        Tools.Root, "src/Host/bin", AppContext.BaseDirectory.Contains("/Release/", StringComparison.Ordinal) ? "Release" : "Debug",
+        Tools.Root, "src/Host/bin", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name,
         "net10.0/minimilvus.dll");
 
     /// <summary>The server under test. <c>./test.sh --native</c> sets the variable.</summary>
