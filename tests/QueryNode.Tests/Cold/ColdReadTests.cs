@@ -72,13 +72,14 @@ public sealed class ColdReadTests
     {
         await using var world = await FilledAsync();
         await using var lazy = await LazyNode.StartAsync(world, LazyNode.AlwaysCold);
-        var (after, pages) = ((SearchPlace?)null, 0);
+        var (after, pages, seen) = ((SearchPlace?)null, 0, new HashSet<PrimaryKey>());
         do
         {
             Task<SearchResult> AskAsync(QueryNodeRole node) => world.SearchAsync(50, World.VectorOf(1), 20, filter,
                 r => (metric == MetricType.L2 ? r : Sparse(r, metric)) with { IsPage = true, After = after }, node);
             var page = await AskAsync(world.Node);
             AssertSame(page, await AskAsync(lazy.Node));
+            Assert.All(Enumerable.Range(0, page.Scores.Length), i => Assert.True(seen.Add(RowBatch.KeyOf(page.Keys, i)), "repeated key"));
             after = page.Scores.IsEmpty ? null : new SearchPlace(page.Scores[^1], RowBatch.KeyOf(page.Keys, page.Keys.Count - 1));
             pages++;
         }
