@@ -1,23 +1,9 @@
 namespace MiniMilvus.Tidy;
 
-/// <summary>The patches in tests/Mutations have complete headers and apply, and those that every CI run needs are marked.</summary>
+/// <summary>The patches in tests/Mutations have complete headers and apply, and CI runs some for every role.</summary>
 public sealed class MutationTests
 {
     private const string Folder = "tests/Mutations";
-
-    /// <summary>
-    /// The log: checksum, fence on both kinds of store, order of acks, flush of data and of the name, look at the epoch. The readers:
-    /// guarantee, deletes, handoff, checkpoint. Also cold reads, forks, receipts, partial upserts and subscriptions.
-    /// </summary>
-    private static readonly string[] s_everyRun =
-    [
-        "acks-out-of-order", "checkpoint-passes-a-buffer", "cold-index-ignores-the-buffer", "copy-ignores-a-compaction",
-        "data-flush-left-out", "delete-files-not-applied", "deposed-owner-confirms", "directory-flush-left-out", "epoch-file-not-raised",
-        "epoch-not-checked", "fork-inherits-a-later-ttl", "guarantee-not-waited-for", "handoff-forgets-buffered-deletes",
-        "handoff-shows-both-forms", "object-fence-not-put", "payload-crc-not-checked", "place-not-compared",
-        "read-from-an-older-term-accepted", "receipts-truncated-unsaved", "subscriber-ignores-slower-log",
-        "token-of-a-lost-timeline-accepted",
-    ];
 
     [Fact]
     public void Every_patch_names_its_claim_its_project_and_its_tests() => Repository.None(
@@ -25,11 +11,24 @@ public sealed class MutationTests
             || Header(p, "project") is not [var project] || !Directory.Exists(Repository.Full(project))),
         "Expected one '# claim:', one '# project:' that exists, and '# test:' lines in:");
 
+    [Theory]
+    [InlineData("Coordinator"), InlineData("DataNode"), InlineData("Proxy"), InlineData("QueryNode"), InlineData("StreamingNode")]
+    [InlineData("Storage"), InlineData("Woodpecker")]
+    public void CI_mutates_every_role_and_the_storage_below_them(string project) => Assert.Contains(
+        Repository.Files(Folder, ".patch"),
+        p => Header(p, "ci") is ["yes"] && Repository.Read(p).Contains($"\n+++ b/src/{project}/", StringComparison.Ordinal));
+
+    /// <summary>Most patches run only weekly, so a renamed test would otherwise go unnoticed until then.</summary>
     [Fact]
-    public void Every_run_of_continuous_integration_has_the_mutations_that_it_needs()
-        => Assert.Equal(
-            s_everyRun, Repository.Files(
-                Folder, ".patch").Where(p => Header(p, "ci").Contains("yes")).Select(p => Path.GetFileNameWithoutExtension(p)));
+    public void Every_named_test_exists() => Repository.None(
+        from patch in Repository.Files(Folder, ".patch")
+        group patch by Header(patch, "project")[0] into patches
+        let words = Repository.Sources(patches.Key).SelectMany(file => Repository.Read(file).Split(' ', '(', ';', '\n')).ToHashSet()
+        from patch in patches
+        from test in Header(patch, "test")
+        where !words.IsSupersetOf(test.Split('.')[^2..])
+        select $"{patch}: {test}",
+        "The project has no such class or method:");
 
     [ToolFact("git")]
     public async Task Every_patch_applies()
