@@ -1,0 +1,45 @@
+using System.Diagnostics;
+using System.Reflection;
+using Xunit.Abstractions;
+
+namespace MiniMilvus.Host.Tests.Budgets;
+
+/// <summary>Costs that do not depend on the machine's speed. Runs alone, because allocations are counted for the whole process.</summary>
+[Collection(nameof(Costs))]
+public sealed class BudgetTests(Costs costs, ITestOutputHelper output) : IClassFixture<Costs>
+{
+    /// <summary>Searches have 20 KB to spare: on a starved machine, more awaits suspend and periodic work enters every sample.</summary>
+    [ConditionalTheory<ReleaseBuild>]
+    [InlineData("bytes allocated per vector search, growing", 68_000)]
+    [InlineData("bytes allocated per filtered search, growing", 68_000)]
+    [InlineData("bytes allocated per text search, growing", 68_000)]
+    [InlineData("bytes allocated per vector search, sealed", 64_000)]
+    [InlineData("bytes allocated per filtered search, sealed", 64_000)]
+    [InlineData("bytes allocated per text search, sealed", 64_000)]
+    [InlineData("bytes allocated per replayed row, folder", 6_800)]
+    [InlineData("bytes allocated per replayed row, bucket", 3_400)]
+    [InlineData("bytes read per replayed row, bucket", 2_000)]
+    [InlineData("bucket requests per insert", 1)]
+    [InlineData("bucket requests per upsert", 1)]
+    [InlineData("bucket requests per delete", 1)]
+    [InlineData("bucket requests per strong search", 0)]
+    [InlineData("bucket requests for the log per replay", 40)]
+    [InlineData("bucket PUTs for segments per flush", 10)]
+    public void Cost_is_within_its_budget(string cost, long budget)
+    {
+        output.WriteLine($"{cost}: {costs[cost]} of {budget}");
+        Assert.True(costs[cost] <= budget, $"{cost}: {costs[cost]} exceeds the budget of {budget}");
+        Assert.True(2 * costs[cost] >= budget, $"{cost}: {costs[cost]} is below half of {budget}; lower the budget or fix the measurement");
+    }
+
+    [ConditionalTheory<Linux>]
+    [InlineData("bytes read per replayed row, folder", 3_500)]
+    public void Cost_that_the_kernel_counts_is_within_its_budget(string cost, long budget) => Cost_is_within_its_budget(cost, budget);
+
+    private sealed class ReleaseBuild : ITestCondition
+    {
+        public static string? SkipReason => typeof(Costs).Assembly.GetCustomAttribute<DebuggableAttribute>()?.IsJITOptimizerDisabled == true
+            ? "not applicable: a Debug build allocates for every async call"
+            : null;
+    }
+}
