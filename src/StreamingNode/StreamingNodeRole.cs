@@ -274,6 +274,12 @@ public sealed class StreamingNodeRole(
             await using var owner = await ChannelOwner.OpenAsync(
                 assignment, woodpecker, coordinator, catalog.Current.Collections.Values, options, memory, time, stations,
                 _rebalancer?.TakePreparedRecovery(assignment.Channel), Checkpoints, Objects, ct);
+            if (catalog.Current.SlowestSubscriptionOf(assignment.Channel, time.GetUtcNow()) is not null)
+            {
+                // The replay also counted the entries that are kept only for subscribers, which must not cause backpressure (C5).
+                owner.Backlog.Release(LogTruncation.LowestCheckpoint(catalog.Current, assignment.Channel, owner.Confirmed));
+            }
+
             _service.Add(owner);
             hasOpened = true;
             _rebalancer?.ResetBackoff();

@@ -34,17 +34,7 @@ internal sealed class LogTruncation(
         var until = owner.Confirmed;
         await catalog.RefreshAsync(ct);
         var snapshot = catalog.Current;
-        foreach (var collection in snapshot.Collections.Values)
-        {
-            foreach (var vchannel in collection.Channels)
-            {
-                if (vchannel.PChannel == channel)
-                {
-                    until = LogPosition.Min(until, snapshot.CheckpointOf(vchannel)?.Position ?? LogPosition.Beginning);
-                }
-            }
-        }
-
+        until = LowestCheckpoint(snapshot, channel, until);
         foreach (var entry in (await meta.RangeAsync(CatalogKeys.Readers(channel), ct)).Entries)
         {
             until = LogPosition.Min(until, LogPosition.Parse(Encoding.ASCII.GetString(entry.Value.Span)));
@@ -64,5 +54,22 @@ internal sealed class LogTruncation(
 
         await owner.AdvanceIdleReadersAsync(marks.Tail, ct);
         return until > marks.TruncatedUntil ? until : marks.TruncatedUntil;
+    }
+
+    /// <summary>The lowest checkpoint of a channel's shards, but at most <paramref name="until"/>.</summary>
+    public static LogPosition LowestCheckpoint(CatalogSnapshot snapshot, PChannel channel, LogPosition until)
+    {
+        foreach (var collection in snapshot.Collections.Values)
+        {
+            foreach (var vchannel in collection.Channels)
+            {
+                if (vchannel.PChannel == channel)
+                {
+                    until = LogPosition.Min(until, snapshot.CheckpointOf(vchannel)?.Position ?? LogPosition.Beginning);
+                }
+            }
+        }
+
+        return until;
     }
 }

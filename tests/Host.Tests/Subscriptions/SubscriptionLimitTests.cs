@@ -91,6 +91,26 @@ public sealed class SubscriptionLimitTests : IAsyncLifetime, IStationSink
     }
 
     [Fact]
+    public async Task Log_held_for_a_subscriber_rejects_no_write_after_a_restart() // (C4, C5)
+    {
+        await StartAsync(options => options);
+        await _server.CreateAsync("c", shards: 1);
+        (await _server.FollowAsync("c", "copy")).Dispose();
+        await _server.WriteAsync("insert", "c", 1, [.. Enumerable.Range(1, 2000)]);
+        await _server.PostAsync("collections/flush", new { collectionName = "c" });
+
+        _server.Configure = options => options with
+        {
+            StreamingNode = new() { BacklogBytesMax = 8 * 1024, TruncationInterval = TimeSpan.FromHours(1) },
+        };
+        await _server.RestartAsync();
+        using var reader = await _server.FollowAsync("c");
+        await _server.WriteAsync("insert", "c", 2, [0]);
+
+        Assert.Equal(["insert 0=2"], Lines(await reader.UntilAsync(await _server.NowAsync())));
+    }
+
+    [Fact]
     public async Task Compaction_keeps_the_rows_of_an_unfinished_snapshot() // (C2)
     {
         await StartAsync(options => options with { Common = new() { RetentionDuration = TimeSpan.Zero } });
