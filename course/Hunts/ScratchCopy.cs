@@ -48,8 +48,8 @@ internal static class ScratchCopy
                 files[file] = Read(root, file);
             }
 
-            // A path that starts with an MSBuild property refers to a generated file.
-            var included = Regex.Matches(files[project], @"<(?:ProjectReference|Compile|EmbeddedResource) Include=""([^""$][^""]*)")
+            // A path that starts with an MSBuild property refers to a generated file. A wildcard names web pages, which no hunt needs.
+            var included = Regex.Matches(files[project], @"<(?:ProjectReference|Compile|EmbeddedResource) Include=""([^""$][^""*]*)""")
                 .SelectMany(item => item.Groups[1].Value.Split(';')).Select(path => Relative(root, Path.Combine(root, folder, path)));
             foreach (var file in included.Where(file => !files.ContainsKey(file)))
             {

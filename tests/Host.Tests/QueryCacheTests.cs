@@ -104,5 +104,5 @@ public sealed class QueryCacheTests : IDisposable
     }
 
     private static string? Open(HostOptions options, OwnedResources owned) =>
-        new QueryCache(options, owned, NullLogger.Instance).OpenDisk()?.Root;
+        ((Storage.Disk.RealDisk?)new QueryCache(options, new Folders(), owned, NullLogger.Instance).OpenDisk())?.Root;
 }

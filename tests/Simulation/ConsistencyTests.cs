@@ -3,9 +3,11 @@ using Xunit.Abstractions;
 namespace MiniMilvus.Simulation;
 
 [Collection(nameof(Simulation))]
+[Trait("Speed", "Slow")]
+[Trait("Slices", "All")]
 public sealed class ConsistencyTests(ITestOutputHelper output)
 {
     [Fact]
     public void Histories_of_all_levels_keep_their_guarantees() =>
-        WorldProcess.Run(output, "consistency", "1", WorldProcess.IsLong ? "200" : "4");
+        WorldProcess.Run(output, ["consistency", .. WorldProcess.Seeds(4, whenLong: 200)]);
 }

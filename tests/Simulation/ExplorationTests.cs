@@ -10,6 +10,7 @@ namespace MiniMilvus.Simulation;
 /// reply.
 /// </summary>
 [Collection(nameof(Simulation))]
+[Trait("Speed", "Slow")]
 public sealed class ExplorationTests(ITestOutputHelper output)
 {
     /// <summary>A plot that grows beyond this is to be made smaller, not cut.</summary>

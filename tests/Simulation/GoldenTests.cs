@@ -41,6 +41,7 @@ public sealed class GoldenTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Exercises))]
+    [Trait("Speed", "Slow")]
     public void Solution_of_an_exercise_is_what_happens(string exercise)
     {
         var solution = Path.Combine(ExerciseFolder, $"{exercise}.golden");

@@ -10,6 +10,7 @@ namespace MiniMilvus.Simulation;
 
 /// <summary>Tests of "transcript FILE --html OUT" and of the page that it writes.</summary>
 [Collection(nameof(Simulation))]
+[Trait("Speed", "Slow")]
 public sealed class ReplayTests(ITestOutputHelper output) : IDisposable
 {
     private static readonly JsonSerializerOptions s_json =

@@ -1,4 +1,3 @@
-using System.Globalization;
 using MiniMilvus.Simulation.Faults;
 using Xunit.Abstractions;
 
@@ -9,6 +8,7 @@ namespace MiniMilvus.Simulation;
 /// every step, else at every 9th to 39th.
 /// </summary>
 [Collection(nameof(Simulation))]
+[Trait("Speed", "Slow")]
 public sealed class SystematicTests(ITestOutputHelper output)
 {
     [Theory]
@@ -20,8 +20,9 @@ public sealed class SystematicTests(ITestOutputHelper output)
     [InlineData(FaultKinds.FailAfter, 39)]
     [InlineData(FaultKinds.NoSpace, 39)]
     [InlineData(FaultKinds.Slow, 39)]
+    [Trait("Slices", "All")]
     public void Fault_at_any_step_loses_no_acked_entry(string kind, int stride) =>
-        WorldProcess.Run(output, "steps", kind, "1", (WorldProcess.IsLong ? 1 : stride).ToString(CultureInfo.InvariantCulture));
+        WorldProcess.Run(output, ["steps", kind, .. WorldProcess.Steps(1, stride)]);
 
     [Fact]
     public void Every_fault_strikes_every_station_where_it_applies() => WorldProcess.Run(output, "stations");

@@ -8,26 +8,25 @@ namespace MiniMilvus.Simulation;
 /// that a seed chooses. MINIMILVUS_LONG=1 walks a thousand seeds each, in slices.
 /// </summary>
 [Collection(nameof(Simulation))]
+[Trait("Speed", "Slow")]
 public sealed class WalkTests(ITestOutputHelper output)
 {
-    public static TheoryData<int, int> Slices => WorldProcess.Slices(50, 20);
+    [Fact]
+    [Trait("Slices", "All")]
+    public void Logs_on_objects_keep_every_invariant_under_faults() => Walk(Place.Objects);
 
-    [Theory]
-    [MemberData(nameof(Slices))]
-    public void Logs_on_objects_keep_every_invariant_under_faults(int first, int count) => Walk(Place.Objects, first, count);
+    [Fact]
+    [Trait("Slices", "All")]
+    public void Logs_under_a_lock_keep_every_invariant_under_faults() => Walk(Place.LockedObjects);
 
-    [Theory]
-    [MemberData(nameof(Slices))]
-    public void Logs_under_a_lock_keep_every_invariant_under_faults(int first, int count) => Walk(Place.LockedObjects, first, count);
+    [Fact]
+    [Trait("Slices", "All")]
+    public void Logs_on_a_disk_keep_every_invariant_under_faults() => Walk(Place.Local);
 
-    [Theory]
-    [MemberData(nameof(Slices))]
-    public void Logs_on_a_disk_keep_every_invariant_under_faults(int first, int count) => Walk(Place.Local, first, count);
-
-    [Theory]
-    [MemberData(nameof(Slices))]
-    public void Replicated_logs_keep_every_invariant_under_faults(int first, int count) =>
-        WorldProcess.Run(output, "quorum", $"{first}", $"{count}");
+    [Fact]
+    [Trait("Slices", "All")]
+    public void Replicated_logs_keep_every_invariant_under_faults() =>
+        WorldProcess.Run(output, ["quorum", .. WorldProcess.Seeds(20)]);
 
     [Theory]
     [InlineData(nameof(Place.Objects))]
@@ -41,6 +40,6 @@ public sealed class WalkTests(ITestOutputHelper output)
         Assert.Equal(first, second);
     }
 
-    private void Walk(Place place, int first, int count) =>
-        WorldProcess.Run(output, "walk", $"{place}", $"{first}", $"{count}");
+    private void Walk(Place place) =>
+        WorldProcess.Run(output, ["walk", $"{place}", .. WorldProcess.Seeds(20)]);
 }

@@ -8,7 +8,6 @@ namespace MiniMilvus.Simulation;
 /// </summary>
 internal static class WorldProcess
 {
-    private const int SeedsWhenLong = 1000;
     public static TimeSpan Patience => IsLong ? TimeSpan.FromMinutes(80) : TimeSpan.FromMinutes(15);
 
     private static WorldWorker? _worker;
@@ -17,21 +16,21 @@ internal static class WorldProcess
     /// <summary>./test.sh --long.</summary>
     public static bool IsLong => Setting("MINIMILVUS_LONG") == 1;
 
-    /// <summary>Runs of seeds, each a test of its own: a thousand in all when long, else one slice.</summary>
-    public static TheoryData<int, int> Slices(int count, int countWhenShort)
-    {
-        var slices = new TheoryData<int, int>();
-        foreach (var first in FirstSeeds(count))
-        {
-            slices.Add(first, IsLong ? count : countWhenShort);
-        }
+    /// <summary>Which share of a long run this is, counted from 1 (MINIMILVUS_SLICE=NUMBER/COUNT).</summary>
+    public static (int Number, int Count) Slice =>
+        IsLong && Environment.GetEnvironmentVariable("MINIMILVUS_SLICE")?.Split('/') is [var number, var count]
+            ? (int.Parse(number), int.Parse(count))
+            : (1, 1);
 
-        return slices;
+    /// <summary>The arguments FIRST and COUNT: the first few seeds, or this slice's share of many.</summary>
+    public static string[] Seeds(int count, int whenLong = 1000)
+    {
+        count = IsLong ? Math.Max(count, (whenLong + Slice.Count - 1) / Slice.Count) : count;
+        return [$"{1 + ((Slice.Number - 1) * count)}", $"{count}"];
     }
 
-    /// <summary>The first seed of each slice.</summary>
-    public static IEnumerable<int> FirstSeeds(int count) =>
-        Enumerable.Range(0, IsLong ? SeedsWhenLong / count : 1).Select(slice => 1 + (slice * count));
+    /// <summary>The arguments FIRST and STRIDE. The slices of a long run together take every step.</summary>
+    public static string[] Steps(int first, int stride) => IsLong ? [$"{Slice.Number}", $"{Slice.Count}"] : [$"{first}", $"{stride}"];
 
     /// <summary>In the process that the tests before have warmed: one start costs as much as a small test.</summary>
     public static string Run(ITestOutputHelper output, params string[] arguments) => RunIn(ref _worker, output, arguments);
@@ -48,6 +47,13 @@ internal static class WorldProcess
     {
         using var worker = new WorldWorker();
         return Require(output, worker, worker.Ask(patience, arguments), patience, arguments);
+    }
+
+    public static void StopWorkers()
+    {
+        _worker?.Dispose();
+        _other?.Dispose();
+        (_worker, _other) = (null, null);
     }
 
     private static string RunIn(ref WorldWorker? kept, ITestOutputHelper output, string[] arguments, int exitCode = 0)

@@ -10,10 +10,9 @@ internal sealed class WorldWorker : IDisposable
     private readonly Process _process;
     private readonly StringBuilder _errors = new();
 
-    /// <param name="program">A type of the program to start; by default, this one.</param>
-    public WorldWorker(Type? program = null)
+    public WorldWorker()
     {
-        var start = new ProcessStartInfo("dotnet", [(program ?? typeof(WorldWorker)).Assembly.Location, "serve"])
+        var start = new ProcessStartInfo("dotnet", [typeof(WorldWorker).Assembly.Location, "serve"])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance;
@@ -11,14 +10,16 @@ using MiniMilvus.Storage.S3;
 namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Decides whether a coordinator keeps its metadata in the bucket, and makes it the owner (decision 30).</summary>
-internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, TimeProvider time, Action<Exception> failed, ILogger logger)
+internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Platform platform, Action<Exception> failed, ILogger logger)
 {
     private const string Advice = "Nothing was changed; see \"Old or lost metadata\" in docs/operating/troubleshooting.md";
 
-    public static async Task<bool> IsPossibleAsync(HostOptions options, Func<Task<IObjectStore>> bucket, CancellationToken ct) =>
+    public static async Task<bool> IsPossibleAsync(
+        HostOptions options, Folders folders, Func<Task<IObjectStore>> bucket, CancellationToken ct) =>
         options.ChosenMetaType == MetaType.Bucket
         || (options is { StorageType: StorageType.Remote, ChosenMetaType: null }
-            && !await MetadataPlace.IsInFolderAsync(options.DataFolder, bucket, ct));
+            && !(folders.Exists(Path.Combine(options.DataFolder, "meta"))
+                && await MetadataPlace.IsInFolderAsync(folders.Open(options.DataFolder), bucket, ct)));
 
     /// <summary>Returns null if the metadata belongs in the folder.</summary>
     /// <param name="findProblem">Compares the journal with the data (D2).</param>
@@ -58,10 +59,11 @@ internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Tim
             Log.NewBucketDeployment(logger, options.Minio.BucketName, options.Minio.RootPath);
         }
 
+        var time = platform.Time;
         long? waitingSince = null;
-        var owner = new BucketOwner(ProcessMark.Self, RandomNumberGenerator.GetHexString(16, lowercase: true))
+        var owner = new BucketOwner(platform.Processes.Self, platform.RandomHex(16))
         {
-            IsAlive = ProcessMark.IsAlive,
+            IsAlive = platform.Processes.IsAlive,
             Waiting = holder =>
             {
                 waitingSince ??= time.GetTimestamp();

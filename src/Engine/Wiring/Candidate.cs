@@ -3,7 +3,6 @@ using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Host;
-using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
@@ -14,6 +13,8 @@ namespace MiniMilvus.Engine.Wiring;
 internal sealed class Candidate(TimeSpan timeToLive, bool isAlone, TimeProvider time)
 {
     private readonly AdaptiveTimeout _timeToLive = new(timeToLive, time);
+
+    public ProcessTable Processes { get; init; } = ProcessTable.Real;
 
     public Succession Succession { get; } = new(time);
 
@@ -29,7 +30,8 @@ internal sealed class Candidate(TimeSpan timeToLive, bool isAlone, TimeProvider 
     public Task<OwnerLease> AcquireAsync(IMetaStore meta, Action<Exception> lost, CancellationToken ct)
     {
         return OwnerLease.AcquireAsync(
-            meta, CatalogKeys.CoordinatorOwner, _timeToLive.Current, time, OnLost, ct, replacesOwnMark: isAlone, watchesKey: true);
+            meta, CatalogKeys.CoordinatorOwner, _timeToLive.Current, time, OnLost, ct, replacesOwnMark: isAlone, watchesKey: true,
+            Processes);
 
         void OnLost(Exception reason)
         {
@@ -60,8 +62,8 @@ internal sealed class Candidate(TimeSpan timeToLive, bool isAlone, TimeProvider 
 
     private async Task WhenExitedAsync(string mark, CancellationToken ct)
     {
-        var pause = ProcessMark.IsRunning(mark) ? HostLimits.ProcessPoll : Timeout.InfiniteTimeSpan; // Infinite: on another machine.
-        while (ProcessMark.IsAlive(mark))
+        var pause = Processes.IsRunning(mark) ? HostLimits.ProcessPoll : Timeout.InfiniteTimeSpan; // Infinite: on another machine.
+        while (Processes.IsAlive(mark))
         {
             await Task.Delay(pause, time, ct);
         }

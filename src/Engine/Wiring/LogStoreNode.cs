@@ -22,14 +22,16 @@ internal sealed class LogStoreNode
     private readonly IMetaStore _meta;
     private readonly LogStoreOptions _options;
     private readonly TimeProvider _time;
+    private readonly ProcessTable _processes;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int? _left;
 
     private LogStoreNode(
-        StoreIdentity identity, DiskLogStore store, IMetaStore meta, LogStoreOptions options, TimeProvider time, ILogger logger)
+        StoreIdentity identity, DiskLogStore store, IMetaStore meta, LogStoreOptions options, Platform platform, ILogger logger)
     {
-        (_identity, Store, _meta, _options, _time, _logger) = (identity, store, meta, options, time, logger);
+        (_identity, Store, _meta, _options, _time, _logger) = (identity, store, meta, options, platform.Time, logger);
+        _processes = platform.Processes;
         _sweep = new ReplicaSweep(store, meta);
     }
 
@@ -53,18 +55,12 @@ internal sealed class LogStoreNode
         ILogger logger,
         CancellationToken ct)
     {
-        var time = platform.Time;
-        var disk = platform.LogStoreDisk ?? await OwnFolderAsync();
+        var path = Path.Combine(options.DataFolder, "logstore");
+        var disk = platform.Folders.Open(path);
+        owned.Add(await platform.Folders.OwnAsync(path, disk.IsRemote, options.AllowUnlockedDataFolder, platform.Time, failed, ct));
         var identity = await IdentifyAsync(disk, meta, platform, ct);
-        return new(identity, owned.Add(new DiskLogStore(disk, options.Woodpecker, time)), meta, options.LogStore, time, logger);
-
-        async Task<IDisk> OwnFolderAsync()
-        {
-            var path = Path.Combine(Path.GetFullPath(options.DataFolder), "logstore");
-            var folder = new RealDisk(path);
-            owned.Add(await FolderOwner.AcquireAsync(path, folder.IsRemote, options.AllowUnlockedDataFolder, time, failed, ct));
-            return folder;
-        }
+        var store = owned.Add(new DiskLogStore(disk, options.Woodpecker, platform.Time));
+        return new(identity, store, meta, options.LogStore, platform, logger);
     }
 
     /// <summary>The server may be starting too.</summary>
@@ -154,7 +150,8 @@ internal sealed class LogStoreNode
         {
             try
             {
-                return await OwnerLease.AcquireAsync(_meta, _identity.SessionKey, _options.SessionTimeToLive, _time, lost, ct);
+                return await OwnerLease.AcquireAsync(
+                    _meta, _identity.SessionKey, _options.SessionTimeToLive, _time, lost, ct, processes: _processes);
             }
             catch (MiniMilvusException e)
                 when (e.Kind == ErrorKind.Conflict && _time.GetElapsedTime(began) < 2 * _options.SessionTimeToLive)

@@ -14,7 +14,7 @@ namespace MiniMilvus.Engine.Wiring;
 internal sealed class MetadataStores(
     HostOptions options, ServerHooks hooks, OwnedResources resources, TextWriter output, TimeProvider time) : IMetadataStores
 {
-    private readonly Dictionary<MetadataStoreKind, Stores> _opened = [];
+    private readonly Dictionary<MetadataStoreKind, StoreOpener> _opened = [];
     private MetadataStoreKind _source;
 
     private string Folder => Path.Combine(Path.GetFullPath(options.DataFolder), "meta");
@@ -79,7 +79,7 @@ internal sealed class MetadataStores(
     {
         var stores = Open(options);
         var objects = await stores.ConnectAsync(mayCreate: false, ct);
-        _source = await BucketMetadata.IsPossibleAsync(options, () => Task.FromResult(objects), ct)
+        _source = await BucketMetadata.IsPossibleAsync(options, Platform.Real.Folders, () => Task.FromResult(objects), ct)
             ? MetadataStoreKind.Bucket
             : KindOf(options.MetaType);
         var id = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1;
@@ -91,10 +91,10 @@ internal sealed class MetadataStores(
     }
 
     /// <summary>A store that loses its ownership fails its next transaction, so the notification is not needed.</summary>
-    private Stores Open(HostOptions settings) =>
+    private StoreOpener Open(HostOptions settings) =>
         new(settings, hooks, Platform.Real with { Time = time }, NoStations.Instance, resources, failed: _ => { }, NullLogger.Instance);
 
-    private async Task<IMetaStore> OwnBucketAsync(Stores stores, CancellationToken ct)
+    private async Task<IMetaStore> OwnBucketAsync(StoreOpener stores, CancellationToken ct)
     {
         var journal = new BucketJournal(await stores.ConnectAsync(mayCreate: false, ct), BucketJournal.ServerPrefix, time);
         if (_source == MetadataStoreKind.Bucket && await DeploymentMark.FindAsync(journal, ct) is not { IsInactive: true })

@@ -77,14 +77,14 @@ internal sealed class OwnerLease : IAsyncDisposable, IOwnership
     /// <exception cref="MiniMilvusException">Conflict: another owner is alive.</exception>
     public static async Task<OwnerLease> AcquireAsync(
         IMetaStore meta, string key, TimeSpan timeToLive, TimeProvider time, Action<Exception> lost, CancellationToken ct,
-        bool replacesOwnMark = false, bool watchesKey = false)
+        bool replacesOwnMark = false, bool watchesKey = false, ProcessTable? processes = null)
     {
-        var self = ProcessMark.Self;
+        var (self, isAlive, _) = processes ?? ProcessTable.Real;
         while (true)
         {
             var found = await meta.GetAsync(key, ct);
             var mark = found is null ? null : Encoding.UTF8.GetString(found.Value.Span);
-            if (mark is not null && ProcessMark.IsAlive(mark) && !(replacesOwnMark && mark == self))
+            if (mark is not null && isAlive(mark) && !(replacesOwnMark && mark == self))
             {
                 throw new MiniMilvusException(ErrorKind.Conflict, ErrorReason.NotReady,
                     $"{(key == CatalogKeys.CoordinatorOwner ? "the metadata" : key)} belongs to "

@@ -2,12 +2,11 @@ using System.Security.Cryptography;
 using Grpc.Core;
 using MiniMilvus.Coordinator.Sessions;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Storage.Disk;
 using MiniMilvus.Transport;
 
 namespace MiniMilvus.Engine.Wiring;
 
-/// <summary>The clock, randomness, network and threads of a process. The cluster simulation replaces them.</summary>
+/// <summary>The clock, randomness, disks, locks, network and threads of a process. The simulation replaces them.</summary>
 internal sealed record Platform
 {
     public static readonly Platform Real = new();
@@ -20,19 +19,20 @@ internal sealed record Platform
 
     public Func<int, byte[]> RandomBytes { get; init; } = RandomNumberGenerator.GetBytes;
 
+    public Folders Folders { get; init; } = new();
+
+    public ProcessTable Processes { get; init; } = ProcessTable.Real;
+
     public INodeProbe PortProbe { get; init; } = new PortProbe(TimeProvider.System);
 
     /// <summary>Replaces gRPC's channels. The handler carries the timeouts of the connection.</summary>
     public Func<Uri, SocketsHttpHandler, ChannelBase>? OpenChannel { get; init; }
 
-    /// <summary>Replaces all compute threads.</summary>
-    public IComputePool? Compute { get; init; }
-
-    /// <summary>Replaces the folder of a log store.</summary>
-    public IDisk? LogStoreDisk { get; init; }
+    /// <summary>Replaces the threads of each pool, given its name.</summary>
+    public Func<string, IComputePool>? Compute { get; init; }
 
     public string RandomHex(int digits) => Convert.ToHexStringLower(RandomBytes(digits / 2));
 
     public IComputePool CreatePool(OwnedResources owner, string name, int threads, int nice = 0, IComputePool? first = null) =>
-        Compute ?? owner.Add(new ThreadComputePool(name, threads, nice, first as ThreadComputePool));
+        Compute?.Invoke(name) ?? owner.Add(new ThreadComputePool(name, threads, nice, first as ThreadComputePool));
 }

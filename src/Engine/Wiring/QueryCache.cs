@@ -13,7 +13,7 @@ using MiniMilvus.Storage.Objects;
 namespace MiniMilvus.Engine.Wiring;
 
 /// <summary>Opens a query node's cache. Processes that share a folder each lock the first free slot, so a restart reuses one.</summary>
-internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILogger logger)
+internal sealed class QueryCache(HostOptions options, Folders folders, OwnedResources owned, ILogger logger)
 {
     private const int SlotsMax = 64;
 
@@ -44,7 +44,7 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
     }
 
     /// <summary>Returns null if the cache is diskless. Only a coordinator without etcd creates a missing data folder.</summary>
-    public RealDisk? OpenDisk()
+    public IDisk? OpenDisk()
     {
         if (options.Cache.DiskBytesMax == 0)
         {
@@ -52,7 +52,7 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         }
 
         var isDefault = options.Cache.Folder.Length == 0;
-        if (isDefault && (options.MetaType == MetaType.Etcd || !options.Has(Roles.Coordinator)) && !Directory.Exists(options.DataFolder))
+        if (isDefault && (options.MetaType == MetaType.Etcd || !options.Has(Roles.Coordinator)) && !folders.Exists(options.DataFolder))
         {
             Log.NoCacheFolder(logger, options.DataFolder);
             return null;
@@ -62,7 +62,7 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         try
         {
             // A mapped page that cannot be read kills the process.
-            return new RealDisk(folder).IsRemote ? throw new IOException("expected a local disk, found a network mount") : LockSlot(folder);
+            return folders.Open(folder).IsRemote ? throw new IOException("expected a local disk, found a network mount") : LockSlot(folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or MiniMilvusException)
         {
@@ -71,16 +71,15 @@ internal sealed class QueryCache(HostOptions options, OwnedResources owned, ILog
         }
     }
 
-    private RealDisk LockSlot(string folder)
+    private IDisk LockSlot(string folder)
     {
         for (var slot = 1; ; slot++)
         {
             var path = Path.Combine(folder, $"slot-{slot}");
             try
             {
-                return owned.Add(FolderLock.Acquire(path)).IsProven
-                    ? new RealDisk(path)
-                    : throw new IOException("the file system does not support locks");
+                owned.Add(folders.Lock(path));
+                return folders.Open(path);
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict && slot < SlotsMax)
             {

@@ -5,6 +5,7 @@ internal sealed class RoleRunner(ILogger logger) : IAsyncDisposable
 {
     private readonly List<(string Name, CancellationTokenSource Stop, Task Loop)> _roles = [];
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile bool _isStopping;
 
     /// <summary>Completes with the first failure of a role.</summary>
     public Task<Exception> Failed => _failed.Task;
@@ -23,9 +24,19 @@ internal sealed class RoleRunner(ILogger logger) : IAsyncDisposable
         }
     }
 
+    /// <summary>Returns the failure callback of a store or session. Failures during the shutdown are ignored.</summary>
+    public Action<Exception> StopFor(string name) => reason =>
+    {
+        if (!_isStopping)
+        {
+            Fail(name, reason);
+        }
+    };
+
     /// <summary>Stops the roles one by one, the last started first.</summary>
     public async ValueTask DisposeAsync()
     {
+        _isStopping = true;
         foreach (var (_, stop, loop) in Enumerable.Reverse(_roles))
         {
             stop.Cancel();

@@ -1,6 +1,9 @@
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Host;
+using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Imports;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
@@ -32,6 +35,24 @@ internal sealed record ServerHooks
 
     /// <summary>Wraps the query node's log reader.</summary>
     public Func<ILogReader, ILogReader> QueryLog { get; init; } = reader => reader;
+
+    /// <summary>Wraps the data node's log reader.</summary>
+    public Func<ILogReader, ILogReader> DataLog { get; init; } = reader => reader;
+
+    /// <summary>Wraps the object store of the query node, below its cache, and that of the data node.</summary>
+    public Func<Roles, IObjectStore, IObjectStore> SegmentFiles { get; init; } = (_, store) => store;
+
+    /// <summary>Wraps the coordinator that the other roles of this process call.</summary>
+    public Func<ICoordinator, CatalogView, ICoordinator> Coordinator { get; init; } = (coordinator, _) => coordinator;
+
+    /// <summary>Wraps each streaming node that this process calls. Disposing the result closes the connection to a remote one.</summary>
+    public Func<IStreamingHandler, IStreamingHandler> Owner { get; init; } = owner => owner;
+
+    /// <summary>Wraps each query node that the proxy calls.</summary>
+    public Func<IQueryNode, IQueryNode> Queries { get; init; } = node => node;
+
+    /// <summary>The sizes of the metadata journal in a folder.</summary>
+    public EmbeddedMetaStoreOptions Journal { get; init; } = new() { JournalReserveBytes = 4 << 20 };
 
     /// <summary>Acquires the coordinator's lease in a process that restarts its roles after an outage.</summary>
     public Candidate? Candidate { get; init; }

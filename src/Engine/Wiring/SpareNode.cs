@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Host;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Engine.Wiring;
@@ -16,6 +17,18 @@ internal sealed class SpareNode(string address, CatalogView catalog, Func<Cancel
     private readonly TaskCompletionSource _mayRegister = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task MayRegister => _mayRegister.Task;
+
+    /// <summary>Returns when the node may register.</summary>
+    public static async Task StartAsync(Node node, CancellationToken ct)
+    {
+        if (node.Process.Hooks.WarmUpStandby is { } warmUp && !node.Options.Has(Roles.Coordinator | Roles.Proxy))
+        {
+            var spare = new SpareNode(
+                node.SessionAddress, node.Catalog, token => warmUp(node.Options, node.Time, node.Process.Logger, token), node.Time);
+            node.Process.Runner.Start("warm-up", spare.RunAsync);
+            await spare.MayRegister.WaitAsync(ct);
+        }
+    }
 
     /// <summary>Returns after one uninterrupted warm-up.</summary>
     public async Task RunAsync(CancellationToken ct)

@@ -49,7 +49,7 @@ internal sealed class Explorer(Place place, Plot plot, int faultsMax)
     ];
 
     /// <summary>True when everything was seen and nothing is wrong.</summary>
-    public bool Explore(ThreadPoolGate gate, long runsMax)
+    public bool Explore(long runsMax)
     {
         while (Wrong.Count == 0 && _paths.TryPop(out var path))
         {
@@ -63,7 +63,7 @@ internal sealed class Explorer(Place place, Plot plot, int faultsMax)
             var world = new SmallLog(place, plot);
             try
             {
-                world.Run(gate, () => WalkAsync(world, path, trace));
+                world.Run(() => WalkAsync(world, path, trace));
             }
             catch (SimulationHangException e)
             {

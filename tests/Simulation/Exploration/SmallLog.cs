@@ -108,8 +108,8 @@ internal sealed class SmallLog
         }
     }
 
-    public void Run(ThreadPoolGate gate, Func<Task> direct) =>
-        _scheduler.Run(gate, _director, direct, stepsMax: 20_000, TimeSpan.FromHours(1));
+    public void Run(Func<Task> direct) =>
+        _scheduler.Run(_director, direct, stepsMax: 20_000, TimeSpan.FromHours(1));
 
     public async Task BeginAsync()
     {

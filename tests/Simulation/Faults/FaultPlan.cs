@@ -90,7 +90,8 @@ internal sealed class SeededFaults(Random random, IReadOnlyList<string> stations
         {
             var chosen = stations[random.Next(stations.Count)];
             var kinds = FaultKinds.Applicable(chosen);
-            var frequent = chosen.StartsWith("log block", StringComparison.Ordinal)
+            var frequent = chosen.StartsWith("bucket", StringComparison.Ordinal)
+                || chosen.StartsWith("log block", StringComparison.Ordinal)
                 || chosen.StartsWith("meta journal", StringComparison.Ordinal);
             _armed[chosen] = (kinds[random.Next(kinds.Count)], random.Next(frequent ? 60 : 5));
             _waiting.Enqueue((chosen, _steps + WaitSteps));

@@ -29,6 +29,13 @@ internal static class StationMap
         return $"{Thing(path)} {verb}";
     }
 
+    public static string OfBucket(DiskStep step)
+    {
+        var thing = step.Path.Split('/')[0] switch { "logs" => "log", "meta" => "meta", _ => "file" };
+        var verb = step.Kind switch { DiskStepKind.Write => "put", DiskStepKind.DeleteFile => "delete", _ => "read" };
+        return $"bucket {thing} {verb}";
+    }
+
     private static string Thing(string path)
     {
         if (path.StartsWith("logs", StringComparison.Ordinal))
@@ -54,6 +61,6 @@ internal static class StationMap
             return path.Contains("/.staging/", StringComparison.Ordinal) ? "object staging" : "object";
         }
 
-        return path.Length == 0 ? "root" : path;
+        return path.Length == 0 ? "root" : path.StartsWith("STORE", StringComparison.Ordinal) ? "store identity" : path;
     }
 }

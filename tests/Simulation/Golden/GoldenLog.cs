@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Simulation.World;
+using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.Simulation.Golden;
 
@@ -22,29 +23,28 @@ internal sealed class GoldenLog(SimWorld world, GoldenNames names, IReadOnlyList
     /// <summary>The entries that have been read so far.</summary>
     public List<StoredEntry> Stored { get; } = [];
 
-    /// <summary>Where the log ends, for readers; null while nobody has opened it.</summary>
-    public async Task<LogPosition?> EndAsync(SimCluster cluster, PChannel channel) =>
-        await cluster.Process.CallAsync<LogPosition?>(async () =>
+    /// <summary>Where the log ends, which only its owner knows exactly. Null while it has no running owner.</summary>
+    public async Task<LogPosition?> EndAsync(PChannel channel)
+    {
+        try
         {
-            try
-            {
-                return (await cluster.Log.GetWatermarksAsync(channel.Name, CancellationToken.None)).Confirmed;
-            }
-            catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Unavailable)
-            {
-                return null;
-            }
-        });
+            return await AskOwnerAsync(channel, async log => (await log.GetWatermarksAsync(channel.Name, default)).Confirmed);
+        }
+        catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Unavailable)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Whether every log has a new log segment, as each life begins one, and nothing comes into it any more.</summary>
     public async Task<bool> IsAtRestAsync()
     {
         foreach (var channel in channels)
         {
-            var before = await EndAsync(await world.ClusterAsync(), channel);
+            var before = await EndAsync(channel);
             await world.DelayAsync(TimeSpan.FromSeconds(1));
             if (before is not { } end || end.Segment <= _read.GetValueOrDefault(channel.Name).Segment
-                || await EndAsync(await world.ClusterAsync(), channel) != before)
+                || await EndAsync(channel) != before)
             {
                 return false;
             }
@@ -53,21 +53,21 @@ internal sealed class GoldenLog(SimWorld world, GoldenNames names, IReadOnlyList
         return true;
     }
 
-    public async Task<IReadOnlyList<string>> NewAsync(SimCluster cluster)
+    public async Task<IReadOnlyList<string>> NewAsync()
     {
         var lines = new List<string>();
         foreach (var channel in channels)
         {
             var from = _read.GetValueOrDefault(channel.Name, LogPosition.Beginning);
-            if (await EndAsync(cluster, channel) is not { } end || end <= from)
+            if (await EndAsync(channel) is not { } end || end <= from)
             {
                 continue;
             }
 
-            var messages = await cluster.Process.CallAsync(async () =>
+            var messages = await AskOwnerAsync(channel, async log =>
             {
                 var read = new List<LogMessage>();
-                await foreach (var entry in cluster.Log.ReadAsync(channel.Name, from, end, CancellationToken.None))
+                await foreach (var entry in log.ReadAsync(channel.Name, from, end, CancellationToken.None))
                 {
                     read.Add(MessageCodec.Decode(entry.Bytes, entry.Position));
                 }
@@ -106,6 +106,11 @@ internal sealed class GoldenLog(SimWorld world, GoldenNames names, IReadOnlyList
             $"roll back what was begun {names.At(message.Channel!.Value.PChannel, message.Transaction)}, in term {message.Term}",
         _ => Request(message.Body),
     };
+
+    private Task<T> AskOwnerAsync<T>(PChannel channel, Func<IWoodpecker, Task<T>> ask) =>
+        world.Nodes.Find(n => n.Process == world.Stations.OwnerOf(channel.Name)) is { Process.IsPaused: false, Host.Node: { } node } owner
+            ? owner.CallAsync(_ => ask(node.Data.Log))
+            : throw MiniMilvusException.Unavailable($"{channel} has no running owner");
 
     private string Line(PChannel channel, LogMessage message)
     {

@@ -14,8 +14,8 @@ internal static class GoldenOptions
     {
         var often = new SimOptions();
         var never = TimeSpan.FromHours(10);
-        var compaction = often.Coordinator.Compaction with { IsAutomatic = false };
-        var retention = often.Coordinator.Retention with { RetentionDuration = TimeSpan.FromSeconds(10) };
+        var compaction = often.Compaction with { IsAutomatic = false };
+        var retention = often.Retention with { RetentionDuration = TimeSpan.FromSeconds(10) };
         return often with
         {
             OwnerRunsApart = ownerRunsApart,
@@ -26,13 +26,14 @@ internal static class GoldenOptions
                 GroupBytesMax = 1, SegmentBytesMax = 1 << 20, SegmentBlocksMax = 10_000, SegmentAgeMax = never,
                     PreallocateBytesFirst = 1 << 18, PreallocateBytesMax = 1 << 18, TailBytesMax = 1 << 20,
             },
-            Coordinator = often.Coordinator with { PChannels = shards, Compaction = compaction, Retention = retention },
+            Coordinator = often.Coordinator with { PChannels = shards },
+            Compaction = compaction,
+            Retention = retention,
             Proxy = often.Proxy with { AppendTimeout = TimeSpan.FromMinutes(1) },
             StreamingNode = often.StreamingNode with { TailBufferBytes = 1 << 20, TruncationInterval = never },
             DataNode = new DataNodeOptions
             {
-                DeleteAgeMax = never, SealAgeMax = never, SealIdle = TimeSpan.Zero, GarbageInterval = TimeSpan.Zero,
-                Compaction = compaction, Retention = retention
+                DeleteAgeMax = never, SealAgeMax = never, SealIdle = TimeSpan.Zero, GarbageInterval = TimeSpan.Zero
             },
         };
     }

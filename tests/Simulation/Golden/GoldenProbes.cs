@@ -110,6 +110,7 @@ internal sealed class GoldenProbes(GoldenHolds holds, GoldenNames names) : SimSe
         }
     }
 
+    /// <summary>Not disposable, so that the proxy keeps its connection to a deposed owner and a script can show the reply.</summary>
     private sealed class ObservedOwner(IStreamingHandler inner, GoldenProbes probes, GoldenNames names) : IStreamingHandler
     {
         public async ValueTask<AppendResult> AppendAsync(

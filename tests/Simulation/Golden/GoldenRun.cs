@@ -1,6 +1,7 @@
 using System.Globalization;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Course.Replays;
+using MiniMilvus.Host;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage.Disk;
@@ -167,7 +168,7 @@ internal sealed class GoldenRun
         }
 
         // The log first: the answers name its ticks.
-        var log = await _log.NewAsync(await _world.ClusterAsync());
+        var log = await _log.NewAsync();
         IReadOnlyList<string> output = [.. _kills, .. _probes.TakeReplies(), .. said.Select(s => s()), .. log, .. seen, .. Shown(words)];
         _kills.Clear();
         return output;
@@ -214,7 +215,7 @@ internal sealed class GoldenRun
     private async Task PauseOwnerAsync(string step)
     {
         await SettledAsync();
-        var owner = _pausedOwner = (await _world.ClusterAsync()).Owner;
+        var owner = _pausedOwner = _probes.Owners.Values.Last();
         AtLog(step == "flush" ? "fsync" : step, 0, () =>
         {
             owner.Pause();
@@ -225,7 +226,8 @@ internal sealed class GoldenRun
 
     private async Task TakeOverAsync()
     {
-        (await _world.ClusterAsync()).TakeOver();
+        _world.Nodes.Add(new SimNode(_world, Roles.StreamingNode, _world.Nodes.Count, _world.Front.Machine));
+        _world.Nodes[^1].Start();
         await UntilAsync("a new owner of each log", _log.IsAtRestAsync);
     }
 

@@ -1,3 +1,4 @@
+using MiniMilvus.Contracts.Wire.Schema;
 using MiniMilvus.Simulation.World;
 
 namespace MiniMilvus.Simulation.Model;
@@ -105,6 +106,9 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
 
     public int Shards => shards;
 
+    /// <summary>Whether rows also have a text field, with a BM25 index.</summary>
+    public bool HasText { get; init; }
+
     public IReadOnlyDictionary<long, KeyHistory> Keys => _keys;
 
     /// <summary>The latest tick acked: a Strong read that begins now runs at or above it.</summary>
@@ -120,9 +124,10 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
         return history;
     }
 
-    public WriteOp Begin(IReadOnlyList<(long Key, long? Value)> rows, int generation)
+    public WriteOp Begin(IReadOnlyList<(long Key, long? Value)> rows, int generation, bool reachesAllShards = false)
     {
-        var op = new WriteOp(rows.Select(r => ShardOf(r.Key)).Distinct().Count(), generation) { BeganAt = Now() };
+        var reached = reachesAllShards ? shards : rows.Select(r => ShardOf(r.Key)).Distinct().Count();
+        var op = new WriteOp(reached, generation) { BeganAt = Now() };
         foreach (var (key, value) in rows)
         {
             Of(key).Add(op, value);
@@ -170,6 +175,22 @@ internal sealed class CollectionModel(string name, int shards, Violations violat
     {
         var x = (ulong)key * 0x9E3779B97F4A7C15UL;
         return (int)((uint)((x ^ (x >> 32)) >> 3) % (uint)shards);
+    }
+
+    /// <summary>Reads the keys and values of complete rows, and checks their other columns.</summary>
+    public List<(long Key, long Value)> RowsOf(IReadOnlyList<FieldData> fields)
+    {
+        var rows = fields.Count == 0 ? [] : fields.Longs("id").Zip(fields.Longs("v")).ToList();
+        foreach (var expected in rows.Count == 0 ? [] : Wire.Fields(rows, HasText))
+        {
+            var found = fields.FirstOrDefault(f => f.FieldName == expected.FieldName);
+            if (!Equals(expected.Scalars, found?.Scalars) || !Equals(expected.Vectors, found?.Vectors))
+            {
+                violations.Add("S2 a row keeps its columns together", $"{name}: expected {expected}, found {found}");
+            }
+        }
+
+        return rows;
     }
 
     /// <summary>Checks a read that must show every row of the collection that passes its filter.</summary>

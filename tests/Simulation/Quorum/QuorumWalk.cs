@@ -81,11 +81,11 @@ internal sealed class QuorumWalk
         CompactionBytesPerSecondMax = 0, SealedReadBytes = 200,
     };
 
-    public void Run(ThreadPoolGate gate)
+    public void Run()
     {
         try
         {
-            _scheduler.Run(gate, _director, WalkAsync, stepsMax: 100_000, TimeSpan.FromDays(1));
+            _scheduler.Run(_director, WalkAsync, stepsMax: 100_000, TimeSpan.FromDays(1));
         }
         catch (Exception e) when (e is SimulationHangException or EscapedException)
         {

@@ -56,6 +56,8 @@ internal sealed class SimProcess : SynchronizationContext
 
     public bool IsPaused => _paused is not null;
 
+    public bool HasCalls => _calls.Count > 0;
+
     public SimTime Time { get; }
 
     public bool IsDead { get; private set; }
@@ -101,13 +103,19 @@ internal sealed class SimProcess : SynchronizationContext
 
         IsDead = true;
         _others.ForEach(static other => other.Kill());
+        DropCalls();
+        _died.SetResult();
+    }
+
+    /// <summary>Closes the connections of all callers.</summary>
+    public void DropCalls()
+    {
         foreach (var lose in _calls.Values)
         {
             lose();
         }
 
         _calls.Clear();
-        _died.SetResult();
     }
 
     private async Task ServeAsync<T>(long call, Func<Task<T>> work, TaskCompletionSource<T> reply)

@@ -32,14 +32,12 @@ internal sealed class SimScheduler(int seed, bool inOrder = false)
     /// <summary>What happened, folded into one number: equal for two runs of one seed.</summary>
     public ulong Trace { get; private set; } = 14695981039346656037UL;
 
-    public ThreadPoolGate Gate { get; private set; } = null!;
-
     public DateTimeOffset UtcNow => Epoch.AddTicks(Now);
 
     public Func<string> Dump { get; set; } = () => "";
 
     /// <summary>Hears every step of the trace, to find where two runs of one seed part.</summary>
-    public Action<string>? Recorder { get; set; }
+    public static Action<string>? Recorder { get; set; }
 
     public void Note(ulong value)
     {
@@ -71,22 +69,14 @@ internal sealed class SimScheduler(int seed, bool inOrder = false)
     /// <summary>Runs until <paramref name="main"/> ends. Throws its failure, or what went wrong with the world.</summary>
     public void Run(SimProcess root, Func<Task> main, long stepsMax, TimeSpan timeMax)
     {
-        using var gate = new ThreadPoolGate();
-        Run(gate, root, main, stepsMax, timeMax);
-    }
-
-    /// <summary>The same under a gate that serves many worlds, one after the other.</summary>
-    public void Run(ThreadPoolGate gate, SimProcess root, Func<Task> main, long stepsMax, TimeSpan timeMax)
-    {
         var previous = SynchronizationContext.Current;
-        Gate = gate;
         try
         {
             Task? running = null;
             root.Post(_ => running = main(), null);
             while (running is not { IsCompleted: true })
             {
-                gate.Drain();
+                ThreadPoolGate.Drain();
                 if (_escape is not null)
                 {
                     throw new EscapedException(_escape);
@@ -105,7 +95,7 @@ internal sealed class SimScheduler(int seed, bool inOrder = false)
                 }
             }
 
-            gate.Drain();
+            ThreadPoolGate.Drain();
             running.GetAwaiter().GetResult();
         }
         finally

@@ -1,143 +1,56 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+
 namespace MiniMilvus.Simulation.Scheduling;
 
 /// <summary>
-/// Holds the thread pool still. The base library completes some things there whatever we do (WaitAsync, WhenAny and WhenAll over a
-/// completion source that runs its continuations asynchronously, ReadAllAsync of a channel), which would race with the scheduler. Here
-/// every pool thread is parked; between two steps of the scheduler one of them runs what was queued, in the order in which it was queued,
-/// while the scheduler waits. So there is never more than one thread at work, and the order is the same every time.
+/// Takes the thread pool out of a run. The base library completes some tasks there regardless of the context, for example in WaitAsync,
+/// WhenAny, WhenAll and channel reads, and these would race with the scheduler. The gate parks every pool thread for the rest of the
+/// process, and the scheduler runs the pool's queue itself, in order, between two steps.
 /// </summary>
-internal sealed class ThreadPoolGate : IDisposable
+/// <remarks>The queue is private. Lending it a thread instead costs two context switches per item, which a busy machine delays.</remarks>
+internal static class ThreadPoolGate
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private const BindingFlags Private = BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance;
+    private static readonly ConcurrentQueue<object> s_queue;
+    private static readonly Action<object, Thread> s_dispatch;
 
-    private static readonly TimeSpan Settling = TimeSpan.FromMilliseconds(300);
-    private static int _busy = -1;
-
-    private readonly (int Workers, int Io) _min;
-    private readonly (int Workers, int Io) _max;
-    private readonly ManualResetEventSlim _open = new();
-    private readonly SemaphoreSlim _parked = new(0);
-    private Parking _runner = null!;
-
-    public ThreadPoolGate()
+    static ThreadPoolGate()
     {
-        ThreadPool.GetMinThreads(out _min.Workers, out _min.Io);
-        ThreadPool.GetMaxThreads(out _max.Workers, out _max.Io);
-        var workers = Math.Max(8, Environment.ProcessorCount);
-        if (!ThreadPool.SetMinThreads(workers, _min.Io) || !ThreadPool.SetMaxThreads(workers, _max.Io))
+        var pool = typeof(ThreadPool).GetField("s_workQueue", Private)?.GetValue(null);
+        if (pool?.GetType().GetField("workItems", Private)?.GetValue(pool) is not ConcurrentQueue<object> queue
+            || pool.GetType().GetMethod("DispatchWorkItem", Private) is not { } dispatch
+            || !ThreadPool.SetMinThreads(1, 1) || !ThreadPool.SetMaxThreads(1, 1))
         {
-            throw new InvalidOperationException($"the thread pool refuses {workers} threads");
+            throw new NotSupportedException($"the simulation does not know the thread pool of .NET {Environment.Version}");
         }
 
-        try
+        (s_queue, s_dispatch) = (queue, dispatch.CreateDelegate<Action<object, Thread>>());
+        var parking = new Parking();
+        ThreadPool.UnsafeQueueUserWorkItem(parking, preferLocal: false);
+        parking.Parked.Wait();
+    }
+
+    /// <summary>Runs what has been queued since the last call.</summary>
+    public static void Drain()
+    {
+        while (s_queue.TryDequeue(out var item))
         {
-            ParkRunner();
-            WaitForParking();
-            ParkOthers(workers - 1);
-        }
-        catch
-        {
-            Open();
-            throw;
+            var context = ExecutionContext.Capture();
+            SynchronizationContext.SetSynchronizationContext(null);
+            s_dispatch(item, Thread.CurrentThread);
+            ExecutionContext.Restore(context ?? throw new InvalidOperationException("the execution context does not flow"));
         }
     }
 
-    /// <summary>How many times the pool had something to do: completions that left the scheduler and came back.</summary>
-    public long Excursions { get; private set; }
-
-    /// <summary>Lets the pool run what was queued since the last step; returns when it is still again.</summary>
-    public void Drain()
+    private sealed class Parking : IThreadPoolWorkItem
     {
-        while (ThreadPool.PendingWorkItemCount > 0)
-        {
-            Excursions++;
-            var running = _runner;
-            ParkRunner(); // Queued behind the work: the thread parks again when the work is done.
-            running.Release();
-            WaitForParking();
-        }
-    }
-
-    public void Dispose()
-    {
-        try
-        {
-            Drain();
-        }
-        finally
-        {
-            Open();
-        }
-    }
-
-    private void Open()
-    {
-        _open.Set();
-        _runner.Release();
-        ThreadPool.SetMaxThreads(_max.Workers, _max.Io);
-        ThreadPool.SetMinThreads(_min.Workers, _min.Io);
-    }
-
-    /// <summary>The test host blocks some threads of the pool for as long as it lives: those need no parking.</summary>
-    private void ParkOthers(int threads)
-    {
-        var others = Enumerable.Range(0, threads).Select(_ => new Parking(_parked, null, _open)).ToList();
-        foreach (var other in others)
-        {
-            ThreadPool.UnsafeQueueUserWorkItem(other, preferLocal: false);
-        }
-
-        var expected = _busy < 0 ? threads : threads - _busy;
-        var parked = 0;
-        while (parked < threads && _parked.Wait(parked < expected && _busy >= 0 ? Patience : Settling))
-        {
-            parked++;
-        }
-
-        _busy = threads - parked;
-        foreach (var other in others)
-        {
-            other.Cancel();
-        }
-
-        Drain();
-        Excursions = 0;
-    }
-
-    private void ParkRunner()
-    {
-        _runner = new Parking(_parked, new SemaphoreSlim(0), null);
-        ThreadPool.UnsafeQueueUserWorkItem(_runner, preferLocal: false);
-    }
-
-    private void WaitForParking()
-    {
-        if (!_parked.Wait(Patience))
-        {
-            throw new InvalidOperationException(
-                $"the thread pool did not come to rest within {Patience}: something blocks one of its threads");
-        }
-    }
-
-    private sealed class Parking(SemaphoreSlim parked, SemaphoreSlim? release, ManualResetEventSlim? open) : IThreadPoolWorkItem
-    {
-        private int _state;
-
-        public void Release() => release!.Release();
-
-        /// <summary>Nobody needs it any more, unless a thread has parked in it.</summary>
-        public void Cancel() => Interlocked.CompareExchange(ref _state, 2, 0);
+        public ManualResetEventSlim Parked { get; } = new();
 
         public void Execute()
         {
-            if (Interlocked.CompareExchange(ref _state, 1, 0) != 0)
-            {
-                return;
-            }
-
-            parked.Release();
-            release?.Wait();
-            open?.Wait();
+            Parked.Set();
+            Thread.Sleep(Timeout.Infinite);
         }
     }
 }

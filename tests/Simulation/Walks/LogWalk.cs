@@ -107,12 +107,12 @@ internal sealed partial class LogWalk
 
     public int Struck { get; private set; }
 
-    public void Run(ThreadPoolGate gate)
+    public void Run()
     {
         Happened.Shared.Begin();
         try
         {
-            _scheduler.Run(gate, _director, WalkAsync, stepsMax: 2_000_000, TimeSpan.FromDays(1));
+            _scheduler.Run(_director, WalkAsync, stepsMax: 2_000_000, TimeSpan.FromDays(1));
         }
         catch (Exception e) when (e is SimulationHangException or EscapedException)
         {

@@ -3,6 +3,8 @@ using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Host;
+using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Simulation.World;
 using MiniMilvus.Storage.Disk;
@@ -36,21 +38,11 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
         {
             Proxies = Proxies, QueryNodes = seed % 2 * 3, StepsClock = false, LostAppendReplies = 0, Seams = new LaggingNodes(random),
             QueryNode = small.QueryNode with { GrowingBytesMax = 1 << 20 },
-            DataNode = small.DataNode with { Retention = new() }, // No compaction passes a stalled log (Q7).
+            Retention = new(), // No compaction passes a stalled log (Q7).
             Woodpecker = small.Woodpecker with { SegmentBlocksMax = 1000, SegmentBytesMax = 1 << 20 },
         });
         var client = new SimClient(world, random, "client");
-        try
-        {
-            world.Run(new ConsistencyRun(world, client, random, isReplicated: seed % 2 == 1).StoryAsync);
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add("the run ends", e.ToString());
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            client.Operations, client.Succeeded, world.Crashes, world.Generation, world.Violations.Found, [.. world.Log.Lines]);
+        return world.Play(new ConsistencyRun(world, client, random, isReplicated: seed % 2 == 1).StoryAsync);
     }
 
     private async Task StoryAsync()
@@ -63,6 +55,7 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
         world.AtStation = station => station == "log block fsync" ? new DiskFault.Held(PauseAsync(200)) : null;
 
         var writing = Task.WhenAll(Enumerable.Range(0, Keys).Select(key => WriteAsync(key, WritesPerKey)).ToList());
+        _ = new NodeFaults(world).RunAsync(Roles.QueryNode, () => true);
         await Task.WhenAll(s_levels.Select(async level =>
         {
             for (var i = 0; (!writing.IsCompleted || i < 30) && !world.Violations.Any; i++)
@@ -143,13 +136,14 @@ internal sealed class ConsistencyRun(SimWorld world, SimClient client, Random ra
             required.Add(("the earlier reads of its proxy", [.. _seen[proxy]]));
         }
 
-        var (service, guarantee) = (cluster.Proxies[proxy], level == ConsistencyLevel.Session ? own.Tick : 0);
+        var guarantee = level == ConsistencyLevel.Session ? own.Tick : 0;
         var search = Wire.Search(Name, "", new float[Wire.Dim], Keys, level, guarantee);
         search.OutputFields.Add("id");
-        var reply = await client.CallAsync(cluster, "read", mayLose: false, async (_, call) =>
+        var reply = await client.CallAsync(cluster, "read", mayLose: false, async (service, call) =>
             random.Next(2) == 0 && await service.Search(search, call) is var hits
                 ? new QueryResults { Status = hits.Status, FieldsData = { hits.Results.FieldsData } }
-                : await service.Query(Wire.Query(Name, "id >= 0", level, guarantee, count: false), call), m => m.Status);
+                : await service.Query(Wire.Query(Name, "id >= 0", level, guarantee, count: false), call), m => m.Status,
+            world.NodesOf(Roles.Proxy)[proxy]);
         if (!reply.IsOk)
         {
             return null;

@@ -21,6 +21,8 @@ internal static class FinalCheck
             await client.UntilTrueAsync($"last count of {model.Name}", () => client.CountAsync(model, ConsistencyLevel.Strong));
             await client.UntilTrueAsync($"last search of {model.Name}", () => client.SearchAsync(model, ConsistencyLevel.Strong, 4000));
             await client.UntilTrueAsync($"last top-k of {model.Name}", () => client.SearchAsync(model, ConsistencyLevel.Strong, 3));
+            await client.UntilTrueAsync(
+                "last text search", async () => !model.HasText || await client.SearchTextAsync(model, ConsistencyLevel.Strong));
         }
 
         foreach (var ledger in world.Ledgers)
@@ -45,13 +47,13 @@ internal static class FinalCheck
         // As they are now: roles go on appending while the log is read, a seal that a data node asks for, and reading ends at what is the
         // last one now.
         var acked = appends.ToArray();
-        var until = acked[^1].Tick;
+        var until = acked.Max(append => append.Tick);
         var cursor = ledger.Open(LogPosition.Beginning);
         var truncated = await cluster.Process.CallAsync(async () =>
         {
             using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60), cluster.Process.Time);
-            await world.ReadAsync(
-                cluster, cursor, ledger.Channel, LogPosition.Beginning, v => (v.Message?.CommitTick ?? v.Tick.Tick) < until, stop.Token);
+            await new LogWitness(world, cluster).ReadAsync(
+                cursor, ledger.Channel, LogPosition.Beginning, v => (v.Message?.CommitTick ?? v.Tick.Tick) < until, stop.Token);
             return (await cluster.Log.GetWatermarksAsync(ledger.Channel.Name, stop.Token)).TruncatedUntil;
         });
         var seen = cursor.Commits.ToHashSet();

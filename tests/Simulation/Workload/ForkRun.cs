@@ -53,7 +53,7 @@ internal sealed class ForkRun
     {
         var world = new SimWorld(seed, (options ?? new SimOptions()) with { StepsClock = false });
         var random = new Random((seed * 17) + 3);
-        world.Faults = new SeededFaults(random, Stations.All, 8, () => world.Scheduler.Now) { IsOn = true };
+        world.Faults = new SeededFaults(random, Stations.Of(world.Options.Deployment), 8, () => world.Scheduler.Now) { IsOn = true };
         return Run(world, [Step.Write, .. Enumerable.Range(0, 40).Select(_ => (Step)random.Next(9))], isDisturbed: true);
     }
 
@@ -62,20 +62,7 @@ internal sealed class ForkRun
     private static SeedReport Run(SimWorld world, Step[] steps, bool isDisturbed)
     {
         var run = new ForkRun(world);
-        try
-        {
-            world.Run(() => run.StoryAsync(steps, isDisturbed), stepsMax: 2_000_000, TimeSpan.FromMinutes(20));
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add("the run ends", e.ToString());
-        }
-
-        return new SeedReport(world.Seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            run._client.Operations, run._client.Succeeded, world.Crashes, world.Generation, world.Violations.Found, [.. world.Log.Lines])
-        {
-            Compactions = world.Stations.Counts.GetValueOrDefault(Core.Events.Station.SegmentCompacted),
-        };
+        return world.Play(() => run.StoryAsync(steps, isDisturbed));
     }
 
     private async Task StoryAsync(Step[] steps, bool isDisturbed)

@@ -25,32 +25,17 @@ internal sealed class ImportRun(SimWorld world, Random random)
         var world = new SimWorld(seed, Options(files));
         var run = new ImportRun(world, new Random(seed * 13 + 5));
         var client = new SimClient(world, new Random(seed), "importer");
-        try
-        {
-            world.Run(() => run.StoryAsync(client, files));
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add("the run ends", e.ToString());
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            client.Operations, client.Succeeded, world.Crashes, world.Generation, world.Violations.Found, [.. world.Log.Lines])
-        {
-            Compactions = world.Stations.Counts.GetValueOrDefault(Core.Events.Station.SegmentCompacted),
-        };
+        return world.Play(() => run.StoryAsync(client, files));
     }
 
     /// <summary>Reads that wait long end before the rows that they do not see come to lie where they look.</summary>
     internal static SimOptions Options(SimFiles files)
     {
         var options = new SimOptions { ImportFiles = files };
-        var compaction = options.DataNode.Compaction with { ImportedAge = TimeSpan.FromSeconds(5) };
         return options with
         {
             Proxy = options.Proxy with { ReadTimeout = TimeSpan.FromSeconds(2) },
-            Coordinator = options.Coordinator with { Compaction = compaction },
-            DataNode = options.DataNode with { Compaction = compaction },
+            Compaction = options.Compaction with { ImportedAge = TimeSpan.FromSeconds(5) },
         };
     }
 

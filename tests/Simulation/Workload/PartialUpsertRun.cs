@@ -2,13 +2,15 @@ using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
 using MiniMilvus.Contracts.Wire.Schema;
+using MiniMilvus.Host;
+using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.World;
 
 namespace MiniMilvus.Simulation.Workload;
 
 /// <summary>
-/// Checks S13. Clients append unique tokens to an array in the same few rows through three proxies, while replies are lost, channels change
-/// owners and the server crashes. Another client keeps replacing and deleting one of the rows.
+/// Checks S13. Clients append unique tokens to an array in the same few rows through several proxies, while replies are lost, channels
+/// change owners and the server crashes. Another client keeps replacing and deleting one of the rows.
 /// </summary>
 internal sealed class PartialUpsertRun(SimWorld world, Random random)
 {
@@ -24,19 +26,10 @@ internal sealed class PartialUpsertRun(SimWorld world, Random random)
 
     public static SeedReport Run(int seed)
     {
-        var world = new SimWorld(seed, new SimOptions { Proxies = 3, StreamingNodes = seed % 2, LostAppendReplies = 0.1 });
+        var deployment = seed % 2 == 0 ? Deployment.Cluster : Deployment.Folder;
+        var world = new SimWorld(seed, new SimOptions { Deployment = deployment, Proxies = 3, LostAppendReplies = 0.1 });
         var client = new SimClient(world, new Random(seed), "client") { LossRate = 0.02 };
-        try
-        {
-            world.Run(() => new PartialUpsertRun(world, new Random((seed * 17) + 3)).StoryAsync(client));
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add("the run ends", e.ToString());
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            client.Operations, client.Succeeded, world.Crashes, world.Generation, world.Violations.Found, [.. world.Log.Lines]);
+        return world.Play(() => new PartialUpsertRun(world, new Random((seed * 17) + 3)).StoryAsync(client));
     }
 
     private async Task StoryAsync(SimClient client)
@@ -53,7 +46,7 @@ internal sealed class PartialUpsertRun(SimWorld world, Random random)
         await client.UntilOkAsync("index", (s, c) => s.CreateIndex(Wire.Index(Name).Sent(), c));
         await client.UntilOkAsync("load", (s, c) => s.LoadCollection(new LoadCollectionRequest { CollectionName = Name }.Sent(), c));
 
-        Task[] background = [ResetAsync(client), CrashAsync()];
+        Task[] background = [ResetAsync(client), CrashAsync(), new NodeFaults(world).RunAsync(Roles.StreamingNode, () => !_hasEnded)];
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => AppendAsync(client)).ToList());
         _hasEnded = true;
         await Task.WhenAll(background);
@@ -129,18 +122,14 @@ internal sealed class PartialUpsertRun(SimWorld world, Random random)
     {
         while (!_hasEnded && !world.Violations.Any)
         {
-            await world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(200, 4000)));
+            await world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(200, 4000) * world.Options.Slowness));
             (random.Next(2) == 0 ? world.Cut : (Action)world.Kill)();
         }
     }
 
     private async Task<Reply<MutationResult>> SendAsync(
-        SimClient client, Func<Proxy.Grpc.MilvusGrpcService, Grpc.Core.ServerCallContext, Task<MutationResult>> call)
-    {
-        var cluster = await world.ClusterAsync();
-        var proxy = cluster.Proxies[random.Next(cluster.Proxies.Count)];
-        return await client.CallAsync(cluster, "write", mayLose: true, (_, context) => call(proxy, context), m => m.Status);
-    }
+        SimClient client, Func<Proxy.Grpc.MilvusGrpcService, Grpc.Core.ServerCallContext, Task<MutationResult>> call) =>
+        await client.CallAsync(await world.ClusterAsync(), "write", mayLose: true, call, m => m.Status);
 
     private static async Task<IReadOnlyList<long>> ReadAsync(SimClient client, long key)
     {

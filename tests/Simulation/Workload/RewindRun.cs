@@ -24,22 +24,9 @@ internal sealed class RewindRun(SimWorld world, SimClient client, Random random)
 
     public static SeedReport Run(int seed)
     {
-        var world = new SimWorld(seed, new SimOptions { StepsClock = false, MarksProgress = true });
+        var world = new SimWorld(seed, new SimOptions { StepsClock = false });
         var client = new SimClient(world, new Random(seed), "restorer");
-        try
-        {
-            world.Run(new RewindRun(world, client, new Random((seed * 23) + 5)).StoryAsync, 2_000_000, TimeSpan.FromMinutes(20));
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add("the run ends", e.ToString());
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            client.Operations, client.Succeeded, world.Crashes, world.Generation, world.Violations.Found, [.. world.Log.Lines])
-        {
-            Compactions = world.Stations.Counts.GetValueOrDefault(Core.Events.Station.SegmentCompacted),
-        };
+        return world.Play(new RewindRun(world, client, new Random((seed * 23) + 5)).StoryAsync);
     }
 
     private async Task StoryAsync()

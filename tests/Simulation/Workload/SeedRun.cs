@@ -1,6 +1,6 @@
 using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Contracts.Wire.Milvus;
-using MiniMilvus.Simulation.Coordinators;
+using MiniMilvus.Host;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
@@ -20,27 +20,18 @@ internal sealed record SeedSize
 
     /// <summary>Whether the machine fails and the server is restarted now and then, beside the plan's faults.</summary>
     public bool WithCrashes { get; init; } = true;
-}
 
-/// <summary>What a run did.</summary>
-internal sealed record SeedReport(int Seed, ulong Trace, long Steps, TimeSpan Simulated, long Operations, long Succeeded, int Faults,
-    int Lives, IReadOnlyList<string> Violations, IReadOnlyList<string> Tail)
-{
-    /// <summary>How often segments became another (S8).</summary>
-    public long Compactions { get; init; }
-
-    public override string ToString() =>
-        $"seed {Seed}: {Operations} operations ({Succeeded} ok), {Faults} faults, {Lives} lives, {Compactions} compactions, "
-        + $"{Steps} steps, {Simulated.TotalSeconds:0.0} s simulated, trace {Trace:x16}";
+    /// <summary>The roles whose separate processes suffer <see cref="NodeFaults"/>.</summary>
+    public Roles Victims { get; init; } = Roles.All | Roles.LogStore;
 }
 
 /// <summary>
-/// One seed: several clients insert, upsert, delete, flush and read three collections on two pchannels while one creates, loads, releases
-/// and drops others, and the plan's faults strike; then a last restart without faults, and everything is checked.
+/// One seed: several clients insert, upsert, delete, flush, read and subscribe to three collections, while another one creates, loads,
+/// releases and drops others, and faults strike. After a last restart without faults, everything is checked.
 /// </summary>
 internal sealed class SeedRun
 {
-    private const int Few = 9;
+    private const int Few = 8;
     private const int Many = 50;
 
     /// <summary>What has to happen over so many seeds, beside the faults.</summary>
@@ -50,7 +41,8 @@ internal sealed class SeedRun
         [
             Happened.HandoffBesideRead, Happened.TailFellBehind, Happened.AppendRepeated, Happened.ClockSet, Happened.FilteredRead,
             Happened.DeleteByExpression, "a delete file was committed", "delete files were merged", "segments were compacted",
-            Happened.ReadAtCut, "a sealed segment got its index", "a segment was released",
+            Happened.ReadAtCut, Happened.TextSearch, Happened.KeyRetried, Happened.KeyRepeated, Happened.SubscriberResumed,
+            Happened.SnapshotStreamed, Happened.MachineLost, "a sealed segment got its index", "a segment was released",
             "a growing buffer was let go and read again", "a truncated log segment was collected", "an append was slowed",
             "an append was refused for want of room",
             "a shard waited for room for growing rows", "insert was refused with code 8",
@@ -65,7 +57,6 @@ internal sealed class SeedRun
     private readonly SeedSize _size;
     private readonly Random _random;
     private readonly List<CollectionModel> _collections;
-    private readonly List<SimClient> _clients = [];
     private long _nextValue = 1;
     private int _left;
 
@@ -74,54 +65,26 @@ internal sealed class SeedRun
         _size = size;
         _random = new Random(seed * 31 + 7);
         _world = world;
-        _collections = [new("c0", 2, world.Violations), new("c1", 1, world.Violations), new("c2", 1, world.Violations)];
-        _left = size.Operations;
+        _collections = [new("c0", 2, world.Violations) { HasText = true }, new("c1", 1, world.Violations), new("c2", 1, world.Violations)];
+        _left = size.Operations / Cost;
     }
+
+    /// <summary>An operation takes many more steps in a cluster, so its clients perform fewer.</summary>
+    private int Cost => _world.Options.IsCluster ? 2 : 1;
 
     public static SeedReport Run(int seed, SeedSize? size = null, Action<SimWorld>? arrange = null, SimOptions? options = null)
     {
-        var world = new SimWorld(seed, options);
+        var world = new SimWorld(seed, options ?? SimOptions.Of(seed));
         var run = new SeedRun(seed, size ?? new SeedSize(), world);
         arrange?.Invoke(world);
-        var faults = new SeededFaults(new Random(seed * 17 + 3), Stations.All, run._size.Faults, () => world.Scheduler.Now);
+        var faults = new SeededFaults(
+            new Random(seed * 17 + 3), Stations.Of(world.Options.Deployment), run._size.Faults, () => world.Scheduler.Now);
         if (run._size.WithFaults)
         {
             world.Faults = faults;
         }
 
-        var violations = world.Violations;
-        try
-        {
-            world.Run(() => run.StoryAsync(faults));
-        }
-        catch (Exception e)
-        {
-            violations.Add(
-                "the run ends", e is Scheduling.SimulationHangException or Scheduling.EscapedException ? e.Message : e.ToString());
-        }
-
-        if (run._size.WithFaults && violations.Found.Count == 0)
-        {
-            run.RequireEnough(faults);
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            run._clients.Sum(c => c.Operations), run._clients.Sum(c => c.Succeeded), faults.Struck, world.Generation, violations.Found,
-            [.. world.Log.Lines])
-        {
-            Compactions = world.Stations.Counts.GetValueOrDefault(Core.Events.Station.SegmentCompacted),
-        };
-    }
-
-    /// <summary>A seed in which little was asked and little failed has proved little.</summary>
-    private void RequireEnough(SeededFaults faults)
-    {
-        var operations = _clients.Sum(c => c.Operations);
-        if (operations < OperationsMin || faults.Struck < FaultsMin)
-        {
-            _world.Violations.Add(
-                "a seed is full", $"{operations} operations and {faults.Struck} faults; expected at least {OperationsMin} and {FaultsMin}");
-        }
+        return world.Play(() => run.StoryAsync(faults));
     }
 
     private async Task StoryAsync(SeededFaults faults)
@@ -132,29 +95,46 @@ internal sealed class SeedRun
             await CreateAsync(admin, model);
         }
 
+        // A subscriber delays truncation, so some worlds have none.
+        var watched = _collections[0];
+        List<Subscriber> subscribers = _world.Seed % 5 == 0 ? [] : [new(_world, watched, "named"), new(_world, watched, "")];
+        subscribers.ForEach(subscriber => _ = subscriber.RunAsync());
+        await CatchUpAsync();
+
         faults.IsOn = true;
-        var clients = Enumerable.Range(0, _size.Clients).Select(i => WorkAsync(i, Client($"client {i}", _size.WithFaults ? 0.02 : 0)));
+        var clients = Enumerable.Range(0, _size.Clients).Select(i => WorkAsync(i, Client($"client {i}", _size.WithFaults ? 0.02 : 0, 0.2)));
         var extra = TablesAsync(Client("ddl", 0));
-        await Task.WhenAll([.. clients, extra, DisturbAsync(), DisturbCoordinatorsAsync()]);
-        faults.IsOn = false;
-        _world.FreeBytes = null;
-        _world.Faults = NoFaults.Instance;
-        if (!_world.Violations.Any)
+        await Task.WhenAll([.. clients, extra, DisturbAsync(), new NodeFaults(_world).RunAsync(_size.Victims, () => _left > 0)]);
+        (_world.FreeBytes, _world.Faults) = (null, NoFaults.Instance);
+        if (_world.Violations.Any)
         {
-            await FinishAsync(admin);
+            return;
         }
+
+        await FinishAsync(admin);
+        await CatchUpAsync();
+        if (_size.WithFaults && (_world.Operations < OperationsMin / Cost || faults.Struck < FaultsMin))
+        {
+            _world.Violations.Add("a seed is full",
+                $"{_world.Operations} operations and {faults.Struck} faults; expected at least {OperationsMin / Cost} and {FaultsMin}");
+        }
+
+        Task CatchUpAsync() =>
+            admin.UntilTrueAsync("a watermark", () => Task.FromResult(subscribers.TrueForAll(s => s.Watermark > watched.LastAcked)));
     }
 
-    private SimClient Client(string name, double loss)
-    {
-        var client = new SimClient(_world, new Random(_random.Next()), name) { LossRate = loss };
-        _clients.Add(client);
-        return client;
-    }
+    private SimClient Client(string name, double loss, double keys = 0) =>
+        new(_world, new Random(_random.Next()), name) { LossRate = loss, KeyRate = keys };
 
     internal static async Task CreateAsync(SimClient client, CollectionModel model)
     {
-        await client.UntilOkAsync($"create {model.Name}", (s, c) => s.CreateCollection(Wire.Create(model.Name, model.Shards).Sent(), c));
+        var create = Wire.Create(model.Name, model.Shards, model.HasText);
+        await client.UntilOkAsync($"create {model.Name}", (s, c) => s.CreateCollection(create.Sent(), c));
+        if (model.HasText)
+        {
+            await client.UntilOkAsync($"text index {model.Name}", (s, c) => s.CreateIndex(Wire.TextIndex(model.Name).Sent(), c));
+        }
+
         await client.UntilOkAsync($"index {model.Name}", (s, c) => s.CreateIndex(Wire.Index(model.Name).Sent(), c));
         await client.UntilOkAsync(
             $"load {model.Name}", (s, c) => s.LoadCollection(new LoadCollectionRequest { CollectionName = model.Name }.Sent(), c));
@@ -165,7 +145,7 @@ internal sealed class SeedRun
     {
         while (_left > 0 && _size.WithCrashes && !_world.Violations.Any)
         {
-            await _world.DelayAsync(TimeSpan.FromMilliseconds(_random.Next(500, 6000)));
+            await _world.DelayAsync(TimeSpan.FromMilliseconds(_random.Next(500, 6000) * _world.Options.Slowness));
             switch (_random.Next(8))
             {
                 case 3 or 4:
@@ -188,17 +168,6 @@ internal sealed class SeedRun
         }
     }
 
-    /// <summary>Injects every kind of coordinator fault in turn, if the world has a standby.</summary>
-    private async Task DisturbCoordinatorsAsync()
-    {
-        var faults = Enum.GetValues<CoordinatorFault>();
-        for (var turn = 0; _world.HasStandby && (_left > 0 || turn < faults.Length) && !_world.Violations.Any; turn++)
-        {
-            await _world.DelayAsync(TimeSpan.FromMilliseconds(_random.Next(300, 2500)));
-            await (await _world.ClusterAsync()).Coordinators!.InjectAsync(faults[(_world.Seed + turn) % faults.Length]);
-        }
-    }
-
     private async Task WorkAsync(int index, SimClient client)
     {
         var random = new Random(_random.Next());
@@ -207,7 +176,7 @@ internal sealed class SeedRun
         {
             var model = _collections[random.Next(_collections.Count)];
             var level = (ConsistencyLevel)random.Next(4);
-            switch (random.Next(20))
+            switch (random.Next(22))
             {
                 case < 5:
                     await client.WriteAsync(model, "insert", New(random.Next(1, 6)));
@@ -239,16 +208,22 @@ internal sealed class SeedRun
                     await client.FlushAsync(model);
                     break;
                 case < 15:
-                    await client.QueryAsync(model, level, Filter());
+                    await client.QueryAsync(model, level, Filter(model));
                     break;
                 case 15:
-                    await client.CountAsync(model, level, Filter());
+                    await client.CountAsync(model, level, Filter(model));
                     break;
                 case < 18:
-                    await client.SearchAsync(model, level, random.Next(2) == 0 ? 5 : 2000, Filter());
+                    await client.SearchAsync(model, level, random.Next(2) == 0 ? 5 : 2000, Filter(model));
                     break;
                 case 18:
                     await client.QueryAsync(model, ConsistencyLevel.Strong);
+                    break;
+                case 19:
+                    await client.SearchTextAsync(_collections[0], level);
+                    break;
+                case 20:
+                    await client.RepeatKeyedWriteAsync();
                     break;
                 default:
                     await _world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(1, 1500)));
@@ -271,7 +246,7 @@ internal sealed class SeedRun
             }
         }
 
-        RowFilter? Filter() => random.Next(2) == 0 ? RowFilter.Any(random) : null;
+        RowFilter? Filter(CollectionModel model) => random.Next(2) == 0 ? RowFilter.Any(random, model.HasText) : null;
 
         List<(long, long?)> New(int count)
         {

@@ -30,19 +30,7 @@ internal sealed class StoryRun
         var world = new SimWorld(seed, options) { Faults = faults };
         arrange?.Invoke(world);
         var run = new StoryRun(world);
-        try
-        {
-            world.Run(() => run.StoryAsync(cutAtEnd), stepsMax: 100_000);
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add(
-                "the run ends", e is Scheduling.SimulationHangException or Scheduling.EscapedException ? e.Message : e.ToString());
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            run._client.Operations, run._client.Succeeded,
-                0, world.Generation, world.Violations.Found, [.. world.Log.Lines]);
+        return world.Play(() => run.StoryAsync(cutAtEnd));
     }
 
     private async Task StoryAsync(bool cutAtEnd)

@@ -25,8 +25,8 @@ internal sealed class UndoRun(SimWorld world, SimClient client, SimFiles files, 
 
     private readonly CollectionModel _collection = new(Name, 2, world.Violations);
     private readonly List<Moment> _moments = [];
+    private readonly List<(int Seconds, Timestamp Until)> _formerTimesToLive = [];
     private Moment _state = new(default, [], ["_default"], 0, default);
-    private Timestamp _timeToLiveSince;
     private int _next;
     private int _forks;
     private bool _hasEnded;
@@ -38,20 +38,7 @@ internal sealed class UndoRun(SimWorld world, SimClient client, SimFiles files, 
         var files = new SimFiles();
         var world = new SimWorld(seed, ImportRun.Options(files) with { StepsClock = false });
         var client = new SimClient(world, new Random(seed), "undoer");
-        try
-        {
-            world.Run(new UndoRun(world, client, files, new Random((seed * 19) + 7)).StoryAsync, 2_000_000, TimeSpan.FromMinutes(20));
-        }
-        catch (Exception e)
-        {
-            world.Violations.Add("the run ends", e.ToString());
-        }
-
-        return new SeedReport(seed, world.Scheduler.Trace, world.Scheduler.Steps, TimeSpan.FromTicks(world.Scheduler.Now),
-            client.Operations, client.Succeeded, world.Crashes, world.Generation, world.Violations.Found, [.. world.Log.Lines])
-        {
-            Compactions = world.Stations.Counts.GetValueOrDefault(Core.Events.Station.SegmentCompacted),
-        };
+        return world.Play(new UndoRun(world, client, files, new Random((seed * 19) + 7)).StoryAsync);
     }
 
     private async Task StoryAsync()
@@ -147,8 +134,10 @@ internal sealed class UndoRun(SimWorld world, SimClient client, SimFiles files, 
                 var seconds = _state.TimeToLive == 0 ? random.Next(1, 4) : random.Next(2) * 20;
                 await SetAsync(Name, TimeToLive.Property, seconds);
                 var horizon = (await NowAsync()).Minus(s_retention);
-                var purgeable = _timeToLiveSince <= horizon ? _state.ExpiredAt(horizon) : _state.Purgeable;
-                (_state, _timeToLiveSince) = (_state with { TimeToLive = seconds, Purgeable = purgeable }, began);
+                var inEffect = _formerTimesToLive.Where(t => t.Until > horizon).Select(t => t.Seconds).Append(_state.TimeToLive);
+                var purgeable = inEffect.Min(former => (_state with { TimeToLive = former }).ExpiredAt(horizon));
+                _formerTimesToLive.Add((_state.TimeToLive, began));
+                _state = _state with { TimeToLive = seconds, Purgeable = purgeable };
                 break;
             case Step.AddField:
                 await client.AddFieldAsync(Name);
@@ -250,7 +239,7 @@ internal sealed class UndoRun(SimWorld world, SimClient client, SimFiles files, 
     private sealed record Row(long Key, long Value, string Partition, Timestamp WrittenAfter);
 
     /// <param name="TimeToLive">In seconds; 0 = none.</param>
-    /// <param name="Purgeable">Rows up to this timestamp were expired for a whole retention period under an earlier time to live.</param>
+    /// <param name="Purgeable">Rows up to this timestamp were expired for a whole retention period under earlier times to live.</param>
     private sealed record Moment(
         Timestamp At, ImmutableList<Row> Rows, ImmutableSortedSet<string> Partitions, int TimeToLive, Timestamp Purgeable)
     {

@@ -1,8 +1,8 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Simulation.Model;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Simulation.World;
@@ -40,22 +40,22 @@ internal sealed class LateCommits
 }
 
 /// <summary>
-/// Stands between a data node and the coordinator: compares each checkpoint with the rows that the log has below it (S4), and lets commits
-/// of replaced data nodes arrive late, of which none may have an effect (S9).
+/// Stands between the roles and the coordinator: compares each checkpoint with the rows that the log has below it (S4), and lets commits
+/// of replaced data nodes arrive late, of which none may have an effect (S9). Every grant passes the leadership checker.
 /// </summary>
-internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, IReadOnlyList<LogLedger> ledgers, LateCommits late,
-    Violations violations, Random random) : ICoordinator
+internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, SimWorld world) : ICoordinator
 {
     public async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
     {
-        if (commit is AdvanceCheckpoint advance)
+        if (commit is AdvanceCheckpoint advance && world.Ledgers.Any(ledger => ledger.Count > 0))
         {
             await CheckRowsBelowAsync(advance, ct);
         }
 
         await inner.CommitAsync(commit, ct);
-        // an index of a segment that is gone is passed over before terms are looked at, and reports of damage need none
-        if (commit is not (CommitIndex or ReportDamage or ReportDamagedDeletes) && late.Pass(commit, random) is { } old)
+        // an index of a segment that is gone is passed over before terms are looked at, and the others carry no data node's term
+        if (commit is not (CommitIndex or ReportDamage or ReportDamagedDeletes or DiscardIndex or RegisterGrowing or ReportReplica)
+            && world.LateCommits.Pass(commit, world.Random) is { } old)
         {
             await ArriveLateAsync(old, commit.Term, ct);
         }
@@ -69,14 +69,14 @@ internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, IRead
             return;
         }
 
-        foreach (var (segment, first) in ledgers.SelectMany(l => l.FirstRows)
+        foreach (var (segment, first) in world.Ledgers.SelectMany(l => l.FirstRows)
             .Where(f => f.Value.Channel == advance.Channel && f.Value.Position < advance.Position))
         {
             Happened.Shared.Add("rows below a checkpoint were compared with the catalog");
             if (snapshot.FindSegment(collection.Id, segment) is { State: SegmentState.Growing } growing
                 && collection.Partitions.Any(p => p.Id == growing.Partition && p.State == DdlState.Created))
             {
-                violations.Add("S4 a checkpoint is never past the start of a buffer",
+                world.Violations.Add("S4 a checkpoint is never past the start of a buffer",
                     $"{advance.Channel}: a checkpoint at {advance.Position} passes segment {segment}, "
                         + $"which is growing and has a row at {first.Position}");
             }
@@ -88,7 +88,7 @@ internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, IRead
         try
         {
             await inner.CommitAsync(old, ct);
-            violations.Add("S9 a data node that was replaced commits nothing",
+            world.Violations.Add("S9 a data node that was replaced commits nothing",
                 $"{old.Channel}: {old.GetType().Name} of term {old.Term} was taken in term {newest}");
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
@@ -111,10 +111,16 @@ internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, IRead
     public ValueTask ReportReaderPositionAsync(long nodeId, PChannel channel, LogPosition position, CancellationToken ct) =>
         inner.ReportReaderPositionAsync(nodeId, channel, position, ct);
 
-    public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct) => inner.AllocateTimestampsAsync(count, ct);
+    public ValueTask<long> RegisterAsync(
+        string role, string address, ImmutableSortedDictionary<string, string>? labels, CancellationToken ct) =>
+        inner.RegisterAsync(role, address, labels, ct);
+
+    public ValueTask<TimestampRange> AllocateTimestampsAsync(int count, CancellationToken ct) =>
+        world.Leadership.TimestampsAsync(() => inner.AllocateTimestampsAsync(count, ct));
 
     public ValueTask<TimestampRange> AllocateTicksAsync(PChannel channel, Term term, int count, CancellationToken ct) =>
-        inner.AllocateTicksAsync(channel, term, count, ct);
+        world.Leadership.TicksAsync(channel, term, () => inner.AllocateTicksAsync(channel, term, count, ct));
 
-    public ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct) => inner.AllocateIdsAsync(count, ct);
+    public ValueTask<long> AllocateIdsAsync(int count, CancellationToken ct) =>
+        world.Leadership.IdsAsync(count, () => inner.AllocateIdsAsync(count, ct));
 }

@@ -1,5 +1,7 @@
 using System.Diagnostics.Metrics;
 using MiniMilvus.Core.Messages;
+using MiniMilvus.Host;
+using MiniMilvus.Simulation.Scheduling;
 
 namespace MiniMilvus.Simulation.World;
 
@@ -14,7 +16,7 @@ internal sealed class Levels : IDisposable
     private readonly Violations _violations;
     private readonly MeterListener _listener = new();
 
-    public Levels(SimOptions options, Violations violations)
+    public Levels(HostOptions options, Violations violations)
     {
         _violations = violations;
         var group = (long)options.StreamingNode.GroupMessagesMax * options.Proxy.MessageBytesMax;
@@ -33,11 +35,16 @@ internal sealed class Levels : IDisposable
         {
             if (isNew && _bounds.ContainsKey(instrument.Name))
             {
-                listener.EnableMeasurementEvents(instrument);
+                listener.EnableMeasurementEvents(instrument, SimProcess.Running);
             }
         };
-        _listener.SetMeasurementEventCallback<long>((instrument, bytes, tags, _) =>
-            Check(instrument.Name, instrument.Name == Backlog ? bytes - _neverRefused.GetValueOrDefault((string)tags[0].Value!) : bytes));
+        _listener.SetMeasurementEventCallback<long>((instrument, bytes, tags, process) =>
+        {
+            if (process is SimProcess { IsDead: false })
+            {
+                Check(instrument.Name, bytes - (instrument.Name == Backlog ? _neverRefused.GetValueOrDefault((string)tags[0].Value!) : 0));
+            }
+        });
         _listener.Start();
         isNew = true;
     }

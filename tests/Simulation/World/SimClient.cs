@@ -30,41 +30,31 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
     private const int Unexpected = 65535;
     private const int InvalidParameter = 1100;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private readonly List<(Func<Task<Reply<MutationResult>>> Send, Reply<MutationResult> First)> _keyed = [];
     private ulong _lastWrite;
 
     /// <summary>How often a reply is thrown away, or the client gives up before it.</summary>
     public double LossRate { get; init; }
 
-    public long Operations { get; private set; }
-
-    public long Succeeded { get; private set; }
+    /// <summary>The share of writes that carry an idempotency key. They are retried until they succeed.</summary>
+    public double KeyRate { get; init; }
 
     public async Task<Reply<MutationResult>> WriteAsync(
         CollectionModel model, string rpc, IReadOnlyList<(long Key, long? Value)> rows, string partition = "", string? expression = null)
     {
         var cluster = await world.ClusterAsync();
-        var op = model.Begin(rows, cluster.Generation);
-        var full = rows.Where(r => r.Value is not null).Select(r => (r.Key, r.Value!.Value)).ToList();
-        var reply = await CallAsync(cluster, rpc, true, (service, call) =>
+        var key = random.NextDouble() < KeyRate ? $"{name}/{_keyed.Count}".Replace(' ', '-') : null;
+        var op = model.Begin(rows, cluster.Generation, reachesAllShards: key is not null);
+        var fields = Wire.Fields([.. rows.Select(r => (r.Key, r.Value ?? 0))], model.HasText).ToList();
+        var reply = await SendAsync();
+        if (key is not null)
         {
-            switch (rpc)
-            {
-                case "insert":
-                    var insert = new InsertRequest { CollectionName = model.Name, PartitionName = partition, NumRows = (uint)rows.Count };
-                    insert.FieldsData.AddRange(Wire.Fields(full));
-                    return service.Insert(insert.Sent(), call);
-                case "upsert":
-                    var upsert = new UpsertRequest { CollectionName = model.Name, PartitionName = partition, NumRows = (uint)rows.Count };
-                    upsert.FieldsData.AddRange(Wire.Fields(full));
-                    return service.Upsert(upsert.Sent(), call);
-                default:
-                    return service.Delete(
-                        new DeleteRequest
-                        {
-                            CollectionName = model.Name, Expr = expression ?? $"id in [{string.Join(',', rows.Select(r => r.Key))}]"
-                        }.Sent(), call);
-            }
-        }, m => m.Status);
+            var wasUnknown = reply.IsLost;
+            await UntilTrueAsync($"{rpc} with key {key}", async () => reply.IsOk || (reply = await SendAsync()).IsOk);
+            _keyed.Add((SendAsync, reply));
+            Happened.Shared.Add(wasUnknown ? Happened.KeyRetried : "a write had an idempotency key");
+        }
+
         if (reply.IsOk)
         {
             model.Acked(op, reply.Message!.Timestamp);
@@ -79,6 +69,42 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         var sent = string.Join(", ", rows.Select(r => $"{r.Key}={r.Value?.ToString() ?? "x"}"));
         world.Log.Add($"{name}: {rpc} {model.Name} {sent} -> {op.Outcome} {(reply.IsOk ? op.Tick.ToString() : reply.Why)}");
         return reply;
+
+        async Task<Reply<MutationResult>> SendAsync() => await CallAsync(await world.ClusterAsync(), rpc, true, (service, call) =>
+        {
+            if (key is not null)
+            {
+                call.RequestHeaders.Add(Contracts.IdempotencyHeaders.Key, key);
+            }
+
+            var (collection, count) = (model.Name, (uint)rows.Count);
+            return rpc switch
+            {
+                "insert" => service.Insert(
+                    new InsertRequest { CollectionName = collection, PartitionName = partition, NumRows = count, FieldsData = { fields } }
+                        .Sent(), call),
+                "upsert" => service.Upsert(
+                    new UpsertRequest { CollectionName = collection, PartitionName = partition, NumRows = count, FieldsData = { fields } }
+                        .Sent(), call),
+                _ => service.Delete(
+                    new() { CollectionName = collection, Expr = expression ?? $"id in [{string.Join(',', rows.Select(r => r.Key))}]" },
+                    call),
+            };
+        }, m => m.Status);
+    }
+
+    /// <summary>Sends an earlier write with its key again. The model is not told, so a second application fails later reads too.</summary>
+    public async Task RepeatKeyedWriteAsync()
+    {
+        if (_keyed.Count > 0 && _keyed[random.Next(_keyed.Count)] is var (send, first) && await send() is { IsOk: true } again)
+        {
+            Happened.Shared.Add(again.Generation > first.Generation ? Happened.KeyRepeated : "an idempotency key was repeated");
+            (first.Message!.Status, again.Message!.Status) = (null, null);
+            if (!first.Message.Equals(again.Message))
+            {
+                world.Violations.Add("S14 a repeat returns the first result", $"{name}: expected {first.Message}, found {again.Message}");
+            }
+        }
     }
 
     /// <summary>
@@ -97,9 +123,8 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         }
 
         var fields = reply.Message!.FieldsData;
-        var rows = fields.Count == 0 ? [] : fields.Longs("id").Zip(fields.Longs("v")).ToList();
+        var rows = model.RowsOf(fields);
         CheckFloor("query", model, level, floor, reply.Message.SessionTs);
-        CheckVectors(model, rows, fields.Count == 0 ? [] : fields.First(f => f.FieldName == "vec").Vectors.FloatVector.Data);
         var read = model.Observe(isStrong, began, floor, reply.Message.SessionTs, rows);
         model.CheckWhole($"{level} query of {passing.Text}", read, passing, rows);
         if (filter is not null)
@@ -158,6 +183,26 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
             Happened.Shared.Add(Happened.FilteredRead);
         }
 
+        return true;
+    }
+
+    /// <summary>A BM25 search without a limit, which must return exactly the rows that contain its word.</summary>
+    public async Task<bool> SearchTextAsync(CollectionModel model, ConsistencyLevel level)
+    {
+        var (cluster, word) = (await world.ClusterAsync(), Wire.Words[random.Next(Wire.Words.Length)]);
+        var (floor, began, isStrong) = (Floor(model, level, cluster), model.Now(), IsStrong(level));
+        var request = Wire.SearchText(model.Name, word, level, Guarantee(level));
+        var reply = await ReadAsync(cluster, model, "text search", (service, call) => service.Search(request.Sent(), call), m => m.Status);
+        if (reply is not { IsOk: true, Message: { } answer })
+        {
+            return false;
+        }
+
+        var rows = model.RowsOf(answer.Results.FieldsData);
+        CheckFloor("text search", model, level, floor, answer.SessionTs);
+        var read = model.Observe(isStrong, began, floor, answer.SessionTs, rows);
+        model.CheckWhole($"{level} search for '{word}'", read, RowFilter.Matching(word), rows);
+        Happened.Shared.Add(rows.Count > 0 ? Happened.TextSearch : "a BM25 search had no hits");
         return true;
     }
 
@@ -228,7 +273,8 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         ConsistencyLevel.Bounded when world.StepsClock =>
             world.Acks.Where(a => a.Collection == model.Name && a.At <= world.Scheduler.Now - TimeSpan.FromSeconds(11).Ticks)
                 .Select(a => a.Tick).DefaultIfEmpty().Max(),
-        ConsistencyLevel.Bounded => (ulong)(cluster.Process.Time.GetUtcNow().ToUnixTimeMilliseconds() - 5000) << 18,
+        ConsistencyLevel.Bounded => (ulong)(cluster.Process.Time.GetUtcNow().ToUnixTimeMilliseconds() - 5000
+            - (world.Options.IsCluster ? SimWorld.SkewMilliseconds : 0)) << 18,
         ConsistencyLevel.Session => _lastWrite,
         _ => 0,
     };
@@ -262,31 +308,21 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
         }
     }
 
-    private void CheckVectors(CollectionModel model, List<(long Key, long Value)> rows, IReadOnlyList<float> vectors)
-    {
-        for (var i = 0; i < rows.Count; i++)
-        {
-            if (!vectors.Skip(i * Wire.Dim).Take(Wire.Dim).SequenceEqual(Wire.Vector(rows[i].Key, rows[i].Value)))
-            {
-                world.Violations.Add("S2 a row keeps its columns together",
-                    $"query of {model.Name}: key {rows[i].Key} = {rows[i].Value} has another row's vector");
-            }
-        }
-    }
-
     public async Task<Reply<T>> CallAsync<T>(
-        SimCluster cluster, string rpc, bool mayLose, Func<MilvusGrpcService, ServerCallContext, Task<T>> call, Func<T, Status> status)
+        SimCluster cluster, string rpc, bool mayLose, Func<MilvusGrpcService, ServerCallContext, Task<T>> call, Func<T, Status> status,
+        SimNode? proxy = null)
         where T : class, IMessage<T>, new()
     {
-        Operations++;
+        proxy ??= world.PickProxy();
+        world.Operations++;
         var loses = mayLose && random.NextDouble() < LossRate;
         var gives = random.NextDouble() < LossRate;
         using var stop = gives
-            ? new CancellationTokenSource(TimeSpan.FromMicroseconds(random.Next(1, 20_000)), cluster.Process.Time)
+            ? new CancellationTokenSource(TimeSpan.FromMicroseconds(random.Next(1, 20_000)), proxy.Process.Time)
             : new CancellationTokenSource();
         try
         {
-            var reply = cluster.Process.CallAsync(async () => (await call(cluster.Service, new SimCall(stop.Token))).Sent());
+            var reply = proxy.CallAsync(async host => (await call(host.Service, new SimCall(stop.Token))).Sent());
             var patience = world.DelayAsync(loses ? TimeSpan.FromMilliseconds(random.Next(1, 100)) : Patience);
             if (await Task.WhenAny(reply, patience) == patience)
             {
@@ -307,7 +343,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
 
             if (found.Code == 0)
             {
-                Succeeded++;
+                world.Succeeded++;
             }
             else
             {

@@ -6,24 +6,18 @@ namespace MiniMilvus.Simulation.World;
 /// <summary>The last lines that the world logged, with simulated times, for the dump of a failing run.</summary>
 internal sealed class SimLog(SimScheduler scheduler) : ILoggerFactory
 {
-    private const int LinesMax = 4000;
+    private const int LinesMax = 20_000;
     private const int DataChannelFailed = 5002;
     private readonly Queue<string> _lines = new();
-    private string _generation = "world";
 
     public IEnumerable<string> Lines => _lines;
 
     /// <summary>Told when a channel of the data node ends by a failure: it goes on after one, which must not hide it.</summary>
     public Action<string>? ChannelFailed { get; init; }
 
-    public string Generation
-    {
-        set => _generation = value;
-    }
-
     public void Add(string line)
     {
-        _lines.Enqueue($"{scheduler.Now / 10_000.0,12:0.000} ms {_generation}: {line}");
+        _lines.Enqueue($"{scheduler.Now / 10_000.0,12:0.000} ms {(SynchronizationContext.Current as SimProcess)?.Name}: {line}");
         if (_lines.Count > LinesMax)
         {
             _lines.Dequeue();
@@ -34,13 +28,13 @@ internal sealed class SimLog(SimScheduler scheduler) : ILoggerFactory
     {
     }
 
-    public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName[(categoryName.LastIndexOf('.') + 1)..]);
+    public ILogger CreateLogger(string categoryName) => new Logger(this, scheduler, categoryName[(categoryName.LastIndexOf('.') + 1)..]);
 
     public void Dispose()
     {
     }
 
-    private sealed class Logger(SimLog log, string category) : ILogger
+    private sealed class Logger(SimLog log, SimScheduler scheduler, string category) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
@@ -50,6 +44,7 @@ internal sealed class SimLog(SimScheduler scheduler) : ILoggerFactory
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
+            scheduler.AssertHere(category);
             Happened.Shared.Logged(eventId.Name);
             if (eventId.Id == DataChannelFailed)
             {

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using MiniMilvus.Coordinator;
 using MiniMilvus.Core;
 using MiniMilvus.DataNode;
+using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Host;
 using MiniMilvus.Index;
 using MiniMilvus.Proxy;
 using MiniMilvus.QueryNode;
@@ -14,10 +16,38 @@ using MiniMilvus.Woodpecker;
 
 namespace MiniMilvus.Simulation.World;
 
+internal enum Deployment
+{
+    /// <summary>A cluster whose log is on three log stores.</summary>
+    Quorum,
+
+    /// <summary>One server on a local folder.</summary>
+    Folder,
+
+    /// <summary>One server that keeps everything in a bucket, including the metadata.</summary>
+    Bucket,
+
+    /// <summary>Two processes of each role, with etcd and a bucket.</summary>
+    Cluster,
+}
+
 /// <summary>The server's numbers, so small that rolls, seals, flushes, snapshots, truncations and handoffs happen all the time.</summary>
 internal sealed record SimOptions
 {
-    public EmbeddedMetaStoreOptions Meta { get; init; } = new() { JournalBytesMax = 16 * 1024 };
+    public const string DataFolder = "/data";
+    public const long MemoryBytes = 4L << 30;
+
+    public Deployment Deployment { get; init; } = Deployment.Folder;
+
+    public bool IsCluster => Deployment is Deployment.Cluster or Deployment.Quorum;
+
+    /// <summary>Stretches the time between crashes, because a recovery over the network takes longer.</summary>
+    public int Slowness => Deployment == Deployment.Folder ? 1 : 4;
+
+    /// <summary>Whether the processes run with the product's defaults instead of the settings below.</summary>
+    public bool UsesDefaults { get; init; }
+
+    public EmbeddedMetaStoreOptions Meta { get; init; } = new() { JournalBytesMax = 16 * 1024, JournalReserveBytes = 8 * 1024 };
 
     public WoodpeckerOptions Woodpecker { get; init; } = new()
     {
@@ -27,19 +57,20 @@ internal sealed record SimOptions
         DiskFreeBytesMin = SimWorld.FullBelowBytes, DiskSlowBytes = SimWorld.FullBelowBytes,
         DiskSpaceLookInterval = TimeSpan.FromMilliseconds(100),
         RetentionTime = TimeSpan.FromSeconds(1), CollectionRetryInterval = TimeSpan.FromSeconds(1),
-        ReaderLeaseTime = TimeSpan.FromSeconds(2),
+        ReaderLeaseTime = TimeSpan.FromSeconds(2), SyncIntervalMax = TimeSpan.FromMilliseconds(20),
+        CompactionGrace = TimeSpan.FromSeconds(2),
     };
 
     public CoordinatorOptions Coordinator { get; init; } = new()
     {
-        Compaction = Compacting, Retention = Retaining, PChannels = 2, PChannelPrefix = "p", IdWindow = 1000,
-            TimestampWindow = TimeSpan.FromSeconds(3),
+        PChannels = 2, PChannelPrefix = "p", IdWindow = 1000, TimestampWindow = TimeSpan.FromSeconds(3),
     };
 
     public StreamingNodeOptions StreamingNode { get; init; } = new()
     {
         RecentAppendsMax = 100, TailBufferBytes = 4 * 1024, BacklogBytesMax = 32 * 1024, SegmentRowsMax = 40, SegmentBytesMax = 64 * 1024,
             TruncationInterval = TimeSpan.FromSeconds(1), GroupMessagesMax = 16, RecoveryCheckpointBytes = 2 * 1024,
+        IdempotencyWindow = TimeSpan.FromDays(1), // Longer than a step of the clock.
     };
 
     public QueryNodeOptions QueryNode { get; init; } = new()
@@ -55,10 +86,13 @@ internal sealed record SimOptions
             DeleteCountMax = 20, BufferBytesMax = 3 * 1024, SealPressureBytes = 3 * 1024, DeleteAgeMax = TimeSpan.FromSeconds(5),
         CheckpointInterval = TimeSpan.FromMilliseconds(500), IdleCheckpointInterval = TimeSpan.FromSeconds(2),
         RetryDelayMax = TimeSpan.FromSeconds(2),
-        GarbageInterval = TimeSpan.FromSeconds(4), Compaction = Compacting, Retention = Retaining,
+        GarbageInterval = TimeSpan.FromSeconds(4),
     };
 
-    public ProxyOptions Proxy { get; init; } = new() { MessageBytesMax = 700 };
+    public ProxyOptions Proxy { get; init; } = new()
+    {
+        MessageBytesMax = 700, SubscriberReportInterval = TimeSpan.FromSeconds(1), SubscriptionResumeWindow = TimeSpan.FromSeconds(3),
+    };
 
     /// <summary>
     /// The share of appends whose reply is lost between the proxy and the streaming node, as when their connection breaks.
@@ -70,56 +104,91 @@ internal sealed record SimOptions
     /// </summary>
     public bool StepsClock { get; init; } = true;
 
-    /// <summary>
-    /// Whether the streaming node is a process of its own, which a script can pause while another one takes its channels.
-    /// </summary>
+    /// <summary>Whether the streaming node is a separate process, which a script can pause while another one takes its channels.</summary>
     public bool OwnerRunsApart { get; init; }
 
-    /// <summary>
-    /// How many query nodes there are in processes of their own, which come, end and hang all the time; 0 = one, in the server's process.
-    /// </summary>
+    /// <summary>Outside a cluster, the number of query nodes in separate processes; 0 = one in the server's process.</summary>
     public int QueryNodes { get; init; }
 
-    /// <summary>How many streaming nodes share the channels at least, while others join and end; 0 = one that stays.</summary>
-    public int StreamingNodes { get; init; }
-
-    /// <summary>Whether a leader and a standby coordinator run in their own processes. Needs streaming and query nodes.</summary>
-    public bool HasStandby { get; init; }
-
-    /// <summary>The number of proxies. They run in the server's process, and only the first one runs imports.</summary>
+    /// <summary>Outside a cluster, the number of proxies. The first one runs in the server's process.</summary>
     public int Proxies { get; init; } = 1;
 
-    /// <summary>What may be imported; null = imports are refused.</summary>
+    /// <summary>Replaces the import folder.</summary>
     public IImportFiles? ImportFiles { get; init; }
 
-    /// <summary>If set, query nodes read the objects as a bucket: lazily, through this cache.</summary>
-    public CacheOptions? Cache { get; init; }
-
-    /// <summary>By the seed, no segment, a few or all of them can be resident.</summary>
-    public SimOptions WithBucket(int seed) => this with
-    {
-        Cache = new CacheOptions { DiskBytesMax = seed % 2 * 256 * 1024, MemoryBytesMax = 16 * 1024 },
-        QueryNode = QueryNode with
-        {
-            SegmentIdleTimeout = TimeSpan.FromMilliseconds(seed % 3 * 300), SealedBytesMax = seed % 5 == 0 ? 1 << 20 : 48 * 1024,
-            IsColdSearchExact = true,
-        },
-        DataNode = DataNode with { WritesColdIndexes = seed % 4 != 0, WritesSmallColdIndexes = true },
-    };
-
-    /// <summary>Whether the server stores and checks progress marks, as the host does. Not with a standby.</summary>
-    public bool MarksProgress { get; init; }
+    public CacheOptions Cache { get; init; } = new();
 
     public SimSeams Seams { get; init; } = SimSeams.None;
 
-    private static CompactionOptions Compacting { get; } = new()
+    public CompactionOptions Compaction { get; init; } = new()
     {
         TriggerInterval = TimeSpan.FromSeconds(2), SegmentsMin = 2, SegmentRowsMax = 120, DeletedShare = 0.1,
             DropTolerance = TimeSpan.FromSeconds(2), DeleteFilesMin = 2,
     };
 
-    private static RetentionOptions Retaining { get; } = new() { RetentionDuration = TimeSpan.FromMilliseconds(500) };
+    public RetentionOptions Retention { get; init; } = new() { RetentionDuration = TimeSpan.FromMilliseconds(500) };
 
     public ImmutableArray<PChannel> PChannels =>
         [.. Enumerable.Range(0, Coordinator.PChannels).Select(i => new PChannel($"{Coordinator.PChannelPrefix}_{i}"))];
+
+    /// <summary>The roles of each kind of process, and how many there are, in the order of the compose file.</summary>
+    public (Roles Roles, int Count)[] Processes => IsCluster
+        ? [(Roles.Coordinator, 2), (Roles.LogStore, Deployment == Deployment.Quorum ? 3 : 0), (Roles.StreamingNode, 2),
+            (Roles.QueryNode, 2), (Roles.DataNode, 2), (Roles.Proxy, 2)]
+        : [(Roles.All & ~(OwnerRunsApart ? Roles.StreamingNode : 0) & ~(QueryNodes > 0 ? Roles.QueryNode : 0), 1),
+            (Roles.StreamingNode, OwnerRunsApart ? 1 : 0), (Roles.QueryNode, QueryNodes), (Roles.Proxy, Proxies - 1)];
+
+    /// <summary>The deployment and settings that a seed chooses. Four consecutive seeds cover all deployments.</summary>
+    public static SimOptions Of(int seed, Deployment? given = null)
+    {
+        var (random, usual, deployment) = (new Random(seed), new SimOptions(), given ?? (Deployment)(seed & 3));
+        return usual with
+        {
+            Deployment = deployment,
+            Coordinator = usual.Coordinator with { PChannels = Pick(2, 3), IdWindow = Pick(100, 1000) },
+            Woodpecker = usual.Woodpecker with
+            {
+                SegmentBytesMax = Pick(12, 48) * 1024, SpareSegments = Pick(0, 2),
+                SyncIntervalMax = TimeSpan.FromMilliseconds(Pick(5, 20, 100)),
+            },
+            StreamingNode = usual.StreamingNode with
+            {
+                SegmentRowsMax = Pick(25, 40), RecoveryCheckpointBytes = Pick(1, 2, 8) * 1024, TailBufferBytes = Pick(4, 16) * 1024,
+                TruncationInterval = TimeSpan.FromSeconds(Pick(1, 1, 5)),
+            },
+            Proxy = usual.Proxy with { MessageBytesMax = Pick(700, 1200) },
+
+            // With a bucket, no segment, a few or all of them can be resident.
+            Cache = new() { Folder = $"{DataFolder}/cache", DiskBytesMax = Pick(0, 256) * 1024, MemoryBytesMax = 16 * 1024 },
+            QueryNode = deployment == Deployment.Folder ? usual.QueryNode : usual.QueryNode with
+            {
+                SegmentIdleTimeout = TimeSpan.FromMilliseconds(Pick(0, 300, 600)), SealedBytesMax = Pick(96, 96, 1024) * 1024,
+            },
+            DataNode = usual.DataNode with { WritesSmallColdIndexes = Pick(true, true, false) },
+        };
+
+        T Pick<T>(params T[] choices) => choices[random.Next(choices.Length)];
+    }
+
+    /// <summary>The settings of one process, as an operator would write them.</summary>
+    public HostOptions For(Roles roles, string coordinators)
+    {
+        var host = UsesDefaults ? MemoryShares.Fit(new HostOptions { Roles = roles }, MemoryBytes) : new HostOptions
+        {
+            Roles = roles, Coordinator = Coordinator, StreamingNode = StreamingNode, DataNode = DataNode, Proxy = Proxy, Cache = Cache,
+            QueryNode = QueryNode with { IsColdSearchExact = true }, Woodpecker = Woodpecker, DataCoord = Compaction, Common = Retention,
+            HandOverTimeout = TimeSpan.FromSeconds(6),
+        };
+        return (IsCluster ? host with { MetaType = MetaType.Etcd } : host) with
+        {
+            DataFolder = DataFolder, AllowUnlockedDataFolder = OwnerRunsApart,
+            StorageType = Deployment == Deployment.Folder ? StorageType.Local : StorageType.Remote,
+            CoordinatorAddress = roles.HasFlag(Roles.Coordinator) ? "" : coordinators,
+            Coordinator = host.Coordinator with { EnableActiveStandby = IsCluster },
+            Woodpecker = Deployment == Deployment.Quorum ? host.Woodpecker with { Storage = WoodpeckerStorage.Quorum } : host.Woodpecker,
+
+            // A seed must not depend on the number of cores.
+            QueryNode = host.QueryNode with { GraphWorkers = 2, SearchThreads = 2 }, DataNode = host.DataNode with { IndexThreads = 2 },
+        };
+    }
 }

@@ -9,12 +9,13 @@ namespace MiniMilvus.Simulation.World;
 /// Hears the stations of every life of the server: folds them into the trace and checks what must hold at each (W2, T2, T6, S3, Q8).
 /// </summary>
 internal sealed class SimStations(SimScheduler scheduler, Violations violations, Levels levels, Func<string, LogPosition?> lowestCheckpoint,
-    Func<string, bool> isRead) : IStationSink
+    Func<string, bool> isRead, bool isCluster) : IStationSink
 {
     private readonly Dictionary<string, (Timestamp Tick, LogPosition Position)> _acked = [];
     private readonly Dictionary<string, Timestamp> _published = [];
+    private readonly Dictionary<string, (long Term, SimProcess? Process)> _owners = [];
 
-    /// <summary>What was acked on each pchannel, rising.</summary>
+    /// <summary>What was acked on each pchannel.</summary>
     public SortedDictionary<string, List<AckedAppend>> AckedAppends { get; } = [];
 
     public SortedDictionary<Station, long> Counts { get; } = [];
@@ -22,6 +23,8 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
     public Action<StationEvent>? OnEvent { get; set; }
 
     public bool IsEnabled => true;
+
+    public SimProcess? OwnerOf(string channel) => _owners.GetValueOrDefault(channel).Process;
 
     public void Emit(in StationEvent value)
     {
@@ -39,7 +42,10 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
             case Station.TimeTickStage when value.Message is { } message:
                 levels.Stamped(value.Channel, message.Body, value.Bytes);
                 break;
-            case Station.TickPublished:
+            case Station.LogFenced when value.Count > _owners.GetValueOrDefault(value.Channel).Term:
+                _owners[value.Channel] = (value.Count, SimProcess.Running);
+                break;
+            case Station.TickPublished when !IsDeposed(value.Channel):
                 if (value.Tick < _published.GetValueOrDefault(value.Channel))
                 {
                     violations.Add(
@@ -62,8 +68,18 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
         }
     }
 
+    /// <summary>An owner in a cluster may pause between its last check and its reply, and so reply after its successor.</summary>
+    private bool IsDeposed(string channel) => isCluster && OwnerOf(channel) != SimProcess.Running;
+
     private void Acked(in StationEvent value)
     {
+        AckedAppends.TryAdd(value.Channel, []);
+        AckedAppends[value.Channel].Add(new AckedAppend(value.Tick, value.Position, value.Count));
+        if (IsDeposed(value.Channel))
+        {
+            return;
+        }
+
         var last = _acked.GetValueOrDefault(value.Channel);
         if (value.Tick <= last.Tick || (value.Position <= last.Position && last.Tick > Timestamp.Zero))
         {
@@ -78,12 +94,6 @@ internal sealed class SimStations(SimScheduler scheduler, Violations violations,
         }
 
         _acked[value.Channel] = (value.Tick, value.Position);
-        if (!AckedAppends.TryGetValue(value.Channel, out var appends))
-        {
-            AckedAppends[value.Channel] = appends = [];
-        }
-
-        appends.Add(new AckedAppend(value.Tick, value.Position, value.Count));
     }
 }
 

@@ -1,71 +1,95 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Streaming;
-using MiniMilvus.Simulation.Coordinators;
+using MiniMilvus.Core.Events;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Host;
 using MiniMilvus.Simulation.Faults;
 using MiniMilvus.Simulation.Model;
+using MiniMilvus.Simulation.Network;
 using MiniMilvus.Simulation.Scheduling;
 using MiniMilvus.Storage.Disk;
+using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.Simulation.World;
 
 /// <summary>
-/// The machine, its disk, and one life of the server after another on it. A cut loses what was not flushed, a kill does not, a role that
-/// fails ends its process; each time the supervisor starts the next life on what is left.
+/// A deployment: its machines, stores and network, and its processes, each of which runs the real <see cref="RoleHost"/>. A <i>life</i>
+/// lasts from one start of all processes until the first proxy dies, which ends the others too. Within a life, any other process that dies
+/// is restarted alone. No request of an earlier life can still be in a process, which lets the model resolve unknown outcomes.
 /// </summary>
 internal sealed class SimWorld
 {
     /// <summary>Appends are refused while less is free, and slowed while less than twice as much is.</summary>
     public const long FullBelowBytes = 1 << 20;
 
+    public const string Etcd = "etcd", Bucket = "bucket";
+
+    /// <summary>The most by which the clocks of two machines differ.</summary>
+    public const int SkewMilliseconds = 100;
+
     private static readonly TimeSpan Startup = TimeSpan.FromSeconds(60);
-    private readonly Random _random;
-    private readonly SimOptions _options;
-    private readonly SimulatedDisk _disk;
-    private readonly SortedSet<string> _seenStations = [];
-    private readonly Random _clocks;
+    private TimeSpan _clockOffset;
     private TimeSpan _clockStep;
-    private readonly LateCommits _lateCommits = new();
-    private readonly LeadershipChecker _leadership;
     private TaskCompletionSource _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private SimProcess? _server;
-    private SimCluster? _cluster;
-    private TaskCompletionSource? _restart;
-    private bool _ended;
+    private Exception? _failure;
+    private bool _isStopping;
 
     public SimWorld(int seed, SimOptions? options = null)
     {
         Happened.Shared.Begin();
-        Seed = seed;
-        _random = new Random(seed ^ 0x5EED);
-        _clocks = new Random(seed ^ 0xC10C);
-        _options = options ?? new SimOptions();
-        Scheduler = new SimScheduler(seed);
-        Machine = new SimProcess(Scheduler, "machine", TimeSpan.Zero);
-        Log = new SimLog(Scheduler) { ChannelFailed = text => Violations!.Add("a log that nobody damages is read whole", text) };
-        Violations = new Violations(() => Scheduler.ToString()) { OnFound = text => Log.Add("VIOLATION " + text) };
-        _leadership = new LeadershipChecker(Violations);
-        Levels = new Levels(_options, Violations);
-        Stations = new SimStations(Scheduler, Violations, Levels, LowestCheckpoint, IsRead);
-        Ledgers = [.. _options.PChannels.Select(p => new LogLedger(p, Violations))];
-        _disk = new SimulatedDisk(Machine.Time, seed) { OnStep = Step };
-        Scheduler.Dump = () => string.Join('\n', Log.Lines.TakeLast(60));
+        (Seed, Random, Options, Scheduler) = (seed, new Random(seed ^ 0x5EED), options ?? new SimOptions(), new SimScheduler(seed));
+        Director = new SimProcess(Scheduler, "director", TimeSpan.Zero);
+        Violations = new Violations(Scheduler.ToString);
+        Log = new SimLog(Scheduler) { ChannelFailed = text => Violations.Add("a log that nobody damages is read whole", text) };
+        Violations.OnFound = text => Log.Add("VIOLATION " + text);
+        Scheduler.Dump = () => string.Join('\n', Log.Lines.TakeLast(30));
+        (Leadership, Levels) = (new LeadershipChecker(Violations), new Levels(Options.For(Roles.All, ""), Violations));
+        Stations = new SimStations(Scheduler, Violations, Levels, LowestCheckpoint, IsRead, Options.IsCluster);
+        Ledgers = [.. Options.PChannels.Select(p => new LogLedger(p, Violations))];
+
+        Network = new SimNetwork(Random, text => Violations.Add("a call ends with a status", text));
+        var (etcd, bucket, shared) = (Director.Start(Etcd), Director.Start(Bucket), new SimMachine(this));
+        Array.ForEach([etcd, bucket], store => Network.Listen(new(store, _ => throw new NotSupportedException())));
+        Meta = new MemoryMetaStore(etcd.Time);
+        Nodes =
+        [
+            .. from kind in Options.Processes
+               from number in Enumerable.Range(1, kind.Count)
+               select new SimNode(this, kind.Roles, number, Options.IsCluster ? new SimMachine(this) : shared),
+        ];
+        Front = NodesOf(Roles.Proxy)[0];
     }
 
     public int Seed { get; }
 
-    /// <summary>Whether somebody sets the machine's clock now and then.</summary>
-    public bool StepsClock => _options.StepsClock && Seed % 3 == 0;
+    public Random Random { get; }
 
-    public bool HasStandby => _options.HasStandby;
-
-    /// <summary>Every write that was acked: when, of which collection, at which tick.</summary>
-    public List<(long At, string Collection, ulong Tick)> Acks { get; } = [];
+    public SimOptions Options { get; }
 
     public SimScheduler Scheduler { get; }
 
     /// <summary>Where clients and checkers run; it never dies.</summary>
-    public SimProcess Machine { get; }
+    public SimProcess Director { get; }
+
+    public SimNetwork Network { get; }
+
+    /// <summary>The contents of etcd.</summary>
+    public MemoryMetaStore Meta { get; }
+
+    /// <summary>The contents of the bucket.</summary>
+    public MemoryObjectStore Objects { get; } = new();
+
+    public List<SimNode> Nodes { get; }
+
+    /// <summary>The first proxy.</summary>
+    public SimNode Front { get; }
+
+    /// <summary>Whether somebody sets the machine's clock now and then.</summary>
+    public bool StepsClock => Options.StepsClock && !Options.IsCluster && Seed % 3 == 0;
+
+    /// <summary>Every write that was acked: when, of which collection, at which tick.</summary>
+    public List<(long At, string Collection, ulong Tick)> Acks { get; } = [];
 
     public SimLog Log { get; }
 
@@ -75,6 +99,10 @@ internal sealed class SimWorld
 
     public Levels Levels { get; }
 
+    public LeadershipChecker Leadership { get; }
+
+    public LateCommits LateCommits { get; } = new();
+
     public IReadOnlyList<LogLedger> Ledgers { get; }
 
     public IFaultPlan Faults { get; set; } = NoFaults.Instance;
@@ -83,12 +111,16 @@ internal sealed class SimWorld
     public Func<string, bool> IgnoresFlush { get; set; } = _ => false;
 
     /// <summary>The running server, or one that was killed at this instant. Null during a restart.</summary>
-    public SimCluster? Current => _cluster;
+    public SimCluster? Current { get; private set; }
 
-    /// <summary>Lives so far.</summary>
+    /// <summary>Lives so far. It stays 0 if the story starts the processes itself.</summary>
     public int Generation { get; private set; }
 
-    public int Crashes { get; private set; }
+    public int FaultCount { get; set; }
+
+    public long Operations { get; set; }
+
+    public long Succeeded { get; set; }
 
     /// <summary>How many reads of each collection are running.</summary>
     public SortedDictionary<string, int> Reads { get; } = new(StringComparer.Ordinal);
@@ -99,238 +131,138 @@ internal sealed class SimWorld
     /// <summary>What a script does at a step of the disk, told by its station; before the plan of faults.</summary>
     public Func<string, DiskFault?>? AtStation { get; set; }
 
-    public IReadOnlyCollection<string> SeenStations => _seenStations;
-
     /// <summary>Runs between two lives. If the start failed, it receives the exception and judges it.</summary>
     public Func<Exception?, Task>? WhileDown { get; set; }
 
-    /// <summary>The disk without delays.</summary>
-    public IDisk Mount() => _disk.Mount();
+    public List<SimNode> NodesOf(Roles role) => Nodes.FindAll(n => n.Role.HasFlag(role));
 
-    /// <summary>Runs a story in this world to its end; throws what went wrong.</summary>
-    public void Run(Func<Task> story, long stepsMax = 400_000, TimeSpan? timeMax = null)
+    /// <summary>As a load balancer would.</summary>
+    public SimNode PickProxy()
+    {
+        var serving = NodesOf(Roles.Proxy).FindAll(n => n == Front || n.Host is not null);
+        return serving[Random.Next(serving.Count)];
+    }
+
+    /// <summary>The data folder without delays.</summary>
+    public IDisk Mount() => Front.Machine.DiskAt(SimOptions.DataFolder).Mount();
+
+    /// <summary>Runs a story to its end, and reports an exception as a violation.</summary>
+    /// <param name="isSupervised">False if the story starts and restarts the processes itself.</param>
+    public SeedReport Play(Func<Task> story, bool isSupervised = true)
+    {
+        try
+        {
+            Run(story, isSupervised);
+        }
+        catch (Exception e)
+        {
+            Violations.Add("the run ends", e is SimulationHangException or EscapedException or TimeoutException ? e.Message : e.ToString());
+        }
+
+        var compactions = Stations.Counts.GetValueOrDefault(Station.SegmentCompacted);
+        return new(
+            $"{Options.Deployment}, {Operations} operations ({Succeeded} ok), {FaultCount} faults, {Generation} lives, {compactions} "
+                + $"compactions, {Scheduler.Steps} steps, {TimeSpan.FromTicks(Scheduler.Now).TotalSeconds:0.0} s simulated",
+            Scheduler.Trace, Violations.Found, [.. Log.Lines]);
+    }
+
+    public void Run(Func<Task> story, bool isSupervised = true)
     {
         using var levels = Levels;
-        Scheduler.Run(Machine, async () =>
-        {
-            var supervisor = SuperviseAsync();
-            var first = await Task.WhenAny(story(), supervisor);
-            _ended = true;
-            await first;
-        }, HasStandby ? 5 * stepsMax : stepsMax, timeMax ?? TimeSpan.FromMinutes(5));
+        Scheduler.Run(
+            Director, async () => await (isSupervised ? await Task.WhenAny(SuperviseAsync(), story()) : story()),
+            stepsMax: Nodes.Count > 1 ? 20_000_000 : 3_000_000, TimeSpan.FromMinutes(30));
     }
 
     /// <summary>The present life, once it has started. Waits for the next one while there is none.</summary>
-    public async Task<SimCluster> ClusterAsync()
-    {
-        while (true)
-        {
-            var moved = _moved.Task;
-            if (_cluster is { } cluster && !cluster.Process.IsDead)
-            {
-                return cluster;
-            }
-
-            await moved;
-        }
-    }
+    public Task<SimCluster> ClusterAsync() => LaterThanAsync(0);
 
     /// <summary>Waits until a life later than <paramref name="generation"/> has started.</summary>
     public async Task<SimCluster> LaterThanAsync(int generation)
     {
-        while (true)
+        while (Current is null || Current.Host != Front.Host || Current.Generation <= generation)
         {
-            var moved = _moved.Task;
-            if (_cluster is { } cluster && !cluster.Process.IsDead && Generation > generation)
-            {
-                return cluster;
-            }
-
-            await moved;
+            await _moved.Task;
         }
+
+        return Current;
     }
 
-    /// <summary>Power fails now.</summary>
+    /// <summary>Power fails now, on every machine.</summary>
     public void Cut()
     {
+        Kill();
         Log.Add("POWER CUT by the story");
-        Crashes++;
-        _server?.Kill();
-        _disk.PowerCut(_random.Next());
+        Nodes.Select(n => n.Machine).Distinct().ToList().ForEach(machine => machine.CutPower());
     }
 
     /// <summary>A power cut that loses everything that was not flushed.</summary>
     public void CutLosingAllUnflushed()
     {
         Kill();
-        _disk.PowerCut(cutSeed: 0, survival: 0);
+        Front.Machine.DiskAt(SimOptions.DataFolder).PowerCut(cutSeed: 0, survival: 0);
     }
 
-    /// <summary>kill -9.</summary>
+    /// <summary>kill -9 of every process.</summary>
     public void Kill()
     {
         Log.Add("KILL by the story");
-        Crashes++;
-        _server?.Kill();
+        FaultCount++;
+        Nodes.ForEach(node => node.Kill());
     }
 
-    /// <summary>A restart as by systemctl: ends when the next life has begun to start.</summary>
+    /// <summary>Sends SIGTERM to every process, and waits for the next life.</summary>
     public async Task RestartAsync()
     {
-        var cluster = await ClusterAsync();
-        _restart = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var generation = Generation;
+        var generation = (await ClusterAsync()).Generation;
         Log.Add("graceful restart");
-        Moved();
-        await Task.WhenAny(_restart.Task, cluster.Process.Died);
+        _isStopping = true;
+        Nodes.ForEach(node => node.StopAsync());
         await LaterThanAsync(generation);
     }
 
-    public Task DelayAsync(TimeSpan time) => Task.Delay(time, Machine.Time, CancellationToken.None);
+    public Task DelayAsync(TimeSpan time) => Task.Delay(time, Director.Time, CancellationToken.None);
 
-    private async Task SuperviseAsync()
+    public TimeSpan NextClockOffset() => _clockOffset + TimeSpan.FromMilliseconds(Options.IsCluster ? Random.Next(SkewMilliseconds) : 0);
+
+    /// <param name="serving">Cancelled when the roles stop.</param>
+    public void Started(SimNode node, RoleHost host, CancellationToken serving)
     {
-        while (!_ended)
+        if (node == Front && Generation > 0 && host.Node is { } started)
         {
-            Generation++;
-            Log.Generation = $"g{Generation}";
-            var offset = Generation == 1 ? TimeSpan.Zero : TimeSpan.FromMilliseconds(_random.Next(-2000, 2000));
-            var server = new SimProcess(Scheduler, $"server {Generation}", offset);
-            _server = server;
-            if (StepsClock)
+            var witness = new LogWitness(this, Current = new SimCluster(Generation, node.Process, host, started));
+            foreach (var ledger in Ledgers)
             {
-                server.Time.Step = _clockStep;
-                _ = StepClockAsync(server);
+                _ = witness.FollowAsync(ledger, serving);
+                _ = witness.WanderAsync(ledger, serving);
             }
 
-            var cluster = new SimCluster(Generation, server,
-                new SimDisk(_disk.Mount(), server, Scheduler, _random, IgnoresFlush, () => FreeBytes), _options, Stations, Log, _random,
-                    Violations, _leadership,
-                    (coordinator, catalog) => new CommitWatch(coordinator, catalog, Ledgers, _lateCommits, Violations, _random));
-            Log.Add($"server starts, clock {offset.TotalMilliseconds:+0;-0;0} ms");
-            Scheduler.Note((ulong)Generation);
-            Exception? failure = null;
-            try
-            {
-                var starting = server.CallAsync(async () =>
-                {
-                    await cluster.StartAsync($"writer-{Generation}", CancellationToken.None);
-                    return true;
-                });
-                var patience = DelayAsync(Startup);
-                if (await Task.WhenAny(starting, patience) == patience)
-                {
-                    Violations.Add("W13 every wait is bounded", $"life {Generation} has not started within {Startup} of simulated time");
-                }
-
-                await starting;
-                await LiveAsync(cluster);
-            }
-            catch (ConnectionLostException)
-            {
-                Log.Add("server died");
-            }
-            catch (Exception e) when (WhileDown is not null)
-            {
-                failure = e;
-            }
-            catch (Exception e)
-            {
-                Judge("start", e);
-            }
-
-            server.Kill();
-            _disk.Kill();
-            cluster.Release();
-            _cluster = null;
-            await (WhileDown?.Invoke(failure) ?? Task.CompletedTask);
-            await DelayAsync(TimeSpan.FromMilliseconds(_random.Next(1, 500)));
+            var moved = _moved;
+            _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            moved.SetResult();
         }
-    }
-
-    private async Task StepClockAsync(SimProcess server)
-    {
-        while (true)
-        {
-            await DelayAsync(TimeSpan.FromMilliseconds(_clocks.Next(500, 20_000)));
-            if (server.IsDead || _ended)
-            {
-                return;
-            }
-
-            server.Time.Step = _clockStep = TimeSpan.FromHours(_clocks.Next(-1, 2));
-            Log.Add($"the clock is set {_clockStep.TotalHours:+0;-0;0} h off");
-            Happened.Shared.Add(Happened.ClockSet);
-        }
-    }
-
-    private async Task LiveAsync(SimCluster cluster)
-    {
-        _cluster = cluster;
-        foreach (var ledger in Ledgers)
-        {
-            cluster.Process.Post(_ => _ = FollowAsync(cluster, ledger, LogPosition.Beginning, forever: true), null);
-            cluster.Process.Post(_ => _ = WanderAsync(cluster, ledger), null);
-        }
-
-        Moved();
-        while (!cluster.Process.IsDead)
-        {
-            var moved = _moved.Task;
-            await Task.WhenAny(cluster.Process.Died, cluster.Failed, moved);
-            if (cluster.Process.IsDead)
-            {
-                Log.Add("server died");
-                return;
-            }
-
-            if (cluster.Failed.IsCompleted)
-            {
-                var (role, reason) = await cluster.Failed;
-                Judge(role, reason);
-                return;
-            }
-
-            if (_restart is { Task.IsCompleted: false } restart)
-            {
-                await cluster.Process.CallAsync(async () =>
-                {
-                    await cluster.StopAsync();
-                    return true;
-                });
-                restart.SetResult();
-                return;
-            }
-        }
-    }
-
-    private void Moved()
-    {
-        var moved = _moved;
-        _moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        moved.SetResult();
     }
 
     /// <summary>A process may end because its disk failed; for any other reason it must not.</summary>
-    private void Judge(string role, Exception reason)
+    public void Exited(SimNode node, Exception reason)
     {
-        Log.Add($"{role} ended the process: {reason}");
-        for (var e = reason; e is not null; e = e.InnerException)
+        Log.Add($"exits: {_failure = reason}");
+        var hasDisk = Generation > 0 && (Options.Deployment == Deployment.Folder || node.Role == Roles.LogStore);
+        if (WhileDown is null && !(hasDisk && IsDiskFailure(reason)))
         {
-            if (e is IOException
-                || e is MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown or ErrorKind.Fenced })
-            {
-                return;
-            }
+            Violations.Add("a role ends only when its disk fails", $"{node.Name}: {reason}");
         }
 
-        Violations.Add("a role ends only when its disk fails", $"{role}: {reason}");
+        static bool IsDiskFailure(Exception e) =>
+            e is IOException or MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown or ErrorKind.Fenced }
+            || (e.InnerException is { } cause && IsDiskFailure(cause));
     }
 
-    private DiskFault? Step(DiskStep step)
+    public DiskFault? DiskStep(DiskStep step) => Step(step, StationMap.Of(step), SimProcess.Running);
+
+    /// <summary>Decides the fault of a request to a disk or the bucket. A deadly one kills all processes on the caller's machine.</summary>
+    public DiskFault? Step(DiskStep step, string station, SimProcess caller)
     {
-        var station = StationMap.Of(step);
-        _seenStations.Add(station);
         FaultTable.Shared.Passed(station);
         Scheduler.Note(((ulong)step.Kind << 56) ^ ((ulong)step.Number << 20) ^ ((ulong)step.Bytes << 8) ^ (ulong)step.Offset);
         Scheduler.Note(step.Path);
@@ -339,39 +271,90 @@ internal sealed class SimWorld
             return scripted;
         }
 
-        if (Faults.At(step, station) is not { } kind)
+        if (caller.IsDead || Faults.At(step, station) is not { } kind)
         {
             return null;
         }
 
+        FaultCount++;
         FaultTable.Shared.Struck(station, kind);
         Scheduler.Note(kind);
-        Log.Add($"FAULT {kind} at step {step.Number}: {station} of '{step.Path}' [{step.Offset}, +{step.Bytes})");
+        Log.Add($"FAULT {kind} of {caller.Name} at step {step.Number}: {station} of '{step.Path}' [{step.Offset}, +{step.Bytes})");
         if (FaultKinds.IsDeadly(kind))
         {
-            Crashes++;
-            _server?.Kill();
-            if (kind == FaultKinds.Kill)
-            {
-                _disk.Kill();
-            }
+            var machine = Nodes.Single(n => n.Process == caller).Machine;
+            Nodes.FindAll(n => n.Machine == machine).ForEach(node => node.Kill());
         }
 
-        return FaultKinds.Make(kind, step, _random);
+        return FaultKinds.Make(kind, step, Random);
     }
 
-    private bool IsRead(string vchannel) => _cluster?.Catalog.Current.Collections.Values.Any(
+    private async Task SuperviseAsync()
+    {
+        _ = StepsClock ? StepClockAsync() : Task.CompletedTask;
+        while (true)
+        {
+            _clockOffset = TimeSpan.FromMilliseconds(++Generation == 1 ? 0 : Random.Next(-2000, 2000));
+            Log.Add($"life {Generation} starts, clock {_clockOffset.TotalMilliseconds:+0;-0;0} ms");
+            Nodes.ForEach(node => _ = KeepRunningAsync(node, Generation));
+            var late = DelayAsync(Startup);
+            if (await Task.WhenAny(Front.Process.Died, late) == late && Current is null)
+            {
+                Violations.Add("W13 every wait is bounded", $"life {Generation} has not started within {Startup} of simulated time");
+            }
+
+            await Front.Process.Died;
+            await (_isStopping ? Task.WhenAll(Nodes.Select(n => n.Process.Died)) : Task.CompletedTask);
+            Nodes.ForEach(node => node.Kill());
+            (Current, _isStopping) = (null, false);
+            await (WhileDown?.Invoke(_failure) ?? Task.CompletedTask);
+            _failure = null;
+            if (Options.Deployment == Deployment.Bucket && Random.Next(4) == 0)
+            {
+                Happened.Shared.Add(Happened.MachineLost);
+                Front.Machine = new SimMachine(this);
+            }
+
+            await DelayAsync(TimeSpan.FromMilliseconds(Random.Next(1, 500)));
+        }
+    }
+
+    private async Task KeepRunningAsync(SimNode node, int life)
+    {
+        do
+        {
+            node.Start();
+            node.Process.Time.Step = _clockStep;
+            await node.Process.Died;
+            await DelayAsync(TimeSpan.FromMilliseconds(Random.Next(1, 4000)));
+        }
+        while (Generation == life && !Front.Process.IsDead && !_isStopping);
+    }
+
+    private async Task StepClockAsync()
+    {
+        while (true)
+        {
+            await DelayAsync(TimeSpan.FromMilliseconds(Random.Next(500, 20_000)));
+            _clockStep = TimeSpan.FromHours(Random.Next(-1, 2));
+            Nodes.ForEach(node => node.Process.Time.Step = _clockStep);
+            Log.Add($"the clock is set {_clockStep.TotalHours:+0;-0;0} h off");
+            Happened.Shared.Add(Happened.ClockSet);
+        }
+    }
+
+    private bool IsRead(string vchannel) => Current?.Catalog.Current.Collections.Values.Any(
         c => Reads.GetValueOrDefault(c.Name) > 0 && c.Channels.Any(v => v.Name == vchannel)) == true;
 
     private LogPosition? LowestCheckpoint(string channel)
     {
-        if (_cluster is not { } cluster)
+        if (Nodes.Find(n => n.Process == SimProcess.Running)?.Host?.Node is not { } owner)
         {
             return null;
         }
 
         LogPosition? lowest = null;
-        var snapshot = cluster.Catalog.Current;
+        var snapshot = owner.Catalog.Current;
         foreach (var vchannel in snapshot.Collections.Values.SelectMany(c => c.Channels).Where(c => c.PChannel.Name == channel))
         {
             // Without a checkpoint it is younger than the decision to truncate, and all its messages lie above.
@@ -383,74 +366,7 @@ internal sealed class SimWorld
 
         return lowest;
     }
-
-    /// <summary>A reader that follows a pchannel for as long as the process lives, from the earliest entry on.</summary>
-    private async Task FollowAsync(SimCluster cluster, LogLedger ledger, LogPosition from, bool forever)
-    {
-        do
-        {
-            using var stop = new CancellationTokenSource();
-            await ReadAsync(cluster, ledger.Open(from), ledger.Channel, from, _ => true, stop.Token);
-            from = LogPosition.Beginning;
-            await Task.Delay(TimeSpan.FromMilliseconds(100), cluster.Process.Time);
-        }
-        while (forever);
-    }
-
-    /// <summary>
-    /// A reader that begins somewhere, reads a little, perhaps rests so long that the tail buffer passes it, and begins elsewhere.
-    /// </summary>
-    private async Task WanderAsync(SimCluster cluster, LogLedger ledger)
-    {
-        while (true)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(50, 3000)), cluster.Process.Time);
-            if (ledger.Count > 0)
-            {
-                var from = ledger.ResumeAt(_random.Next(ledger.Count));
-                var left = _random.Next(1, 60);
-                using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(5), cluster.Process.Time);
-                var rest = _random.Next(3) == 0 ? TimeSpan.FromMilliseconds(_random.Next(500, 2000)) : TimeSpan.Zero;
-                await ReadAsync(cluster, ledger.Open(from), ledger.Channel, from, _ => left-- > 0, stop.Token, rest);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Reads into a cursor while <paramref name="more"/>, with one rest behind the first; ends when the place is truncated or the token
-    /// fires.
-    /// </summary>
-    public async Task ReadAsync(SimCluster cluster, LogLedger.Cursor cursor, PChannel channel, LogPosition from, Func<LogEvent, bool> more,
-        CancellationToken ct, TimeSpan rest = default)
-    {
-        try
-        {
-            await foreach (var value in cluster.Reader.ReadAsync(channel, from, ct))
-            {
-                cursor.Take(value);
-                if (!more(value))
-                {
-                    return;
-                }
-
-                if (rest > TimeSpan.Zero)
-                {
-                    await Task.Delay(rest, cluster.Process.Time, ct);
-                    rest = TimeSpan.Zero;
-                }
-            }
-        }
-        catch (OperationCanceledException) when (ct.IsCancellationRequested)
-        {
-            // Read enough.
-        }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Unavailable)
-        {
-            Log.Add($"reader of {channel} from {from}: {e.Message}");
-        }
-        catch (Exception e)
-        {
-            Violations.Add("T4 a reader is never stopped by what the log holds", $"{channel} from {from}: {e}");
-        }
-    }
 }
+
+/// <summary>What a run did.</summary>
+internal sealed record SeedReport(string Summary, ulong Trace, IReadOnlyList<string> Violations, IReadOnlyList<string> Log);

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
 using MiniMilvus.Contracts.Wire.Common;
@@ -15,12 +14,23 @@ internal static class Wire
 {
     public const int Dim = 4;
 
-    public static CreateCollectionRequest Create(string name, int shards)
+    public static readonly string[] Words = ["log", "tick", "shard", "größe", "fence"];
+
+    public static CreateCollectionRequest Create(string name, int shards, bool hasText = false)
     {
         var schema = new CollectionSchema { Name = name };
         schema.Fields.Add(new FieldSchema { Name = "id", DataType = DataType.Int64, IsPrimaryKey = true });
         schema.Fields.Add(new FieldSchema { Name = "v", DataType = DataType.Int64 });
         schema.Fields.Add(new FieldSchema { Name = "vec", DataType = DataType.FloatVector, TypeParams = { Pair("dim", Dim) } });
+        if (hasText)
+        {
+            KeyValuePair[] analyzed = [Pair("max_length", 64), Pair("enable_analyzer", "true"), Pair("enable_match", "true")];
+            schema.Fields.Add(new FieldSchema { Name = "text", DataType = DataType.VarChar, TypeParams = { analyzed } });
+            schema.Fields.Add(new FieldSchema { Name = "sparse", DataType = DataType.SparseFloatVector, IsFunctionOutput = true });
+            schema.Functions.Add(
+                new FunctionSchema { Name = "f", Type = FunctionType.Bm25, InputFieldNames = { "text" }, OutputFieldNames = { "sparse" } });
+        }
+
         return new CreateCollectionRequest
         {
             CollectionName = name, Schema = schema.ToByteString(), ShardsNum = shards, ConsistencyLevel = ConsistencyLevel.Bounded
@@ -35,6 +45,16 @@ internal static class Wire
                 Value = "HNSW" }, new KeyValuePair { Key = "params", Value = "{\"M\":8,\"efConstruction\":64}" } },
     };
 
+    public static CreateIndexRequest TextIndex(string collection) => new()
+    {
+        CollectionName = collection, FieldName = "sparse", IndexName = "sparse",
+        ExtraParams = { Pair("metric_type", "BM25"), Pair("index_type", "SPARSE_INVERTED_INDEX") },
+    };
+
+    /// <summary>The text of a row: up to three words, or none.</summary>
+    public static string Text(long key, long value) =>
+        string.Join(' ', new[] { value, key, value / 7 }.Take((int)((key + value) % 4)).Select(n => Words[n % Words.Length]));
+
     /// <summary>A field that no row brings a value for.</summary>
     public static AddCollectionFieldRequest Field(string collection) => new()
     {
@@ -47,7 +67,7 @@ internal static class Wire
 
     public static float Distance(float[] a, float[] b) => a.Zip(b).Sum(p => (p.First - p.Second) * (p.First - p.Second));
 
-    public static IEnumerable<FieldData> Fields(IReadOnlyList<(long Key, long Value)> rows)
+    public static IEnumerable<FieldData> Fields(IReadOnlyList<(long Key, long Value)> rows, bool hasText = false)
     {
         var keys = new FieldData { Type = DataType.Int64, FieldName = "id", Scalars = new ScalarField { LongData = new LongArray() } };
         keys.Scalars.LongData.Data.AddRange(rows.Select(r => r.Key));
@@ -61,6 +81,11 @@ internal static class Wire
         };
         vectors.Vectors.FloatVector.Data.AddRange(rows.SelectMany(r => Vector(r.Key, r.Value)));
         yield return vectors;
+        if (hasText)
+        {
+            var texts = new StringArray { Data = { rows.Select(r => Text(r.Key, r.Value)) } };
+            yield return new FieldData { Type = DataType.VarChar, FieldName = "text", Scalars = new ScalarField { StringData = texts } };
+        }
     }
 
     public static SearchRequest Search(string collection, string filter, float[] vector, int topK, ConsistencyLevel level, ulong guarantee)
@@ -78,11 +103,22 @@ internal static class Wire
         };
     }
 
+    public static SearchRequest SearchText(string collection, string text, ConsistencyLevel level, ulong guarantee)
+    {
+        var value = new PlaceholderValue { Tag = "$0", Type = PlaceholderType.VarChar, Values = { ByteString.CopyFromUtf8(text) } };
+        return new SearchRequest
+        {
+            CollectionName = collection, PlaceholderGroup = new PlaceholderGroup { Placeholders = { value } }.ToByteString(),
+            Nq = 1, ConsistencyLevel = level, GuaranteeTimestamp = guarantee, OutputFields = { "*" },
+            SearchParams = { Pair("topk", 4000), Pair("anns_field", "sparse") },
+        };
+    }
+
     public static QueryRequest Query(string collection, string filter, ConsistencyLevel level, ulong guarantee, bool count)
     {
         var request =
             new QueryRequest { CollectionName = collection, Expr = filter, ConsistencyLevel = level, GuaranteeTimestamp = guarantee };
-        request.OutputFields.Add(count ? ["count(*)"] : ["id", "v", "vec"]);
+        request.OutputFields.Add(count ? "count(*)" : "*");
         return request;
     }
 
@@ -93,5 +129,5 @@ internal static class Wire
     public static T Sent<T>(this T message)
         where T : IMessage<T>, new() => new MessageParser<T>(() => new T()).ParseFrom(message.ToByteArray());
 
-    private static KeyValuePair Pair(string key, int value) => new() { Key = key, Value = value.ToString(CultureInfo.InvariantCulture) };
+    private static KeyValuePair Pair(string key, object value) => new() { Key = key, Value = $"{value}" };
 }

@@ -1,0 +1,45 @@
+using MiniMilvus.Engine.ClusterView;
+using MiniMilvus.Engine.Links;
+using MiniMilvus.Host;
+using MiniMilvus.Woodpecker.LogStore;
+
+namespace MiniMilvus.Engine.Wiring;
+
+/// <summary>Monitors the links of a process, which decide whether it is ready (decision 31).</summary>
+internal static class HealthWiring
+{
+    /// <param name="coordinator">Null in a process that is only a log store.</param>
+    /// <param name="ticked">Called whenever the readiness may have changed.</param>
+    public static void Start(ProcessContext process, Stores stores, CoordinatorWiring? coordinator, string address, long id, Action ticked)
+    {
+        var (options, view, runner, leader) = (process.Options, process.View, process.Runner, coordinator?.Role);
+        if (process.IsAlone && stores.Bucket is null && stores.Ownership is not OwnerLease && !options.Woodpecker.IsReplicated)
+        {
+            return; // A server on a local folder has no links.
+        }
+
+        if (options.Woodpecker.IsReplicated && leader is null && options.Roles is not (Roles.Proxy or Roles.LogStore))
+        {
+            runner.Start("log store watch", (view.LogStores = new StoreWatch(stores.Meta, process.Time, _ => { })).RunAsync);
+        }
+
+        view.Health = new ProcessHealth(options, id, address, stores.Catalog, process.Time, process.Logger)
+        {
+            Bucket = stores.Bucket,
+            LogStores = () => options.Woodpecker.IsReplicated ? view.LogStores?.Current ?? [] : [],
+            Nodes = () => coordinator?.Remote?.Nodes
+                ?? stores.Catalog.Current.Sessions.Values.Where(s => s.Address == (process.IsAlone ? "" : address)).Select(s => s.NodeId),
+            Ping = process.Pings.PingAsync,
+            Send = async (report, ct) =>
+                leader is null ? await LinkWire.SendAsync(process.ToCoordinator, report, ct) : view.Receive(report),
+            Ticked = ticked,
+        };
+        runner.Start("link monitor", view.Health.RunAsync);
+
+        // Only a process that restarts its roles can resign.
+        if (process.Hooks.Candidate is { } candidate && leader is not null && stores.Ownership is OwnerLease lease && !process.IsAlone)
+        {
+            runner.Start("succession", ct => candidate.Succession.LeadAsync(stores.Meta, lease.Id, () => leader.Health.Missing, ct));
+        }
+    }
+}

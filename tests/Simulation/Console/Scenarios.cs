@@ -1,0 +1,58 @@
+using MiniMilvus.Host;
+using MiniMilvus.Simulation.Workload;
+using MiniMilvus.Simulation.World;
+
+namespace MiniMilvus.Simulation.Console;
+
+/// <param name="Required">What must have happened after a number of seeds. Runs in which it has not prove too little.</param>
+internal sealed record SeededScenario(Func<int, SeedReport> Run, Func<int, IReadOnlyList<string>>? Required = null);
+
+/// <summary>The commands that take a range of seeds. A seed alone decides its run, so <c>NAME SEED 1</c> replays it.</summary>
+internal static class Scenarios
+{
+    private static readonly SeedSize s_calm = new() { WithFaults = false, WithCrashes = false, Victims = Roles.None };
+
+    public static readonly Dictionary<string, SeededScenario> ByName = new()
+    {
+        ["range"] = new(seed => SeedRun.Run(seed), SeedRun.Required),
+        ["calm"] = new(seed => SeedRun.Run(seed, s_calm), _ => [Happened.Compacted]),
+        ["replicas"] = new(
+            seed => Disturb(seed, Roles.QueryNode, new() { QueryNodes = 2 + (seed % 2) }),
+            From(2, "another query node was asked instead of one that failed", "a query node let go of a shard")),
+        ["owners"] = new(
+            seed => Disturb(seed, Roles.StreamingNode, new() { Deployment = seed % 3 == 0 ? Deployment.Quorum : Deployment.Cluster }),
+            From(1, "a streaming node took a channel over")),
+        ["coordinators"] = new(Failovers, From(1, Happened.DeposedLeaderAsked, Happened.DeposedLeaderWrote)),
+        ["bucket"] = new(OnBucket, From(2, Happened.ColdRead, Happened.SegmentPromoted, Happened.SegmentEvicted)),
+        ["imports"] = new(ImportRun.Run, From(6, Happened.ImportBegunAnew, Happened.ImportFailed)),
+        ["forks"] = new(seed => ForkRun.Run(seed), From(10, ForkRun.ForkOfFork, ForkRun.OutlivedSource)),
+        ["undo"] = new(UndoRun.Run),
+        ["rewind"] = new(RewindRun.Run),
+        ["consistency"] = new(ConsistencyRun.Run),
+        ["updates"] = new(PartialUpsertRun.Run),
+    };
+
+    private static Func<int, IReadOnlyList<string>> From(int seedsMin, params string[] events) => seeds => seeds < seedsMin ? [] : events;
+
+    private static SeedReport Disturb(int seed, Roles victims, SimOptions options) =>
+        SeedRun.Run(seed, s_calm with { Operations = 300, WithCrashes = seed % 2 == 0, Victims = victims }, options: options);
+
+    /// <summary>The timestamp window exceeds the lease, so that a deposed leader has timestamps left.</summary>
+    private static SeedReport Failovers(int seed)
+    {
+        var coordinator = new SimOptions().Coordinator with { TimestampWindow = TimeSpan.FromSeconds(15) };
+        return Disturb(seed, Roles.Coordinator, new() { Deployment = Deployment.Cluster, Coordinator = coordinator });
+    }
+
+    private static SeedReport OnBucket(int seed)
+    {
+        var options = SimOptions.Of(seed, Deployment.Bucket);
+        var idle = TimeSpan.FromMilliseconds(seed % 3 * 300);
+        options = options with
+        {
+            QueryNode = options.QueryNode with { SegmentIdleTimeout = idle, SealedBytesMax = seed % 2 == 0 ? 48 * 1024 : 1 << 20 },
+            DataNode = options.DataNode with { WritesSmallColdIndexes = seed % 4 != 0 },
+        };
+        return seed % 2 == 0 ? ForkRun.Run(seed, options) : SeedRun.Run(seed, options: options);
+    }
+}

@@ -1,0 +1,67 @@
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Engine.Wiring;
+using MiniMilvus.Simulation.Scheduling;
+using MiniMilvus.Storage;
+using MiniMilvus.Storage.Disk;
+
+namespace MiniMilvus.Simulation.World;
+
+/// <summary>The disks, folder locks and process table of one machine. Each folder that a process opens is a disk of its own.</summary>
+internal sealed class SimMachine(SimWorld world) : Folders
+{
+    private readonly string _name = $"machine{world.Random.Next()}";
+    private readonly SortedDictionary<string, SimulatedDisk> _disks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SimProcess> _processes = [];
+    private readonly List<HeldLock> _locks = [];
+
+    public ProcessTable Register(SimProcess process)
+    {
+        var self = $"{_name}/{_processes.Count}/{process.Name}";
+        _processes[self] = process;
+        return new(
+            self,
+            IsAlive: mark => _processes.GetValueOrDefault(mark) is not { IsDead: true },
+            IsRunning: mark => _processes.GetValueOrDefault(mark) is { IsDead: false });
+    }
+
+    public SimulatedDisk DiskAt(string path) => _disks.GetValueOrDefault(path) ?? (_disks[path] =
+        new(world.Director.Time, world.Random.Next()) { OnStep = path.Contains("cache") ? null : world.DiskStep });
+
+    public void CutPower() => _disks.Values.ToList().ForEach(disk => disk.PowerCut(world.Random.Next()));
+
+    public override bool Exists(string path) => _disks.ContainsKey(path);
+
+    public override IDisk Open(string path) =>
+        new SimDisk(DiskAt(path).Mount(), SimProcess.Running, world.Scheduler, world.Random, world.IgnoresFlush, () => world.FreeBytes);
+
+    /// <summary>A trusted folder stands for a mount whose locks have no effect.</summary>
+    public override Task<IOwnership> OwnAsync(
+        string path, bool isShared, bool isTrusted, TimeProvider time, Action<Exception> lost, CancellationToken ct) =>
+        Task.FromResult<IOwnership>(Acquire(path, isExclusive: !isTrusted));
+
+    public override IDisposable Lock(string path) => Acquire(path, isExclusive: true);
+
+    public override IDisposable LockShared(string path) => Acquire(path, isExclusive: false);
+
+    public override bool IsLocked(string path) => _locks.Exists(held => held.Path == path && held.IsHeld);
+
+    private HeldLock Acquire(string path, bool isExclusive)
+    {
+        if (_locks.Find(held => held.Path == path && held.IsHeld && (isExclusive || held.IsExclusive)) is { } other)
+        {
+            throw MiniMilvusException.Conflict(ErrorReason.NotReady, $"folder {path} is in use by {other.Holder.Name}");
+        }
+
+        _locks.Add(new(path, isExclusive, SimProcess.Running));
+        return _locks[^1];
+    }
+
+    private sealed record HeldLock(string Path, bool IsExclusive, SimProcess Holder) : IOwnership, IDisposable
+    {
+        private bool _isReleased;
+
+        public bool IsHeld => !_isReleased && !Holder.IsDead;
+
+        public void Dispose() => _isReleased = true;
+    }
+}
