@@ -109,7 +109,7 @@ internal sealed class ReplicaFile : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await LastWrite.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await LastWrite.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         var (writer, readHandle) = (_writer, _readHandle);
         (_writer, _readHandle) = (null, null);
         await (writer?.DisposeAsync() ?? default);

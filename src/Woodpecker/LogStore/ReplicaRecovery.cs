@@ -49,13 +49,15 @@ internal static class ReplicaRecovery
             }
         }
 
+        // Taken first, because the search for a footer moves the reader past a torn block whose header is intact.
+        var end = reader.Offset;
         var isFinished = (await reader.NextAsync(fromEntry: long.MaxValue, ct)).Kind == BlockReadKind.Footer;
         if (!isFinished)
         {
-            await file.SetLengthAsync(reader.Offset, ct);
+            await file.SetLengthAsync(end, ct);
             await file.FlushAsync(ct);
         }
 
-        return new(new ReplicaEnd(entries, reader.Offset), isFinished, index);
+        return new(new ReplicaEnd(entries, end), isFinished, index);
     }
 }

@@ -38,6 +38,28 @@ public sealed class DiskLogStoreTests
         }
     }
 
+    [Fact]
+    public async Task Block_torn_at_any_byte_is_stored_when_it_is_sent_again() // W1, W16
+    {
+        for (var kept = 0; kept < Block(0, 1).Length; kept++)
+        {
+            var disk = new SimulatedDisk(TimeProvider.System, seed: 1);
+            var store = new DiskLogStore(disk.Mount(), TestLog.Small, TimeProvider.System);
+            await store.CreateAsync(s_id, 1, default);
+            var (_, offset) = await AppendAsync(store, 1, SegmentHeader.Bytes, 0);
+            disk.OnStep = step => step.Kind == DiskStepKind.Write ? new DiskFault.Torn(kept, ThenCut: false) : null;
+            await Expect.KindAsync(ErrorKind.Unavailable, () => AppendAsync(store, 1, offset, 1));
+            disk.OnStep = null;
+            disk.PowerCut(cutSeed: 1, survival: 1);
+
+            store = new DiskLogStore(disk.Mount(), TestLog.Small, TimeProvider.System);
+            var (block, end) = await AppendAsync(store, 1, offset, 1);
+
+            Assert.Equal(new ReplicaEnd(2, end), await store.FenceAsync(s_id, 2, default));
+            Assert.Equal(block, (await store.ReadAsync(s_id, offset, block.Length, default)).Bytes.ToArray());
+        }
+    }
+
     /// <summary>W3: the second try finds the fence raised in memory, which a restart forgets.</summary>
     [Fact]
     public async Task Fence_that_met_a_full_disk_at_first_survives_a_restart()
