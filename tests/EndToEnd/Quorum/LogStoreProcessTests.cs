@@ -50,7 +50,7 @@ public sealed class LogStoreProcessTests : IAsyncLifetime
         await newer.UntilAckedAsync(20); // the stopped store answers neither the fence nor an append
         await older.GoOnAsync();
         await older.UntilEndedAsync();
-        Assert.True(older.Ended == "Fenced", older.Text());
+        Assert.True(older.Ended is "Fenced" or "OutcomeUnknown", older.Text()); // Its calls may time out while it is stopped.
         Assert.All(older.Acked, a => Assert.True(
             a.Place.CompareTo(newer.Opened) < 0, $"{a} was acked at or behind the place {newer.Opened} where the newer one began"));
 
