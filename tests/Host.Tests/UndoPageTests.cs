@@ -83,7 +83,7 @@ public sealed class UndoPageTests : IAsyncLifetime
                     break;
                 default:
                     Assert.StartsWith("minimilvus ", line, StringComparison.Ordinal);
-                    Assert.Equal(0, await CommandLine.RunAsync(line.Split(' ')[1..]));
+                    Assert.Equal(0, await CommandLine.RunAsync(line.Split(' ')[1..], ct));
                     break;
             }
         }
