@@ -194,20 +194,16 @@ remainder() { # Prints the negation of a suite's first-tier filter, if this run 
 }
 
 run_job() { # a suite, a slice or dotnet-test
-  local TIMEFORMAT="$1 %0R %0U %0S" name=${1%:*} folder=$results/${1/:/-} run='nice -n 5' share='' seconds=2700 hang=10min
+  local TIMEFORMAT="$1 %0R %0U %0S" name=${1%:*} folder=$results/${1/:/-} run='nice -n 5' seconds=2700 hang=10min
   local filter=$(remainder "$name") settings=tests/$name/test.runsettings
   [ -z "$quick" ] || filter='Speed!=Slow'
   [ -f "$settings" ] || settings=tests/test.runsettings
   # Except for slices, the limits only end what hangs.
   if is_script "$name" || [ "${MINIMILVUS_LONG:-}" = 1 ]; then seconds=28800 hang=90min; fi
-  [ -z "$long" ] || share=${1#*:}/$(table "$name" 3) seconds=1800
+  [ -z "$long" ] || { export MINIMILVUS_SLICE=${1#*:}/$(table "$name" 3); seconds=1800; }
   # It computes for minutes on one thread, which would get too small a share of the cores at equal priority.
   [ "$name" != Simulation ] || run=''
   command -v timeout > /dev/null && run+=" timeout --kill-after=30 ${MINIMILVUS_TEST_TIMEOUT:-$seconds}"
-  [ -z "$share" ] || case "$name" in
-    Simulation | Mutations) export MINIMILVUS_SLICE=$share ;;
-    *) export MINIMILVUS_TEST_SHARE=$share ;;
-  esac
   local reports=(--blame-hang-timeout $hang --blame-hang-dump-type none --results-directory "$folder"
     --logger trx --logger 'console;verbosity=normal')
   time case "$name" in

@@ -6,7 +6,10 @@ using Xunit.Sdk;
 namespace MiniMilvus.Tests;
 
 #pragma warning disable CA1852 // Not sealed, because Conformance derives from it.
-/// <summary>Runs a project's tests at a low priority. With MINIMILVUS_TEST_SHARE=i/n, runs only every n-th case, from the i-th.</summary>
+/// <summary>
+/// Runs a project's tests at a low priority. With MINIMILVUS_SLICE=i/n, runs only every n-th case, from the i-th. Tests with the trait
+/// Slices=All run in every slice and divide their work themselves.
+/// </summary>
 internal class SuiteFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
     internal static IEnumerable<T> Share<T>(IEnumerable<T> cases, Func<T, string> name, string share)
@@ -59,8 +62,14 @@ internal class SuiteFramework(IMessageSink diagnostics) : XunitTestFramework(dia
     {
         protected override void RunTestCases(IEnumerable<IXunitTestCase> cases, IMessageSink sink, ITestFrameworkExecutionOptions options)
         {
-            var share = Take("MINIMILVUS_TEST_SHARE");
-            base.RunTestCases(share is null ? cases : [.. Share(cases, test => test.DisplayName + test.UniqueID, share)], sink, options);
+            var inAll = cases.ToLookup(test => test.Traits.ContainsKey("Slices"));
+            if (Take("MINIMILVUS_SLICE") is { } slice)
+            {
+                AppContext.SetData("MiniMilvus.Slice", slice);
+                cases = [.. inAll[true], .. Share(inAll[false], test => test.DisplayName + test.UniqueID, slice)];
+            }
+
+            base.RunTestCases(cases, sink, options);
         }
     }
 }

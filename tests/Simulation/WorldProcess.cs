@@ -16,9 +16,9 @@ internal static class WorldProcess
     /// <summary>./test.sh --long.</summary>
     public static bool IsLong => Setting("MINIMILVUS_LONG") == 1;
 
-    /// <summary>Which share of a long run this is, counted from 1 (MINIMILVUS_SLICE=NUMBER/COUNT).</summary>
+    /// <summary>Which share of a long run this is, counted from 1; see tests/SuiteFramework.cs.</summary>
     public static (int Number, int Count) Slice =>
-        IsLong && Environment.GetEnvironmentVariable("MINIMILVUS_SLICE")?.Split('/') is [var number, var count]
+        IsLong && (AppContext.GetData("MiniMilvus.Slice") as string)?.Split('/') is [var number, var count]
             ? (int.Parse(number), int.Parse(count))
             : (1, 1);
 

@@ -50,7 +50,7 @@ internal static class ThreadPoolGate
         public void Execute()
         {
             Parked.Set();
-            Thread.Sleep(Timeout.Infinite);
+            new ManualResetEventSlim().Wait();
         }
     }
 }
