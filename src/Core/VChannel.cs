@@ -25,4 +25,7 @@ public readonly record struct VChannel(string Name)
     }
 
     public override string ToString() => Name;
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => PChannel.HashOf(Name);
 }
