@@ -95,13 +95,13 @@ begin_stage() { end_stage; stage=$1 stage_began=$SECONDS stage_cpu=$(machine_cpu
 list_times() {
   local columns='{printf "%-44s%s", $0, NR % 3 ? "" : "\n"} END {if (NR % 3) print ""}'
   awk "$columns" "$results/stages" | list 'Stages, wall/CPU seconds'
-  # Each test host of `dotnet test` leaves a copy of /proc/self/stat. Its time moves from that job to its suite.
+  # Each test host of `dotnet test` leaves a copy of /proc/self/stat, which counts toward its suite.
   awk -v partial="$long$quick" '
     FILENAME ~ /txt$/ { if (!partial) budget[$1] = $2 }
-    FILENAME ~ /time$/ && NF == 4 { cpu[$1] += $3 + $4 }
+    FILENAME ~ /time$/ && NF == 4 && $1 != "dotnet-test" { cpu[$1] += $3 + $4 }
     FILENAME ~ /stat$/ {
       name = FILENAME; gsub(/.*\/MiniMilvus\.|\.stat$/, "", name)
-      took = ($14 + $15 + $16 + $17) / 100; cpu[name] += took; cpu["dotnet-test"] -= took
+      cpu[name] += ($14 + $15 + $16 + $17) / 100
     }
     END { for (name in cpu) print name, int(cpu[name]) ((max = budget[name]) ? "/" max (int(cpu[name]) > max ? " OVER BUDGET" : "") : "") }
   ' tests/suites.txt "$results"/cpu/* | sort -k2,2nr | awk "$columns" | list 'Suites, CPU seconds/budget'
