@@ -125,7 +125,7 @@ internal sealed class StoreOpener(
                 {
                     _hasStoodBy = true;
                     hooks.StandingBy();
-                    Log.StandingBy(logger, e.Message.Split(": expected")[0]); // The rest advises whoever did not want to wait.
+                    Log.StandingBy(logger, e.Message.Split(": expected")[0]); // The remaining advice does not apply to a standby.
                     resources.Add(new BackgroundTask(token =>
                         hooks.WarmUpStandby?.Invoke(options, _time, logger, token) ?? Task.CompletedTask)).Start();
                 }
