@@ -46,7 +46,7 @@ internal sealed class FailoverRun
         var (node, injected) = (await _cluster.ServingAsync(fault.Role, ct), Now);
         if (fault.Kind == FaultKind.Freeze)
         {
-            _cluster.Pause(node);
+            await _cluster.PauseAsync(node);
         }
         else
         {

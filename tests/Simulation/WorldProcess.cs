@@ -16,21 +16,16 @@ internal static class WorldProcess
     /// <summary>./test.sh --long.</summary>
     public static bool IsLong => Setting("MINIMILVUS_LONG") == 1;
 
-    /// <summary>Which share of a long run this is, counted from 1; see tests/SuiteFramework.cs.</summary>
-    public static (int Number, int Count) Slice =>
-        IsLong && (AppContext.GetData("MiniMilvus.Slice") as string)?.Split('/') is [var number, var count]
-            ? (int.Parse(number), int.Parse(count))
-            : (1, 1);
-
     /// <summary>The arguments FIRST and COUNT: the first few seeds, or this slice's share of many.</summary>
     public static string[] Seeds(int count, int whenLong = 1000)
     {
-        count = IsLong ? Math.Max(count, (whenLong + Slice.Count - 1) / Slice.Count) : count;
-        return [$"{1 + ((Slice.Number - 1) * count)}", $"{count}"];
+        count = IsLong ? Math.Max(count, (whenLong + Tools.Slice.Count - 1) / Tools.Slice.Count) : count;
+        return [$"{1 + ((Tools.Slice.Number - 1) * count)}", $"{count}"];
     }
 
     /// <summary>The arguments FIRST and STRIDE. The slices of a long run together take every step.</summary>
-    public static string[] Steps(int first, int stride) => IsLong ? [$"{Slice.Number}", $"{Slice.Count}"] : [$"{first}", $"{stride}"];
+    public static string[] Steps(int first, int stride) =>
+        IsLong ? [$"{Tools.Slice.Number}", $"{Tools.Slice.Count}"] : [$"{first}", $"{stride}"];
 
     /// <summary>In the process that the tests before have warmed: one start costs as much as a small test.</summary>
     public static string Run(ITestOutputHelper output, params string[] arguments) => RunIn(ref _worker, output, arguments);

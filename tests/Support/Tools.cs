@@ -8,6 +8,12 @@ public static class Tools
     /// <summary>./test.sh --long.</summary>
     public static bool IsLong => Environment.GetEnvironmentVariable("MINIMILVUS_LONG") == "1";
 
+    /// <summary>Which share of a long run this is, counted from 1; see tests/SuiteFramework.cs.</summary>
+    public static (int Number, int Count) Slice =>
+        IsLong && (AppContext.GetData("MiniMilvus.Slice") as string)?.Split('/') is [var number, var count]
+            ? (int.Parse(number), int.Parse(count))
+            : (1, 1);
+
     public static string Root { get; } = FindRoot();
 
     public static bool IsOnPath(string tool) =>

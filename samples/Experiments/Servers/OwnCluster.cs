@@ -1,6 +1,5 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Errors;
 using MiniMilvus.Host;
 using MiniMilvus.Host.Cluster;
 using MiniMilvus.Launcher;
@@ -14,14 +13,11 @@ namespace MiniMilvus.Experiments;
 /// </summary>
 internal sealed class OwnCluster : Server
 {
-    private static readonly TimeSpan s_readyTimeMax = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_quietTime = TimeSpan.FromSeconds(3);
 
     private readonly HostOptions _options;
     private readonly IReadOnlyList<NodeSpec> _nodes;
-    private readonly ProcessLauncher _launcher;
-    private readonly Dictionary<string, INodeProcess> _processes = [];
+    private readonly Dictionary<string, ClusterNode> _processes;
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly LinkCuts _cuts;
     private readonly LinkRelay? _relay;
@@ -30,9 +26,10 @@ internal sealed class OwnCluster : Server
     private OwnCluster(HostOptions options, IReadOnlyList<NodeSpec> nodes, bool cutsLinks)
         : base(ClusterLayout.AddressOf(options.GrpcPort))
     {
-        (_options, _nodes, _launcher) = (options, nodes, new(new ClusterFolder(options.DataFolder)));
+        (_options, _nodes) = (options, nodes);
         _cuts = new(nodes);
         _relay = cutsLinks ? new(nodes, _cuts) : null;
+        _processes = nodes.ToDictionary(node => node.Name, node => new ClusterNode(node, new(options.DataFolder)));
     }
 
     public static bool CanStartMinio => ChildProcess.Find("minio") is not null;
@@ -114,12 +111,12 @@ internal sealed class OwnCluster : Server
             .Select(e => e.Time);
 
     /// <summary>SIGKILL. Returns when the process has exited.</summary>
-    public Task KillAsync(string node) => EndAsync(node, NodeSignal.Kill);
+    public Task KillAsync(string node) => _processes[node].EndAsync(NodeSignal.Kill);
 
     /// <summary>SIGTERM. Returns when the process has exited.</summary>
-    public Task StopAsync(string node) => EndAsync(node, NodeSignal.Terminate);
+    public Task StopAsync(string node) => _processes[node].EndAsync(NodeSignal.Terminate);
 
-    public void Pause(string node) => _processes[node].Send(NodeSignal.Pause);
+    public Task PauseAsync(string node) => _processes[node].SendAsync(NodeSignal.Pause);
 
     /// <summary>As <c>minimilvus cluster cut</c>.</summary>
     public void Cut(string node, string peer, bool isRefused) => _cuts.Cut(node, peer, isRefused);
@@ -130,8 +127,8 @@ internal sealed class OwnCluster : Server
     public async Task ChooseProxyAsync(CancellationToken ct)
     {
         var proxies = _nodes.Where(n => n.Stage == Stage.Proxies).OrderBy(n => n.Address != Address).ToList();
-        if (await _launcher.ProbeAsync(proxies[0], ct) is (NodeState.Unready, _)
-            && await _launcher.ProbeAsync(proxies[1], ct) is (NodeState.Ready, _))
+        if (await _processes[proxies[0].Name].ProbeAsync(ct) is (NodeState.Unready, _)
+            && await _processes[proxies[1].Name].ProbeAsync(ct) is (NodeState.Ready, _))
         {
             Address = proxies[1].Address;
             Reconnect();
@@ -158,28 +155,29 @@ internal sealed class OwnCluster : Server
     }
 
     /// <summary>Resumes a paused node, or starts one that is not running, and returns when it is ready.</summary>
-    public Task RestoreAsync(string node, CancellationToken ct)
+    public async Task RestoreAsync(string name, CancellationToken ct)
     {
-        if (_processes.TryGetValue(node, out var paused))
+        var node = _processes[name];
+        if (node.IsRunning)
         {
-            paused.Send(NodeSignal.Resume);
+            await node.SendAsync(NodeSignal.Resume);
         }
         else
         {
-            _processes[node] = _launcher.Start(_relay?.Attach(Find(node)) ?? Find(node));
+            node.Spec = _relay?.Attach(Find(name)) ?? Find(name);
+            node.Start();
         }
 
-        return WaitUntilReadyAsync(Find(node), ct);
+        await node.WaitUntilReadyAsync(ct);
     }
 
-    public Task WaitUntilReadyAsync(CancellationToken ct) => Task.WhenAll(_nodes.Select(node => WaitUntilReadyAsync(node, ct)));
+    public Task WaitUntilReadyAsync(CancellationToken ct) => Task.WhenAll(_processes.Values.Select(node => node.WaitUntilReadyAsync(ct)));
 
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
-        await Task.WhenAll(_processes.Keys.ToList().Select(KillAsync));
+        await Task.WhenAll(_processes.Values.Select(node => node.DisposeAsync().AsTask()));
         await (_relay?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _launcher.Dispose();
         ReservedPorts.Release(_options.GrpcPort, ClusterLayout.PortCount + 1);
         _http.Dispose();
         if (Directory.Exists(_options.DataFolder))
@@ -192,38 +190,11 @@ internal sealed class OwnCluster : Server
 
     private NodeSpec Find(string name) => _nodes.Single(n => n.Name == name);
 
-    private Task EndAsync(string node, NodeSignal signal)
-    {
-        var process = _processes[node];
-        _processes.Remove(node);
-        process.Send(signal);
-        return process.Exited;
-    }
-
-    private async Task WaitUntilReadyAsync(NodeSpec node, CancellationToken ct)
-    {
-        var (process, began) = (_processes[node.Name], Clock.Real.Now);
-        while ((await _launcher.ProbeAsync(node, ct)).State is not (NodeState.Ready or NodeState.Standby))
-        {
-            if (process.Exited.IsCompleted)
-            {
-                throw MiniMilvusException.Unavailable($"{node} exited: {(await process.Exited).LastLine}");
-            }
-
-            if (Clock.Real.Now - began > s_readyTimeMax.TotalSeconds)
-            {
-                throw new TimeoutException($"{node} was not ready within {s_readyTimeMax.TotalMinutes} minutes. {process.WaitReason}");
-            }
-
-            await Task.Delay(s_pollInterval, ct);
-        }
-    }
-
     /// <summary>The cluster view, as soon as there is a leader.</summary>
     private async Task<ClusterSnapshot> ViewAsync(CancellationToken ct)
     {
         var uri = new Uri(Find("proxy-1").Health, "/webui/cluster.json");
-        for (var began = Clock.Real.Now; ; await Task.Delay(s_pollInterval, ct))
+        for (var began = Clock.Real.Now; ; await Task.Delay(ClusterNode.PollInterval, ct))
         {
             var view = ClusterSnapshot.Parse(await _http.GetByteArrayAsync(uri, ct));
             if (view.Leader is not null)
@@ -231,9 +202,9 @@ internal sealed class OwnCluster : Server
                 return view;
             }
 
-            if (Clock.Real.Now - began > s_readyTimeMax.TotalSeconds)
+            if (Clock.Real.Now - began > ClusterNode.ReadyTimeMax.TotalSeconds)
             {
-                throw new TimeoutException($"the cluster had no leader for {s_readyTimeMax.TotalMinutes} minutes: {view.Error}");
+                throw new TimeoutException($"the cluster had no leader for {ClusterNode.ReadyTimeMax.TotalMinutes} minutes: {view.Error}");
             }
         }
     }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using MiniMilvus.Core;
+using MiniMilvus.Experiments;
 using MiniMilvus.Host.Cluster;
 using MiniMilvus.Launcher;
 
@@ -31,33 +32,34 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     private readonly List<(string Node, FaultKind Kind, Relay Relay)> _links = [];
     private readonly List<ClusterNode> _nodes;
+    private readonly HashSet<ClusterNode> _abandoned = [];
 
     /// <param name="hasLogStores">Whether the log is on three log stores instead of in the bucket.</param>
     public ChaosCluster(string folder, bool hasLogStores)
     {
-        var specs = ClusterNode.Layout(folder, hasServices: true).Where(spec => hasLogStores || spec.Stage != Stage.LogStores).ToList();
+        var specs = TestNodes.Layout(folder, hasServices: true).Where(spec => hasLogStores || spec.Stage != Stage.LogStores).ToList();
         string[] settings = [.. s_settings, "--woodpecker.storage.type", hasLogStores ? "quorum" : "default"];
-        _nodes = specs.ConvertAll(spec => new ClusterNode(spec.Stage == Stage.Storage ? spec : spec with
-        {
-            Command = [.. ThroughRelays(spec, specs), .. settings, "--dataFolder", Path.Combine(folder, spec.Name)],
-        }, folder));
+        _nodes = specs.ConvertAll(spec => new ClusterNode(spec.Stage == Stage.Storage ? spec : Server(spec), new(folder)));
+
+        NodeSpec Server(NodeSpec spec) => (spec with { Command = ThroughRelays(spec, specs) })
+            .On(ServerProcess.Executable, [.. settings, "--dataFolder", Path.Combine(folder, spec.Name)]);
     }
 
     public IReadOnlyList<ClusterNode> Nodes => _nodes;
 
     /// <summary>No partition cuts the client addresses.</summary>
-    public Target Target => ClusterNode.TargetOf(_nodes);
+    public Target Target => TestNodes.TargetOf(_nodes);
 
     /// <returns>The nodes that are not ready, except for one standby coordinator.</returns>
     public async Task<List<string>> NotReadyAsync()
     {
-        var nodes = _nodes.FindAll(node => !node.IsAbandoned);
-        nodes.ForEach(node => Assert.True(node.ExitCode is null, $"{node.Name} exited with code {node.ExitCode}"));
-        var states = await Task.WhenAll(nodes.Select(async node => (node.Name, State: await node.StateAsync(_http))));
-        var waiting = states.Where(s => s.State != "ready").ToList();
-        return waiting is [{ State: "standby" }] ? []
+        var nodes = _nodes.Except(_abandoned).ToList();
+        await Task.WhenAll(nodes.Select(node => node.ThrowIfExitedAsync()));
+        var states = await Task.WhenAll(nodes.Select(async node => (node.Name, Health: await node.ProbeAsync(default))));
+        var waiting = states.Where(s => s.Health.State != NodeState.Ready).ToList();
+        return waiting is [{ Health.State: NodeState.Standby }] ? []
             : waiting is [] && nodes.Count(node => node.Role == "coordinator") == 2 ? ["both coordinators are ready"]
-            : waiting.ConvertAll(s => $"{s.Name}: {s.State}");
+            : waiting.ConvertAll(s => $"{s.Name}: {s.Health}");
     }
 
     /// <returns>Null while no node of the role serves the fault's shard.</returns>
@@ -67,11 +69,13 @@ internal sealed class ChaosCluster : IAsyncDisposable
         if (fault.Role is "streamingnode" or "querynode" or "datanode")
         {
             var address = await FindServerAsync(fault.Role, fault.Index);
-            return nodes.Find(node => address?.EndsWith($":{node.Port}", StringComparison.Ordinal) == true);
+            return nodes.Find(node => address?.EndsWith($":{node.Spec.Ports[0]}", StringComparison.Ordinal) == true);
         }
 
         return fault.Role != "coordinator" ? nodes[fault.Index % nodes.Count]
-            : await nodes[0].StateAsync(_http) == "ready" ? nodes[0] : nodes[1];
+            : await nodes[0].ProbeAsync(default) is (NodeState.Ready, _) ? nodes[0]
+            : await nodes[1].ProbeAsync(default) is (NodeState.Ready, _) ? nodes[1]
+            : null;
     }
 
     /// <summary>Returns when the fault is in effect, which for SIGTERM is when the node has exited.</summary>
@@ -80,12 +84,11 @@ internal sealed class ChaosCluster : IAsyncDisposable
         switch (kind)
         {
             case FaultKind.Kill or FaultKind.Terminate:
-                await node.SignalAsync(kind == FaultKind.Kill ? "KILL" : "TERM");
-                var code = await node.Run.WaitForExitAsync(s_exitTimeMax);
+                var code = await node.EndAsync(kind == FaultKind.Kill ? NodeSignal.Kill : NodeSignal.Terminate).WaitAsync(s_exitTimeMax);
                 Assert.True(code == 0 || kind == FaultKind.Kill, $"{node.Name} exited with code {code} after SIGTERM");
                 break;
             case FaultKind.Pause:
-                await node.SignalAsync("STOP");
+                await node.SendAsync(NodeSignal.Pause);
                 break;
             default:
                 Assert.NotEmpty(LinksOf(node, kind));
@@ -99,13 +102,13 @@ internal sealed class ChaosCluster : IAsyncDisposable
         switch (fault.Kind)
         {
             case var _ when fault.IsPermanent:
-                node.IsAbandoned = true;
+                _abandoned.Add(node);
                 break;
             case FaultKind.Kill or FaultKind.Terminate:
                 node.Start();
                 break;
             case FaultKind.Pause:
-                await node.SignalAsync("CONT");
+                await node.SendAsync(NodeSignal.Resume);
                 break;
             default:
                 LinksOf(node, fault.Kind).ForEach(relay => relay.Heal());
@@ -125,7 +128,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     {
         try
         {
-            var page = new Uri(_nodes.First(node => node.Role == "proxy").Health, "/webui/cluster.json");
+            var page = new Uri(_nodes.First(node => node.Role == "proxy").Spec.Health, "/webui/cluster.json");
             var view = JsonElement.Parse(await _http.GetStringAsync(page));
             var shard = view.GetProperty("shards").EnumerateArray().FirstOrDefault(s => Text(s, "collection") == ChaosClient.Collection
                 && Text(s, "name")!.EndsWith($"v{index % ChaosClient.Shards}", StringComparison.Ordinal) && Text(s, "state") == "ready");

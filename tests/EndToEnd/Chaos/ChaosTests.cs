@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Experiments;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd.Chaos;
@@ -26,9 +27,11 @@ public sealed class ChaosTests(ITestOutputHelper output)
     ]);
 
     [LongFact("etcd", "minio")]
+    [Trait("Slices", "All")]
     public Task History_is_consistent_under_faults_with_the_log_in_the_bucket() => RunAsync(hasLogStores: false);
 
     [LongFact("etcd", "minio")]
+    [Trait("Slices", "All")]
     public Task History_is_consistent_under_faults_with_the_log_on_log_stores() => RunAsync(hasLogStores: true);
 
     private static int? Setting(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text) : null;
@@ -41,7 +44,8 @@ public sealed class ChaosTests(ITestOutputHelper output)
         await using (var cluster = new ChaosCluster(folder.Path, hasLogStores))
         {
             schedule ??= [.. FaultSchedule.Create(_seed, cluster.Nodes.Select(node => node.Role))
-                .Skip((Setting("MINIMILVUS_CHAOS_FIRST") ?? 1) - 1).Take(Setting("MINIMILVUS_CHAOS_STEPS") ?? int.MaxValue)];
+                .Skip((Setting("MINIMILVUS_CHAOS_FIRST") ?? 1) - 1).Take(Setting("MINIMILVUS_CHAOS_STEPS") ?? int.MaxValue)
+                .Where((_, step) => step % Tools.Slice.Count == Tools.Slice.Number - 1)];
             await using var clients = workload = new ClusterWorkload(cluster.Target, _seed, _clock);
 
             // The history is checked even if the cluster does not recover.
@@ -100,7 +104,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
     {
         await Task.WhenAll(faults.Select(f => cluster.InjectAsync(f.Fault.Kind, f.Node)));
         var injected = _clock.Elapsed;
-        var faultyProxy = faults.Where(f => f.Node.Role == "proxy").Select(f => f.Node.Address).SingleOrDefault();
+        var faultyProxy = faults.Where(f => f.Node.Role == "proxy").Select(f => f.Node.Address()).SingleOrDefault();
         await UntilEmptyAsync(
             "no progress during the fault", () => Task.FromResult(workload.Stalled(injected, includesUsers: true, faultyProxy)));
         await workload.FlushAsync(faultyProxy);

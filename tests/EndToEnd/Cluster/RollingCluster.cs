@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using MiniMilvus.EndToEnd.Chaos;
-using MiniMilvus.Launcher;
+using MiniMilvus.Experiments;
+using MiniMilvus.Host.Cluster;
 using Xunit.Abstractions;
 
 namespace MiniMilvus.EndToEnd;
@@ -10,6 +11,7 @@ internal sealed class RollingCluster : IAsyncDisposable
 {
     private readonly ITestOutputHelper _output;
     private readonly DataFolder _folder = new();
+    private readonly Dictionary<string, NodeSpec> _specs;
     private readonly List<ClusterNode> _nodes;
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly ClusterWorkload _workload;
@@ -17,12 +19,12 @@ internal sealed class RollingCluster : IAsyncDisposable
 
     public RollingCluster(ITestOutputHelper output)
     {
-        var specs = ClusterNode.Layout(_folder.Data, hasServices: false).ToDictionary(spec => spec.Name);
-        _nodes = [.. Nodes.Select(name => new ClusterNode(specs[name], _folder.Path))];
-        var proxies = ClusterNode.TargetOf(_nodes);
+        _specs = TestNodes.Layout(_folder.Data, hasServices: false).ToDictionary(spec => spec.Name);
+        _nodes = [.. Nodes.Select(name => new ClusterNode(_specs[name], new(_folder.Data)))];
+        var proxies = TestNodes.TargetOf(_nodes);
         var target = proxies with
         {
-            HasCatalogLeases = () => _nodes.All(node => node.Process is not null),
+            HasCatalogLeases = () => _nodes.All(node => node.IsCurrentRelease()),
 
             // A proxy of release 0.4.0 or earlier fails a call if a stopping streaming node rejects its new stream.
             IsKnownBug = (proxy, error) => _restarting == "streamingnode-1" && proxies.ProcessAt(proxy) is null
@@ -40,15 +42,15 @@ internal sealed class RollingCluster : IAsyncDisposable
 
     public string Coordinators => $"{AddressOf("coordinator-1")},{AddressOf("coordinator-2")}";
 
-    private List<BackgroundProcess> Runs => _nodes.ConvertAll(node => node.Run);
+    private string Logs => string.Join('\n', _nodes.SelectMany(node => node.Log.Split('\n').TakeLast(200).Prepend($"{node.Name}:")));
 
-    public string AddressOf(string node) => Find(node).Address.Authority;
+    public string AddressOf(string node) => _specs[node].Address;
 
-    public string LogOf(string node) => Find(node).Run.Log;
+    public string LogOf(string node) => Find(node).Log;
 
     /// <summary>For a run whose standard input is not held open.</summary>
     public string[] Command(string node, string executable, string[] settings) =>
-        [.. Find(node).Command(executable, settings).Where(argument => argument != "--exit-on-stdin-close")];
+        [.. _specs[node].On(executable, settings).Command.Where(argument => argument != "--exit-on-stdin-close")];
 
     public async Task StartAsync(string executable, params string[] settings)
     {
@@ -74,16 +76,15 @@ internal sealed class RollingCluster : IAsyncDisposable
         _output.WriteLine($"{_clock.Elapsed.TotalSeconds,7:0.0} s final reads\n{string.Join('\n', _workload.Summary)}");
         var violations = _workload.Violations();
         Assert.True(violations.Count == 0,
-            $"{violations.Count} violations:\n{string.Join('\n', violations.Take(10))}\n{string.Join('\n', Runs)}");
+            $"{violations.Count} violations:\n{string.Join('\n', violations.Take(10))}\n{Logs}");
     }
 
-    public Task StopAsync(string node) => Find(node).Run.StopAsync(TimeSpan.FromMinutes(1));
+    public Task StopAsync(string node) => Find(node).EndAsync(NodeSignal.Terminate).WaitAsync(TimeSpan.FromMinutes(1));
 
     public Task FlushAsync() => _workload.FlushAsync();
 
-    public Task WaitForLogAsync(string text, params string[] nodes) => BackgroundProcess.WaitAsync(
-        [.. nodes.Select(node => Find(node).Run)],
-        () => Task.FromResult((nodes.Any(node => LogOf(node).Contains(text, StringComparison.Ordinal)) ? 0 : 1, $"expected '{text}'")));
+    public Task WaitForLogAsync(string text, params string[] nodes) => WaitAsync(nodes, ClusterNode.ReadyTimeMax,
+        () => nodes.Any(node => LogOf(node).Contains(text, StringComparison.Ordinal)) ? [] : [$"'{text}' in the log"]);
 
     public async ValueTask DisposeAsync()
     {
@@ -94,27 +95,38 @@ internal sealed class RollingCluster : IAsyncDisposable
 
     private ClusterNode Find(string name) => _nodes.Single(node => node.Name == name);
 
-    private Task LaunchAsync(string node, string executable, string[] settings)
+    private Task LaunchAsync(string name, string executable, string[] settings)
     {
-        Find(node).Start(executable, settings);
-        var process = Find(node).Run;
-        string[] signs = [node.StartsWith("logstore", StringComparison.Ordinal) ? "is up at" : "MiniMilvus is ready", "standing by"];
-        return BackgroundProcess.WaitAsync(
-            [process], () => Task.FromResult((signs.Any(process.Log.Contains) ? 0 : 1, $"expected {node} to be ready")),
-            intervalMilliseconds: 100);
+        var (node, earlier) = (Find(name), LogOf(name).Length);
+        node.Spec = _specs[name].On(executable, settings);
+        node.Start();
+
+        // Read from the log, because the health check differs between releases.
+        string[] signs = [node.Role == "logstore" ? "is up at" : "MiniMilvus is ready", "standing by"];
+        return WaitAsync([name], ClusterNode.ReadyTimeMax, () => signs.Any(node.Log[earlier..].Contains) ? [] : [$"{name} to be ready"]);
     }
 
     private async Task ProgressAsync(string step, bool includesUsers)
     {
         var since = _clock.Elapsed;
-        await BackgroundProcess.WaitAsync(Runs, Check, (int)ClusterWorkload.ProgressTimeMax.TotalSeconds, 100);
-        Assert.DoesNotContain(Runs, process => process.HasExited);
+        await WaitAsync(Nodes, ClusterWorkload.ProgressTimeMax, () => _workload.Stalled(since, includesUsers));
         _output.WriteLine($"{since.TotalSeconds,7:0.0} s {step}: progressed in {(_clock.Elapsed - since).TotalSeconds:0.0} s");
+    }
 
-        Task<(int, string)> Check()
+    private async Task WaitAsync(string[] nodes, TimeSpan limit, Func<List<string>> pending)
+    {
+        for (var began = _clock.Elapsed; ; await Task.Delay(ClusterNode.PollInterval))
         {
-            var left = _workload.Stalled(since, includesUsers);
-            return Task.FromResult((left.Count, $"no progress after {step}:\n  {string.Join("\n  ", left)}"));
+            await Task.WhenAll(nodes.Select(node => Find(node).ThrowIfExitedAsync()));
+            if (pending() is not [_, ..] left)
+            {
+                return;
+            }
+
+            if (_clock.Elapsed - began > limit)
+            {
+                Assert.Fail($"Still waiting after {limit} for:\n  {string.Join("\n  ", left)}\n{Logs}");
+            }
         }
     }
 }
