@@ -162,6 +162,7 @@ internal sealed class ForkRun
     /// <summary>A request stays on one shard, so that the model knows its exact timestamp.</summary>
     private async Task WriteAsync(CollectionModel model)
     {
+        await _world.ClusterAsync(); // Two writers that chose their keys during a restart could choose the same one.
         var (shard, isDelete) = (_random.Next(model.Shards), _random.Next(3) == 0);
         var keys = Enumerable.Range(0, 16).Select(_ => (long)_random.Next(Keys)).Distinct()
             .Where(key => model.ShardOf(key) == shard && !model.Of(key).IsUncertain).ToList();
