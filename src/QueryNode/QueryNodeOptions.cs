@@ -91,8 +91,8 @@ public sealed record QueryNodeOptions
     /// </summary>
     internal int BacklogScanThreads => Math.Max(1, SearchThreads / 2);
 
-    /// <summary>The cost of the backlog scans that may wait for each of these threads: about half a second of work.</summary>
-    internal long BacklogQueueFloats { get; init; } = 2L << 30;
+    /// <summary>How many searches may wait for these threads. This bounds their memory; only their deadlines bound the time.</summary>
+    internal int BacklogSearchesMax { get; init; } = 1024;
 
     /// <summary>Bytes of growing rows at which this node stops reading the log until a handoff frees some (Q8).</summary>
     public long GrowingBytesMax { get; init; } = 2L << 30;

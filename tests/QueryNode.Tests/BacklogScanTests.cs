@@ -75,7 +75,7 @@ public sealed class BacklogScanTests
     [Fact]
     public async Task Full_queue_rejects_searches_at_once_and_accepts_them_again_when_it_drains()
     {
-        var options = new QueryNodeOptions { GraphStepRows = 16, SliceFloats = 25 * World.Dim, SearchThreads = 1, BacklogQueueFloats = 1 };
+        var options = new QueryNodeOptions { GraphStepRows = 16, SliceFloats = 25 * World.Dim, SearchThreads = 1, BacklogSearchesMax = 64 };
         await using var world = await World.StartAsync(options: options, run: false);
         await world.PutAsync(world.Record with { Indexes = [world.Record.Indexes[0] with { IndexType = "HNSW" }] });
         world.Insert(10, [.. Enumerable.Range(0, Rows).Select(key => (long)key)]);
@@ -96,6 +96,7 @@ public sealed class BacklogScanTests
             var error = await Assert.ThrowsAsync<MiniMilvusException>(
                 () => Task.WhenAny(searches).Unwrap().WaitAsync(TimeSpan.FromSeconds(30)));
             Assert.Equal((true, ErrorReason.RateLimited), (error.IsRetriable, error.Reason));
+            await LazyNode.UntilAsync(() => searches.Count(search => search.IsFaulted) >= searches.Count - options.BacklogSearchesMax);
         }
         finally
         {
@@ -103,7 +104,7 @@ public sealed class BacklogScanTests
         }
 
         await Task.WhenAny(Task.WhenAll(searches));
-        Assert.Contains(searches, search => search.IsCompletedSuccessfully);
+        Assert.Equal(options.BacklogSearchesMax, searches.Count(search => search.IsCompletedSuccessfully));
         Assert.Equal([7], World.Keys((await world.SearchAsync(11, World.VectorOf(7), 1)).Keys));
     }
 
@@ -151,5 +152,22 @@ public sealed class BacklogScanTests
         {
             Array.ForEach([indexing, planning, scanning], gate => gate.TrySetResult());
         }
+    }
+
+    [Fact]
+    public async Task Waiting_search_leaves_the_queue_when_its_caller_gives_up()
+    {
+        var scans = new BacklogScans(new TestPool(), new QueryNodeOptions { SearchThreads = 1, BacklogSearchesMax = 101 }, _ => { });
+        var gate = new TaskCompletionSource();
+        using var deadline = new CancellationTokenSource();
+        var others = Enumerable.Range(0, 100).Select(_ => scans.AdmitAsync(() => gate.Task, default)).ToList();
+        var waiting = scans.AdmitAsync(() => Task.CompletedTask, deadline.Token);
+
+        await deadline.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        others.Add(scans.AdmitAsync(() => Task.CompletedTask, default));
+        gate.SetResult();
+        await Task.WhenAll(others);
     }
 }

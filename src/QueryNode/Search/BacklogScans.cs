@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.QueryNode.Search;
@@ -19,22 +20,26 @@ internal sealed record BacklogScan(IEnumerable<SearchTask> Steps, Action<SearchT
 /// <param name="onScanned">Receives the cost of each pass.</param>
 internal sealed class BacklogScans(IComputePool pool, QueryNodeOptions options, Action<long> onScanned)
 {
-    /// <summary>All scans of a pass finish together, so a pass takes only a part of a full queue.</summary>
-    private const int PassesPerQueue = 4;
+    /// <summary>All scans of a pass finish together, so a pass is limited to about a tenth of a second of work.</summary>
+    private const long PassFloats = 512L << 20;
+
+    /// <summary>Enough to fill the passes. If all searches advanced together, all would finish as late as the last one.</summary>
+    private const int SearchesPerThread = 16;
+
+    private readonly MemoryQuota _admitted = new(options.BacklogSearchesMax);
+    private readonly MemoryQuota _active = new(SearchesPerThread * options.BacklogScanThreads);
 
     private readonly Lock _gate = new();
     private readonly Queue<Entry> _queue = [];
-    private long _queuedCost;
     private int _passes;
 
-    /// <summary>Rejects a new search if the queue is full. Once admitted, a search may queue all its parts.</summary>
-    public void Admit()
+    /// <summary>Runs searches in order of arrival. One waits for its turn until its caller gives up, unless the queue is full.</summary>
+    public async Task AdmitAsync(Func<Task> search, CancellationToken ct)
     {
-        if (Volatile.Read(ref _queuedCost) >= options.BacklogQueueFloats * options.BacklogScanThreads)
-        {
-            throw MiniMilvusException.Unavailable(
-                ErrorReason.RateLimited, "too many searches are scanning rows that are not indexed yet; retry shortly");
-        }
+        using var place = _admitted.TryReserve(1) ?? throw MiniMilvusException.Unavailable(ErrorReason.RateLimited,
+            $"{options.BacklogSearchesMax} searches are already waiting to scan rows that are not indexed yet; retry shortly");
+        using var turn = await _active.ReserveAsync(1, ct);
+        await search();
     }
 
     /// <param name="guard">Runs an action while the scan's segments are pinned.</param>
@@ -45,7 +50,6 @@ internal sealed class BacklogScans(IComputePool pool, QueryNodeOptions options, 
         lock (_gate)
         {
             _queue.Enqueue(entry);
-            _queuedCost += scan.Cost;
             startsPass = _passes < options.BacklogScanThreads;
             _passes += startsPass ? 1 : 0;
         }
@@ -78,10 +82,10 @@ internal sealed class BacklogScans(IComputePool pool, QueryNodeOptions options, 
         lock (_gate)
         {
             var pass = new List<Entry>();
-            for (long cost = 0; cost <= options.BacklogQueueFloats / PassesPerQueue && _queue.TryDequeue(out var entry);)
+            for (long cost = 0; cost <= PassFloats && _queue.TryDequeue(out var entry);)
             {
                 pass.Add(entry);
-                (cost, _queuedCost) = (cost + entry.Scan.Cost, _queuedCost - entry.Scan.Cost);
+                cost += entry.Scan.Cost;
             }
 
             _passes -= pass.Count == 0 ? 1 : 0;

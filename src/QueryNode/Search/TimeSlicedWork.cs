@@ -30,11 +30,14 @@ internal sealed class TimeSlicedWork(long parts, Func<long, long> run)
             ? planned.RunSlice(node.Options.SliceFloats, ct)
             : planned, ct);
 
-        if (work.AsBacklogScan is not null)
-        {
-            node.Backlog.Admit();
-        }
+        await (work.AsBacklogScan is null ? FinishAsync(work, view, node, ct) : FinishInTurnAsync(work, view, node, ct));
+    }
 
+    private static Task FinishInTurnAsync(TimeSlicedWork work, ReadView view, ReadServices node, CancellationToken ct) =>
+        node.Backlog.AdmitAsync(() => FinishAsync(work, view, node, ct), ct);
+
+    private static async Task FinishAsync(TimeSlicedWork work, ReadView view, ReadServices node, CancellationToken ct)
+    {
         // At most one job per thread is queued, so that a large batch does not get ahead of later requests.
         var workers = new Task[Math.Min(work.Unclaimed, node.Options.SearchThreads)];
         for (var i = 0; i < workers.Length; i++)
