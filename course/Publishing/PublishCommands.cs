@@ -18,6 +18,11 @@ internal static class PublishCommands
             ["--output", var path] => (CreateFolder(workspace.Checkout, path), 0),
             _ => throw new UsageException($"book: expected --output DIR, --port N or nothing, found '{string.Join(' ', options)}'"),
         };
+        if (OperatingSystem.IsWindows())
+        {
+            Unlock(AppContext.BaseDirectory);
+        }
+
         output.WriteLine("Building the book. The first build downloads DocFX and the WebAssembly runtime from NuGet.");
         var site = await new Book(workspace, isForStudents: options.Length < args.Length).BuildAsync();
         if (folder is null)
@@ -36,6 +41,32 @@ internal static class PublishCommands
         new OutputFolder(folder, ".minimilvus-export").UpdateFrom(await new StudentCopy(workspace).BuildAsync());
         output.WriteLine($"The student copy is in {folder}. Its stand-ins are compiled, not secret: see course/instructors.md.");
     });
+
+    /// <summary>
+    /// Lets <c>check</c> rebuild this program while it serves the book. Windows cannot overwrite the files of a running program, but it can
+    /// rename them, so copies take their place.
+    /// </summary>
+    internal static void Unlock(string folder)
+    {
+        foreach (var earlier in Directory.GetFiles(folder, "*.running"))
+        {
+            try
+            {
+                File.Delete(earlier);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // Another book is still running.
+            }
+        }
+
+        foreach (var file in Directory.GetFiles(folder, "MiniMilvus.Course.*").Where(f => Path.GetExtension(f) is ".exe" or ".dll"))
+        {
+            var running = $"{file}.{Environment.ProcessId}.running";
+            File.Move(file, running);
+            File.Copy(running, file);
+        }
+    }
 
     private static int Run(Func<Workspace, Task> command)
     {

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 
@@ -14,6 +15,9 @@ public static class ProcessMark
 
     /// <summary>Elsewhere the system derives a process's start from its clock, which two processes read a little differently.</summary>
     private static readonly TimeSpan s_startTolerance = TimeSpan.FromSeconds(2);
+
+    /// <summary>The start of a process that this account may not inspect. It may be the marked one, or have reused its ID.</summary>
+    private static readonly DateTime s_unknownStart = DateTime.MinValue;
 
     /// <summary>What the processes that we can see have in common; null where the system does not say.</summary>
     private static readonly string? s_table = Table();
@@ -36,12 +40,15 @@ public static class ProcessMark
 
         return OperatingSystem.IsLinux() || host != Host()
             || !DateTime.TryParse(life, CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var began)
-            || (StartOf(process) is { } start && (start - began).Duration() < s_startTolerance);
+            || (StartOf(process) is { } start && (start == s_unknownStart || (start - began).Duration() < s_startTolerance));
     }
 
     /// <summary>True only for a process that this one can see and that runs.</summary>
-    public static bool IsRunning(string mark) => mark.Split(Separator) is [var host, _, var life]
-        && (s_table is null ? !OperatingSystem.IsLinux() && host == Host() : life.StartsWith(s_table, StringComparison.Ordinal))
+    public static bool IsRunning(string mark) => mark.Split(Separator) is [var host, var id, var life]
+        && (s_table is null
+            ? !OperatingSystem.IsLinux() && host == Host()
+                && int.TryParse(id, CultureInfo.InvariantCulture, out var process) && StartOf(process) != s_unknownStart
+            : life.StartsWith(s_table, StringComparison.Ordinal))
         && IsAlive(mark);
 
     internal static string Describe(string mark) =>
@@ -78,6 +85,10 @@ public static class ProcessMark
         catch (Exception e) when (e is ArgumentException or InvalidOperationException)
         {
             return null;
+        }
+        catch (Win32Exception)
+        {
+            return s_unknownStart;
         }
     }
 
