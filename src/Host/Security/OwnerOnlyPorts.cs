@@ -7,18 +7,25 @@ using MiniMilvus.Core.Errors;
 namespace MiniMilvus.Host.Security;
 
 /// <summary>Closes connections from other accounts and machines before anything is read, like PostgreSQL's peer authentication.</summary>
-internal static class OwnerOnlyPorts
+internal static partial class OwnerOnlyPorts
 {
     /// <summary>Applies to the ports that are added afterwards.</summary>
     public static void Use(KestrelServerOptions kestrel) => kestrel.ConfigureEndpointDefaults(listen =>
     {
         if (listen.IPEndPoint is not null) // The other endpoints receive connections that a port has already accepted.
         {
+            var logger = kestrel.ApplicationServices.GetRequiredService<ILoggerFactory>().CreateLogger("MiniMilvus.Host");
+            var rejected = 0L;
             listen.Use(next => async connection =>
             {
                 if (await PeerAccount.IsOwnerAsync((IPEndPoint)connection.RemoteEndPoint!, (IPEndPoint)connection.LocalEndPoint!))
                 {
                     await next(connection);
+                }
+                else if (!connection.ConnectionClosed.IsCancellationRequested // A closed connection no longer has an owner.
+                    && Interlocked.Increment(ref rejected) is var count && long.IsPow2(count))
+                {
+                    LogRejected(logger, connection.RemoteEndPoint, connection.LocalEndPoint, count);
                 }
             });
         }
@@ -46,4 +53,8 @@ internal static class OwnerOnlyPorts
 
         throw MiniMilvusException.Invalid($"This system does not report the account of a local connection ({reason}). {remedy}");
     }
+
+    [LoggerMessage(1072, LogLevel.Warning,
+        "closed a connection from {Peer}: {Port} accepts only the account that runs this server ({Count} so far)")]
+    private static partial void LogRejected(ILogger logger, EndPoint? peer, EndPoint? port, long count);
 }
