@@ -72,7 +72,7 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
         Health = new NodeHealth(links, _sessions, _nodes, options.FailoverTimeout, time, logger);
         var context = new DdlContext(meta, streaming, _ids, async ct => (await _oracle.AllocateAsync(1, ct)).First, options, time);
         _segments = new SegmentCatalog(meta, _assigner.RequireTerm, context.Copies, logger);
-        var abandoned = new AbandonedData(context, objects, logger);
+        var abandoned = Abandoned = new AbandonedData(context, objects, logger);
         _ddl = new DdlExecutor(context, _assigner.Channels, objects, abandoned, options.Compaction, options.Retention, logger);
     }
 
@@ -82,6 +82,8 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     public ClusterHistory History { get; }
 
     internal NodeHealth Health { get; }
+
+    internal AbandonedData Abandoned { get; }
 
     /// <summary>Reads the stored state; must have returned before anything else is called.</summary>
     public async Task StartAsync(CancellationToken ct)
@@ -136,7 +138,19 @@ public sealed class CoordinatorRole : ICoordinator, IChannelAssigner
     /// <inheritdoc/>
     public async ValueTask<TimestampRange> AllocateTicksAsync(PChannel channel, Term term, int count, CancellationToken ct)
     {
-        var range = await _oracle.AllocateAsync(count, ct);
+        TimestampRange range;
+        try
+        {
+            range = await _oracle.AllocateAsync(count, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
+        {
+            // Like a grant, this error proves that the term is current, so the owner may answer reads with its last tick.
+            _assigner.RequireTerm(channel, term);
+            await RequireOwnershipAsync(ct);
+            throw;
+        }
+
         _assigner.RequireTerm(channel, term); // After allocating and before replying (T7, T8).
         await RequireOwnershipAsync(ct);
         return range;

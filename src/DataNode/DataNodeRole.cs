@@ -30,6 +30,9 @@ namespace MiniMilvus.DataNode;
 /// </summary>
 public sealed class DataNodeRole : IDisposable
 {
+    /// <summary>After this many attempts at one file, a job gives up its slot and its inputs, and starts again later.</summary>
+    private const int FileAttemptsMax = 6;
+
     private readonly ICoordinator _coordinator;
     private readonly DataNodeOptions _options;
     private readonly Retry _retry;
@@ -64,7 +67,8 @@ public sealed class DataNodeRole : IDisposable
         _budget = memory.NewQuota(options.BufferBytesMax);
         _budget.FullChanged += memory.AskForRelief; // Wakes every channel, to free its buffers or to resume reading.
         _metrics = new Metrics(_budget);
-        var files = _files = new RetryingObjectStore(objects, _retry);
+        var files = _files = new RetryingObjectStore(
+            objects, new Retry(time, options.RetryDelayMin, options.RetryDelayMax, FileAttemptsMax) { Failed = _retry.Failed });
         var slots = new MemoryQuota(options.FlushConcurrency); // Used as a semaphore: one unit per running flush.
         var replay = new SegmentReplay(logReader, _retry);
         var flusher = new SegmentFlusher(catalog, files, flushing, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
@@ -80,12 +84,15 @@ public sealed class DataNodeRole : IDisposable
     /// <summary>Peak buffer usage. It may slightly exceed <see cref="DataNodeOptions.BufferBytesMax"/>.</summary>
     public long BufferedBytesPeak => _budget.Peak;
 
-    /// <summary>Runs this node's channels until cancelled. Fails fast on errors other than Unavailable and Fenced.</summary>
+    /// <inheritdoc cref="GarbageCollector.FindServed"/>
+    internal ServedSegments FindServed { get; init; } = (_, _) => Task.FromResult(new HashSet<SegmentId>());
+
+    /// <summary>Runs this node's channels until cancelled. An error from a file fails only the job that needs it.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var leases = new LeaseSet();
-        _run = (leases, new GarbageCollector(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options));
+        _run = (leases, new(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options) { FindServed = FindServed });
         _metrics.ObserveChannels(leases.Count);
         var node = await _retry.RunAsync(
             "registration", token => _coordinator.RegisterAsync(NodeSession.DataNode, _options.Address, token), stop.Token);
@@ -96,7 +103,7 @@ public sealed class DataNodeRole : IDisposable
         [
             new ChannelSupervisor(node, leases, _coordinator, _context).RunAsync(stop.Token),
             _scheduler.RunAsync(stop.Token),
-            new FileRepair(_context.Catalog, leases, _context.Flusher, _context.DeleteFlusher, _log).RunAsync(stop.Token),
+            new FileRepair(_context, leases, _compaction).RunAsync(stop.Token),
             _run.Collector.RunAsync(stop.Token),
         ];
         Task first;

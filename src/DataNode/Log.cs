@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode;
 
@@ -91,7 +92,8 @@ internal static partial class Log
 
     [
         LoggerMessage(5023, LogLevel.Error,
-            "segment {Segment} of {Channel}: the files of {Manifest} are damaged and cannot be rebuilt from the log: {Reason}")]
+            "segment {Segment} of {Channel}: the files of {Manifest} are damaged and cannot be rebuilt from the log: {Reason}; "
+            + ShardStatus.RepairAdvice)]
     public static partial void SegmentNotRepaired(ILogger logger, SegmentId segment, VChannel channel, string manifest, string reason);
 
     [
@@ -102,7 +104,8 @@ internal static partial class Log
     [LoggerMessage(5025, LogLevel.Warning, "{Channel}: damaged delete file rebuilt from the log; {Path} is no longer used")]
     public static partial void DeletesRepaired(ILogger logger, VChannel channel, string path);
 
-    [LoggerMessage(5026, LogLevel.Error, "{Channel}: the delete file {Path} is damaged and cannot be rebuilt from the log: {Reason}")]
+    [LoggerMessage(5026, LogLevel.Error, "{Channel}: the delete file {Path} is damaged and cannot be rebuilt from the log: {Reason}; "
+        + ShardStatus.RepairAdvice)]
     public static partial void DeletesNotRepaired(ILogger logger, VChannel channel, string path, string reason);
 
     [LoggerMessage(5032, LogLevel.Warning, "segment {Segment}: not enough memory for index {Index} over {Rows} rows; retrying in {Pause}")]
@@ -125,4 +128,7 @@ internal static partial class Log
 
     [LoggerMessage(5031, LogLevel.Information, "pchannel {Channel}: handed over to data node {Node}")]
     public static partial void ChannelHandedOver(ILogger logger, PChannel channel, long node);
+
+    [LoggerMessage(5034, LogLevel.Warning, "{Channel}: {Job} failed; retrying in {Pause}: {Reason}")]
+    public static partial void JobFailed(ILogger logger, VChannel channel, string job, TimeSpan pause, string reason);
 }

@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Segments;
 using MiniMilvus.Storage.Disk;
@@ -19,6 +20,7 @@ public sealed class Deployment : IDisposable
 {
     private static readonly string[] Ours = ["logs", "meta", "objects"];
     private readonly S3ObjectStore? _s3;
+    private readonly Func<MetaRange, RepairSource> _sourceOf;
 
     private Deployment(
         DeploymentOptions options, ReadOnlyDisk? folder, S3ObjectStore? s3, MetadataView metadata, IProcessConnections connections,
@@ -44,6 +46,9 @@ public sealed class Deployment : IDisposable
         Logs = new LogInspector(
             s3 is null ? folder : null, Store, LogStores, metadata.ReadAsync, options.Woodpecker, time, MetadataView.ConsumedOf);
         Age = new MetadataAge(Name, Store, s3 is null ? folder : null, Logs, metadata.ReadAsync);
+        var local = s3 is null ? folder : null;
+        _sourceOf = read => new(read, Store, local, known =>
+            new LogInspector(local, Store, LogStores, _ => new(known), options.Woodpecker, time, MetadataView.ConsumedOf));
     }
 
     /// <summary>Where log and segments lie, for messages.</summary>
@@ -100,6 +105,9 @@ public sealed class Deployment : IDisposable
             return e.Message;
         }
     }
+
+    internal async Task<RepairSource> ReadForRepairAsync(CancellationToken ct) => _sourceOf(await Metadata.ReadAsync(ct)
+        ?? throw MiniMilvusException.Unavailable($"a repair needs readable metadata: {Metadata.Damage ?? Metadata.Unreachable}"));
 
     public void Dispose()
     {

@@ -99,6 +99,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
     internal QueryNodeMetrics Metrics => _metrics;
 
+    internal IEnumerable<VChannel> FailingShards => _shards.All.Where(s => s.IsFailing).Select(s => s.Channel);
+
     /// <summary>Bytes of growing rows and their graphs.</summary>
     internal long GrowingBytes => _parts.Growing.Used;
 

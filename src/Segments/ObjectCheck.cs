@@ -45,11 +45,28 @@ public sealed class ObjectCheck
             keys.AddRange(await _keys(root, ct));
         }
 
-        foreach (var key in keys)
+        // An unreadable object ends the check of its collection only (D6). Its error is thrown at the end.
+        MiniMilvusException? unreadable = null;
+        foreach (var collection in keys.GroupBy(key => string.Join('/', key.Split('/').Take(2))))
         {
-            if (await CheckAsync(key, ct) is { } finding)
+            foreach (var key in collection)
             {
-                yield return finding;
+                ObjectFinding? finding;
+                try
+                {
+                    finding = await CheckAsync(key, ct);
+                }
+                catch (MiniMilvusException e)
+                {
+                    unreadable ??= e;
+                    await _keys(key, ct); // Throws if the whole store is down.
+                    break;
+                }
+
+                if (finding is { } found)
+                {
+                    yield return found;
+                }
             }
         }
 
@@ -69,6 +86,11 @@ public sealed class ObjectCheck
             {
                 yield return new ObjectFinding(key, 0, $"object '{key}' is referenced by metadata but does not exist");
             }
+        }
+
+        if (unreadable is not null)
+        {
+            throw unreadable;
         }
     }
 

@@ -187,6 +187,18 @@ public sealed class StreamingNodeRole(
         }
     }
 
+    /// <summary>The logs and shards whose writes this node rejects.</summary>
+    internal IEnumerable<(string Subject, string Reason, string Advice)> Rejections =>
+    [
+        .. catalog.Current.Assignments.Keys.Where(_service.IsCorrupt)
+            .Select(c => (c.Name, "the log is damaged", AppendService.RepairAdvice)),
+        .. from owner in _service.Owners
+           let reason = owner.Throttle.Overload
+           where reason is not null
+           select (owner.Assignment.Channel.Name, reason, "wait for flushes, or raise the limit"),
+        .. _service.Owners.SelectMany(o => o.Throttle.Blocked).Select(c => (c.Name, "the shard cannot flush", "see its failing job")),
+    ];
+
     private RecoveryStore? Checkpoints =>
         Objects is null || options.RecoveryCheckpointBytes == 0 ? null : new RecoveryStore(Objects, time, logger);
 
@@ -273,7 +285,8 @@ public sealed class StreamingNodeRole(
 
             await using var owner = await ChannelOwner.OpenAsync(
                 assignment, woodpecker, coordinator, catalog.Current.Collections.Values, options, memory, time, stations,
-                _rebalancer?.TakePreparedRecovery(assignment.Channel), Checkpoints, Objects, ct);
+                _rebalancer?.TakePreparedRecovery(assignment.Channel), Checkpoints, Objects, state => ReconcileAsync(state, ct), ct);
+            owner.Throttle.CannotFlush = shard => catalog.Current.CheckpointOf(shard)?.FailureOf(ReportJob.Flush) is not null;
             if (catalog.Current.SlowestSubscriptionOf(assignment.Channel, time.GetUtcNow()) is not null)
             {
                 // The replay also counted the entries that are kept only for subscribers, which must not cause backpressure (C5).
@@ -335,6 +348,18 @@ public sealed class StreamingNodeRole(
             {
                 Log.ChannelGivenUp(logger, assignment.Channel, newest.NodeId);
             }
+        }
+    }
+
+    private async Task ReconcileAsync(ChannelRecovery recovery, CancellationToken ct)
+    {
+        recovery.CloseFlushed(catalog.Current);
+
+        // This node's id is usually proof enough that no id of the log will be issued again (D2).
+        if (recovery.LastSegment is var last && last >= _node && last >= await coordinator.AllocateIdsAsync(1, ct))
+        {
+            throw MiniMilvusException.Corrupted(
+                $"the metadata is older than the log, which has segment {last}; stop the server and run `minimilvus repair metadata`");
         }
     }
 

@@ -72,6 +72,9 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
 
     internal WriteAdmission Admission => _admission;
 
+    /// <inheritdoc cref="LogMetadata.Consumed"/>
+    internal void ObserveConsumers(Func<string, LogPosition> consumed) => _metadata.Consumed = consumed;
+
     /// <summary>Runs garbage collection for one log immediately, until no more work is due.</summary>
     internal ValueTask CollectAsync(string log, CancellationToken ct) => _gcScheduler.CollectAsync(log, ct);
 
@@ -184,7 +187,10 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             var start = new LogPosition(number, 0);
             var tail = new LogTail(start, _options.TailBytesMax, _tailCacheQuota);
             var queue = new EntryQueue(log, _options, _backend, _admission, flushRate, _time, start);
-            var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time);
+            var watchdog = new StorageWatchdog(log, term, _options.StepTimeMax, _time)
+            {
+                IsWaitingForSpace = () => _backend.IsWaitingForSpace,
+            };
             var persister = new GroupPersister(log, guard, _stations);
             var commit = new GroupCommit(
                 log, term, _backend, _metadata, persister, watchdog, queue, tail, _stations, segment, number, _time)
@@ -334,6 +340,13 @@ public abstract partial class WoodpeckerEngine : IWoodpecker
             if (segment.State == LogSegmentState.Active)
             {
                 var entries = await _backend.RecoverSegmentAsync(log, segment, term, guard, ct);
+                if (_metadata.Consumed(log) is var consumed && consumed.Segment == segment.Number && consumed.Entry > entries)
+                {
+                    // D2: the end stays undecided, so the right file can still be put back.
+                    throw MiniMilvusException.Corrupted($"log '{log}' is older than its metadata: expected at least {consumed.Entry} "
+                        + $"entries in segment {segment.Number}, which its consumers have read, found {entries}");
+                }
+
                 await _metadata.CompleteSegmentAsync(log, term, segment.Number, entries, ct);
                 last = segment with { State = LogSegmentState.Completed, LastEntry = entries - 1 };
             }

@@ -39,6 +39,9 @@ public sealed partial record WoodpeckerOptions : IValidatableObject
     internal Retry ObjectRetry(TimeProvider time) =>
         new(time, ObjectRetryDelay, ObjectRetryDelayMax > ObjectRetryDelay ? ObjectRetryDelayMax : ObjectRetryDelay, ObjectAttemptsMax);
 
+    /// <summary>Whether a writer outlasts a full bucket. The server sets this, and bounds the waits of its clients itself.</summary>
+    internal bool WaitsForSpace { get; init; }
+
     /// <summary>Throws Invalid if a required value is not positive, which would make the log hang.</summary>
     internal void RequirePositiveValues()
     {

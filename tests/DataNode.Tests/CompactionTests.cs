@@ -255,6 +255,29 @@ public sealed partial class CompactionTests
     }
 
     [Fact]
+    public async Task Input_keeps_its_files_while_a_query_node_serves_it() // D6
+    {
+        await using var world = Compacting(Eager with { DropTolerance = TimeSpan.FromHours(1) });
+        await using (world.Start())
+        {
+            await WrittenAsync(world, seed: 3, segments: 3);
+            await world.UntilAsync(s => Flushed(s).Count == 1);
+        }
+
+        var inputs = world.View.Current.SegmentsOf(Collection).Values.Where(s => s.State == SegmentState.Compacted).ToList();
+        var loaded = world.View.Current.Collections[Collection] with { IsLoaded = true };
+        await world.Coordinator.PutAsync(CatalogKeys.Collection(Collection), CatalogCodec.Encode(loaded));
+        world.Options = world.Options with { Compaction = Eager };
+
+        await CollectAsync(world, rounds: 3, served: inputs[0].Id);
+        Assert.NotNull(await world.Objects.HeadAsync(inputs[0].ManifestPath, default));
+        Assert.Null(await world.Objects.HeadAsync(inputs[1].ManifestPath, default));
+
+        await CollectAsync(world, rounds: 3);
+        Assert.Null(await world.Objects.HeadAsync(inputs[0].ManifestPath, default));
+    }
+
+    [Fact]
     public async Task Requested_compaction_is_executed_and_recorded()
     {
         await using var world = Compacting(Eager with { IsAutomatic = false });
@@ -265,7 +288,8 @@ public sealed partial class CompactionTests
             new CompactionPlan(shard, new PartitionId(1), [new SegmentId(999)], CompactionPlanState.Executing, SegmentId.None));
         var snapshot = await world.UntilAsync(s => s.Compactions.TryGetValue(7, out var c) && c.IsCompleted);
         var plans = snapshot.Compactions[7].Plans;
-        Assert.Equal([CompactionPlanState.Completed, CompactionPlanState.Failed], plans.Select(p => p.State));
+        Assert.Equal([CompactionPlanState.Completed, CompactionPlanState.Completed], plans.Select(p => p.State));
+        Assert.Equal(SegmentId.None, plans[1].Output); // Its input is gone, so it had nothing to do.
         Assert.Equal(Assert.Single(Flushed(snapshot)).Id, plans[0].Output);
         await CompactionTruth.CheckAsync(world, snapshot, shard);
     }
@@ -422,14 +446,14 @@ public sealed partial class CompactionTests
         step is "ids" or "commit BeginCompaction" or "commit CommitCompaction"
         || step.StartsWith("put segments/", StringComparison.Ordinal);
 
-    private static async Task CollectAsync(World world, int rounds)
+    private static async Task CollectAsync(World world, int rounds, params SegmentId[] served)
     {
         var term = await world.Coordinator.AcquireDataChannelAsync(1, World.PChannel, default);
         var retry = new Retry(world.Time, world.Options.RetryDelayMin, world.Options.RetryDelayMax);
         using var lease = new ChannelLease(World.PChannel, term, world.Coordinator, retry);
         var collector = new GarbageCollector(
             world.View, [lease], world.Objects, new LiveAttempts(), world.Time, new Metrics(new MemoryQuota(1)), NullLogger.Instance,
-            world.Options);
+            world.Options) { FindServed = (_, _) => Task.FromResult(served.ToHashSet()) };
         for (var i = 0; i < rounds; i++)
         {
             await collector.CollectAsync(lease, default);

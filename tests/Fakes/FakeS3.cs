@@ -37,6 +37,7 @@ public sealed partial class FakeS3 : IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly SortedDictionary<string, (byte[] Content, string? Checksum)> _objects = new(Utf8Order.Instance);
     private readonly Dictionary<string, long> _written = [];
+    private readonly HashSet<string> _markers = [];
 
     private FakeS3(WebApplication app) => _app = app;
 
@@ -46,6 +47,35 @@ public sealed partial class FakeS3 : IAsyncDisposable
 
     /// <summary>Answers 429 to a write of a key so soon after the last one; null: never.</summary>
     public (TimeSpan Interval, TimeProvider Time)? WriteInterval { get; set; }
+
+    /// <summary>Rejects a put that would exceed this many stored bytes, as MinIO does.</summary>
+    public long QuotaBytes { get; set; } = long.MaxValue;
+
+    public long StoredBytes
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _objects.Values.Sum(o => (long)o.Content.Length);
+            }
+        }
+    }
+
+    /// <summary>Sends the whole object if a range ends past it, as Alibaba OSS does.</summary>
+    public bool IgnoresLongRanges { get; set; }
+
+    /// <summary>Rejects a put without a checksum, as Amazon does under a default retention period.</summary>
+    public bool RequiresDigest { get; set; }
+
+    /// <summary>Whether a delete leaves a marker.</summary>
+    public bool IsVersioned { get; set; }
+
+    /// <summary>The delete markers that listings have passed over. A real store spends time on each.</summary>
+    public int MarkersScanned { get; set; }
+
+    /// <summary>Runs after each chunk of a request's body, which makes the link slow.</summary>
+    public Action<int> Received { get; set; } = _ => { };
 
     /// <summary>Writes that came too soon.</summary>
     public int Limited { get; private set; }
@@ -111,7 +141,12 @@ public sealed partial class FakeS3 : IAsyncDisposable
         var slash = path.IndexOf('/', StringComparison.Ordinal);
         var (bucket, key) = slash < 0 ? (path, "") : (path[..slash], path[(slash + 1)..]);
         var body = new MemoryStream();
-        await context.Request.Body.CopyToAsync(body);
+        for (var chunk = new byte[16 << 10]; await context.Request.Body.ReadAsync(chunk) is > 0 and var read;)
+        {
+            body.Write(chunk, 0, read);
+            Received(read);
+        }
+
         Requests.Enqueue((context.Request.Method, key, FakeSignature.SignedHeaders(context.Request)));
 
         var fault = Faults.TryPeek(out var next) && next.Concerns(context.Request.Method, key) && Faults.TryDequeue(out next) ? next : null;
@@ -145,7 +180,10 @@ public sealed partial class FakeS3 : IAsyncDisposable
     {
         "PUT" when key.Length == 0 => _buckets.TryAdd(bucket, true) ? new Answer(200) : new Answer(409, "BucketAlreadyOwnedByYou"),
         "PUT" or "DELETE" when IsTooSoon(key) => new Answer(429, "SlowDown"),
+        "PUT" when QuotaBytes < long.MaxValue && StoredBytes + body.Length > QuotaBytes => new(400, "XMinioAdminBucketQuotaExceeded"),
+        "PUT" when RequiresDigest && request.Headers.ContentMD5 != Md5(body) => new(400, "MissingContentMD5"),
         "PUT" => Put(request, key, body),
+        "GET" when request.Query.ContainsKey("versions") => ListMarkers(),
         "GET" when key.Length == 0 => List(request.Query),
         "GET" or "HEAD" => Get(request, key),
         "DELETE" => Delete(key),
@@ -224,7 +262,7 @@ public sealed partial class FakeS3 : IAsyncDisposable
         }
 
         var answer = new Answer(200) { Headers = { ["ETag"] = $"\"{ETag(found.Content)}\"" }, Body = found.Content };
-        if (request.GetTypedHeaders().Range?.Ranges.Single() is { } range)
+        if (request.GetTypedHeaders().Range?.Ranges.Single() is { } range && !(IgnoresLongRanges && range.To >= found.Content.Length))
         {
             var (from, to) = (range.From!.Value, Math.Min(range.To ?? long.MaxValue, found.Content.Length - 1));
             return from >= found.Content.Length
@@ -248,11 +286,12 @@ public sealed partial class FakeS3 : IAsyncDisposable
         List<KeyValuePair<string, (byte[] Content, string? Checksum)>> found;
         lock (_lock)
         {
-            found = [
-                .. _objects.Where(
-                    o => o.Key.StartsWith(prefix, StringComparison.Ordinal)
-                        && (after is null || Utf8Order.Instance.Compare(o.Key, after) > 0)).Take(keys + 1)];
+            found = [.. _objects.Where(o => IsListed(o.Key)).Take(keys + 1)];
+            MarkersScanned += _markers.Where(IsListed).Count(key => found.Count <= keys || string.CompareOrdinal(key, found[^1].Key) < 0);
         }
+
+        bool IsListed(string key) =>
+            key.StartsWith(prefix, StringComparison.Ordinal) && (after is null || Utf8Order.Instance.Compare(key, after) > 0);
 
         XNamespace s3 = "http://s3.amazonaws.com/doc/2006-03-01/";
         var page = found.Take(keys).ToList();
@@ -268,11 +307,22 @@ public sealed partial class FakeS3 : IAsyncDisposable
         return new Answer(200) { Body = Encoding.UTF8.GetBytes(xml.ToString()), Headers = { ["Content-Type"] = "application/xml" } };
     }
 
+    private Answer ListMarkers()
+    {
+        lock (_lock)
+        {
+            var markers = _markers.Select(key => new XElement("DeleteMarker", new XElement("Key", key)));
+            var xml = new XElement("ListVersionsResult", new XElement("IsTruncated", false), markers);
+            return new Answer(200) { Body = Encoding.UTF8.GetBytes(xml.ToString()), Headers = { ["Content-Type"] = "application/xml" } };
+        }
+    }
+
     private Answer Delete(string key)
     {
         lock (_lock)
         {
             _objects.Remove(key);
+            _markers.UnionWith(IsVersioned ? [key] : []);
         }
 
         return new Answer(204);
@@ -280,6 +330,8 @@ public sealed partial class FakeS3 : IAsyncDisposable
 
     /// <summary>With a dash, as of an upload in parts, which says that it is not the content's MD5.</summary>
     private static string ETag(byte[] content) => Convert.ToHexStringLower(SHA256.HashData(content).AsSpan(0, 16)) + "-1";
+
+    private static string Md5(byte[] content) => Convert.ToBase64String(CryptographicOperations.HashData(HashAlgorithmName.MD5, content));
 
     private static string Crc32(byte[] content)
     {

@@ -324,6 +324,30 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public async Task Backup_that_is_overtaken_many_times_keeps_the_files_that_it_has_copied()
+    {
+        await using var world = await LoggedWorld.StartAsync();
+        var (stable, churned) = (await world.BeginSegmentAsync(), await world.BeginSegmentAsync());
+        await world.InsertAsync(stable, 1);
+        await world.InsertAsync(churned, 2);
+        var (copied, files) = (await world.FlushAsync(stable), await world.FlushAsync(churned));
+        world.AfterLook = async look =>
+        {
+            if (look <= 24)
+            {
+                world.Lose(look == 24 ? copied : files);
+                files = await world.FlushAsync(churned);
+            }
+        };
+        var store = new MemoryObjectStore();
+
+        await world.BackUpAsync(store, new BackupPoint.Latest());
+
+        Assert.Equal([1, 2], (await LoggedWorld.RestoredAsync(store)).Select(r => r.Key).Order());
+        Assert.Empty(await store.ListAsync("staged/", default).ToListAsync());
+    }
+
+    [Fact]
     public async Task A_file_that_is_gone_and_a_catalog_that_stays_end_it()
     {
         await using var world = await LoggedWorld.StartAsync();

@@ -196,7 +196,7 @@ public sealed class AssignmentTests
         Assert.Equal([2L], node.Resident);
     }
 
-    [Theory, InlineData("bucket recovers"), InlineData("old node evicts it"), InlineData("old node dies")]
+    [Theory, InlineData("bucket recovers"), InlineData("old node dies")]
     public async Task Moving_shard_with_an_unreadable_segment_is_not_reported_ready(string until) // Q9
     {
         await using var world = await MovingAsync();
@@ -207,13 +207,14 @@ public sealed class AssignmentTests
         world.Time.Advance(MoveReadiness.WaitMax);
         Assert.False(await IsReportedAsync(world));
 
+        world.Peer.Segments = []; // The old node evicts it, but can still read it on demand.
+        world.Time.Advance(EvictionPolicy.Hysteresis);
+        Assert.False(await IsReportedAsync(world));
+
         switch (until)
         {
             case "bucket recovers":
                 node.Bucket.BeforeRead = _ => Task.CompletedTask;
-                break;
-            case "old node evicts it":
-                world.Peer.Segments = [];
                 break;
             default:
                 await world.DeleteKeyAsync(CatalogKeys.Session(8));

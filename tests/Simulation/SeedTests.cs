@@ -46,6 +46,11 @@ public sealed class SeedTests(ITestOutputHelper output)
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Coordinator_failovers_keep_every_invariant() => Run("coordinators", 1);
 
+    /// <summary>D6, D7.</summary>
+    [Fact]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Lasting_fault_stays_in_its_collection_and_is_reported() => Run("damage", 9);
+
     /// <summary>S12.</summary>
     [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]

@@ -42,7 +42,7 @@ public sealed class ProgressTests
         {
             await a.PutAsync("tso");
             await a.PutAsync("access");
-            Assert.Equal(count, (await ProgressMark.ListAsync(_bucket, default))[^1].Count);
+            Assert.Equal(count, (await ProgressMark.ListAsync(_bucket, [], default))[^1].Count);
         }
 
         for (var start = 0; start < 40; start++)
@@ -52,7 +52,7 @@ public sealed class ProgressTests
             await a.PutAsync("access");
         }
 
-        Assert.InRange((await ProgressMark.ListAsync(_bucket, default)).Count, 1, 15); // A stop may interrupt the deletions.
+        Assert.InRange((await ProgressMark.ListAsync(_bucket, [], default)).Count, 1, 15); // A stop may interrupt the deletions.
         Assert.Equal(16, ProgressMark.In(await a.Meta.RangeAsync("", default)).Count);
     }
 
@@ -73,7 +73,7 @@ public sealed class ProgressTests
         a.Before = request => Task.FromResult(request == "delete" && stored.TrySetResult());
         await a.PassAsync(TimeSpan.FromSeconds(1));
         await stored.Task.WaitAsync(s_patience);
-        Assert.Equal(21, (await ProgressMark.ListAsync(_bucket, default))[^1].Start);
+        Assert.Equal(21, (await ProgressMark.ListAsync(_bucket, [], default))[^1].Start);
     }
 
     [Fact]
@@ -87,6 +87,21 @@ public sealed class ProgressTests
         await Assert.ThrowsAsync<MiniMilvusException>(() => a.PutAsync("access"));
         await AssertRejectedAsync(a.Failed.Task, "older than its data");
         await AssertRejectedAsync(a.Store.RangeAsync("", default).AsTask(), "older than its data");
+    }
+
+    [Theory]
+    [InlineData("checkpoints/shard"), InlineData("woodpecker/logs/log")]
+    public async Task Restored_etcd_gets_no_checkpoint_or_truncation(string key)
+    {
+        var a = await StartedAsync();
+        a.Store.IsExternal = true;
+        var old = Assert.Single((await a.Meta.RangeAsync(ProgressMark.Prefix, default)).Entries);
+        await a.PutAsync("access");
+        await a.Meta.TransactAsync([], [new MetaOperation.Put(old.Key, old.Value)], default);
+
+        await AssertRejectedAsync(a.PutAsync(key), "older than its data");
+
+        Assert.Null(await a.Meta.GetAsync(key, default));
     }
 
     [Fact]

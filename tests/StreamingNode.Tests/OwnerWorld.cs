@@ -54,7 +54,7 @@ internal sealed class OwnerWorld : IAsyncDisposable
     {
         Coordinator.Newest = new Term(term);
         var owner = await ChannelOwner.OpenAsync(new ChannelAssignment(PChannel, new Term(term), 1, ""), Log, Coordinator, [], Options,
-            Memory, Time, NoStations.Instance, prepared, Checkpoints, Objects, default);
+            Memory, Time, NoStations.Instance, prepared, Checkpoints, Objects, reconcile: null, default);
         _owners.Add(owner);
         if (withCollection)
         {

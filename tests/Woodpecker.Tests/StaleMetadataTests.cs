@@ -133,7 +133,7 @@ public sealed class StaleMetadataTests : IAsyncLifetime
         var writer = await CreateAsync("local");
         await AppendAsync(writer, 0);
         var disk = new DelayedListing(_disk.Mount(), () => AppendAsync(writer, 1, bytes: 5000));
-        Assert.Null(await StaleLogMetadata.FindAsync(Current, _objects, disk, default));
+        Assert.Null(await StaleLogMetadata.FindAsync(Current, _objects, disk, findsUnknown: true, default));
         Assert.Equal(new LogPosition(1, 1), writer.Confirmed);
     }
 
@@ -166,7 +166,8 @@ public sealed class StaleMetadataTests : IAsyncLifetime
         }
     }
 
-    private ValueTask<string?> FindAsync(IMetaStore meta) => StaleLogMetadata.FindAsync(meta, _objects, _disk.Mount(), default);
+    private ValueTask<string?> FindAsync(IMetaStore meta) =>
+        StaleLogMetadata.FindAsync(meta, _objects, _disk.Mount(), findsUnknown: true, default);
 
     private async Task<IMetaStore> CopyAsync()
     {

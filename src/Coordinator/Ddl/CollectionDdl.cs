@@ -221,9 +221,17 @@ internal sealed class CollectionDdl(
         // Files first: while the record stands, a crash here resumes the drop; ids are never given again, so nothing new has these keys.
         // If forks may reference some of them, all are left to AbandonedData (F3).
         var isShared = await context.Meta.GetAsync(CatalogKeys.Shared(record.Id), ct) is not null;
-        if (!isShared)
+        try
         {
-            await objects.DeleteCollectionAsync(record.Id, deleting);
+            _ = isShared ? 0 : await objects.DeleteCollectionAsync(record.Id, deleting);
+        }
+        catch (MiniMilvusException e)
+        {
+            // So are files that cannot be deleted now, because the collection's checkpoints would hold back the shared logs.
+            Log.ResumePostponed(logger, e);
+            await context.Meta.TransactAsync(
+                [], [new MetaOperation.Put(CatalogKeys.Shared(record.Id), CatalogCodec.Encode(record.Id.Value))], ct);
+            isShared = true;
         }
 
         try

@@ -78,7 +78,9 @@ internal sealed class CompactionDdl(DdlContext context, CompactionOptions option
             .Select(p => p.Inputs is [var alone] && !HasDeadRows(alone)
                 ? new CompactionPlan(p.Channel, p.Partition, [alone.Id], CompactionPlanState.Completed, alone.Id)
                 : new CompactionPlan(
-                    p.Channel, p.Partition, [.. p.Inputs.Select(s => s.Id)], CompactionPlanState.Executing, SegmentId.None));
+                    p.Channel, p.Partition, [.. p.Inputs.Select(s => s.Id)], CompactionPlanState.Executing, SegmentId.None))
+            .Concat(segments.Where(s => s.IsDamaged)
+                .Select(s => new CompactionPlan(s.Channel, s.Partition, [s.Id], CompactionPlanState.Failed, SegmentId.None)));
 
         bool HasDeadRows(SegmentRecord s) => s.MaxTick > s.RowsUntil
             || (TimeToLive.LongestSince(collection, horizon) is { } ttl && s.MinTick <= horizon.Minus(ttl))

@@ -60,7 +60,7 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
                 break;
             case CommitFlush flush:
                 await UpdateSegmentAsync(flush.Segment.Collection, flush.Segment.Id, await _fence.OfAsync(commit, ct),
-                    stored => SegmentSteps.Flush(stored, flush.Segment), ct);
+                    stored => SegmentSteps.Flush(stored, flush.Segment, flush.IsRestored), ct);
                 Log.SegmentCommitted(logger, flush.Segment.Id, "flush");
                 break;
             case CommitIndex index:
@@ -91,16 +91,9 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
                     await _fence.OfAsync(commit, ct),
                         stored => SegmentSteps.Deletes(stored, deletes.File), ct);
                 break;
-            case AdvanceCheckpoint advance:
-                await PutAsync(advance.Channel, CatalogKeys.Checkpoint(advance.Channel), await _fence.OfAsync(commit, ct), stored =>
-                {
-                    var old = stored is null ? null : CatalogCodec.Checkpoint(stored);
-                    var isForward = old is null || advance.Position > old.Position
-                        || (advance.Position == old.Position && advance.Tick > old.Tick);
-                    return isForward
-                        ? CatalogCodec.Encode(new ChannelCheckpoint(advance.Channel, advance.Position, advance.Tick, advance.Term))
-                        : default(ReadOnlyMemory<byte>?);
-                }, ct);
+            case AdvanceCheckpoint or ReportJob or ReportErasure:
+                await PutAsync(commit.Channel, CatalogKeys.Checkpoint(commit.Channel), await _fence.OfAsync(commit, ct),
+                    stored => SegmentSteps.Checkpoint(stored, commit), ct);
                 break;
             case BeginCompaction begin:
                 await _compactions.BeginAsync(begin, ct);

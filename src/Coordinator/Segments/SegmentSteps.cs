@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
@@ -13,11 +14,12 @@ internal static class SegmentSteps
     /// Flushed once (S2). New files take the place of damaged ones. Those of a segment that was flushed have the same rows, and the indexes
     /// over them stay; a compaction's output may have rows again that are deleted.
     /// </summary>
-    public static SegmentRecord? Flush(SegmentRecord? stored, SegmentRecord flushed) => stored switch
+    public static SegmentRecord? Flush(SegmentRecord? stored, SegmentRecord flushed, bool isRestored) => stored switch
     {
         null or { State: SegmentState.Growing } => flushed,
         { State: SegmentState.Flushed, IsDamaged: true } when stored.ManifestPath != flushed.ManifestPath =>
             stored.CompactedFrom.IsEmpty ? flushed with { Indexes = stored.Indexes } : flushed,
+        { State: SegmentState.Flushed, IsDamaged: true } when isRestored => stored with { IsDamaged = false },
         _ => stored,
     };
 
@@ -32,7 +34,8 @@ internal static class SegmentSteps
     /// them (S7).
     /// </summary>
     public static ReadOnlyMemory<byte>? Deletes(MetaEntry? stored, DeleteFileRecord file) =>
-        stored is null || (CatalogCodec.DeleteFile(stored) is { IsDamaged: true } damaged && damaged.Path != file.Path)
+        stored is null || (CatalogCodec.DeleteFile(stored) is { IsDamaged: true } old
+            && (old.Path != file.Path || old.Inherited is not null))
             ? CatalogCodec.Encode(file)
             : default(ReadOnlyMemory<byte>?);
 
@@ -41,4 +44,27 @@ internal static class SegmentSteps
         stored is not null && CatalogCodec.DeleteFile(stored) is { IsDamaged: false } file && file.Path == path
             ? CatalogCodec.Encode(file with { IsDamaged = true })
             : default(ReadOnlyMemory<byte>?);
+
+    /// <summary>A checkpoint only moves forward. Reports change it only if it exists.</summary>
+    public static ReadOnlyMemory<byte>? Checkpoint(MetaEntry? stored, SegmentCommit commit)
+    {
+        var old = stored is null ? null : CatalogCodec.Checkpoint(stored);
+        var failures = old?.Failures ?? ImmutableSortedDictionary<string, string>.Empty;
+        var next = commit switch
+        {
+            AdvanceCheckpoint to when old is null || to.Position > old.Position || (to.Position == old.Position && to.Tick > old.Tick) =>
+                new ChannelCheckpoint(to.Channel, to.Position, to.Tick, to.Term)
+                {
+                    Failures = failures.RemoveRange([ReportJob.Flush, ReportJob.Replay]),
+                    ErasedUntil = old?.ErasedUntil ?? default,
+                },
+            ReportJob(_, _, var job, var error) when old is not null =>
+                old with { Failures = error is null ? failures.Remove(job) : failures.SetItem(job, error) },
+            ReportErasure erased when erased.Until > old?.ErasedUntil => old with { ErasedUntil = erased.Until },
+            _ => null,
+        };
+        return next is null
+            ? default(ReadOnlyMemory<byte>?)
+            : CatalogCodec.Encode(next.Failures is { IsEmpty: true } ? next with { Failures = null } : next);
+    }
 }

@@ -22,6 +22,9 @@ internal sealed class AbandonedData(DdlContext context, IObjectStore objects, IL
     /// <summary>Forks release files when they compact, which nothing reports here. The interval follows the drop tolerance.</summary>
     private TimeSpan Interval => TimeSpan.FromSeconds(Math.Clamp(context.Options.Compaction.DropTolerance.TotalSeconds, 1, 3600));
 
+    /// <summary>The dropped collections with a file that the last pass failed to delete.</summary>
+    public IReadOnlyList<CollectionId> Failing { get; private set; } = [];
+
     public void Wake() => _wake.Pulse();
 
     public async Task RunAsync(CancellationToken ct)
@@ -33,7 +36,7 @@ internal sealed class AbandonedData(DdlContext context, IObjectStore objects, IL
             try
             {
                 await RemoveRecordsAsync(ct);
-                pause = await DeleteFilesAsync(ct) ? Timeout.InfiniteTimeSpan : Interval;
+                pause = await DeleteFilesAsync(ct) ? Timeout.InfiniteTimeSpan : Failing.Count > 0 ? s_retryPause : Interval;
             }
             catch (MiniMilvusException e)
             {
@@ -80,6 +83,7 @@ internal sealed class AbandonedData(DdlContext context, IObjectStore objects, IL
 
         if (dropped.Count == 0)
         {
+            Failing = [];
             return true;
         }
 
@@ -87,14 +91,23 @@ internal sealed class AbandonedData(DdlContext context, IObjectStore objects, IL
         var shared = new SharedFiles(
             (await context.Meta.RangeAsync(CatalogKeys.SegmentPrefix, ct)).Entries.Select(CatalogCodec.Segment),
             (await context.Meta.RangeAsync(CatalogKeys.DeletePrefix, ct)).Entries.Select(CatalogCodec.DeleteFile));
-        var isDone = true;
+        var (isDone, failing) = (true, new List<CollectionId>());
         foreach (var id in dropped)
         {
-            var (_, kept) = await objects.DeleteUnsharedAsync(id, shared, ct);
-            isDone &= kept == 0;
-            await context.Meta.DeleteAsync(kept == 0 ? [CatalogKeys.Shared(id)] : [], ct);
+            try
+            {
+                var (_, kept) = await objects.DeleteUnsharedAsync(id, shared, ct);
+                isDone &= kept == 0;
+                await context.Meta.DeleteAsync(kept == 0 ? [CatalogKeys.Shared(id)] : [], ct);
+            }
+            catch (MiniMilvusException e)
+            {
+                Log.ResumePostponed(logger, e);
+                failing.Add(id);
+            }
         }
 
-        return isDone;
+        Failing = failing;
+        return isDone && failing.Count == 0;
     }
 }

@@ -19,9 +19,12 @@ internal sealed class InheritedFiles(IMetaStore meta, TermFence fence, SegmentCo
     {
         switch (commit)
         {
-            case ReportDamage report when await SegmentAsync(report.Collection, report.Segment, ct) is { Inherited: { } from }:
+            // If the writer no longer uses the file, the copy's own record is marked, so that the damage is visible.
+            case ReportDamage report when await SegmentAsync(report.Collection, report.Segment, ct) is { Inherited: { } from }
+                && await SegmentAsync(from.Channel.Collection, new SegmentId(from.Id), ct) is { State: SegmentState.Flushed }:
                 return report with { Channel = from.Channel, Collection = from.Channel.Collection, Segment = new SegmentId(from.Id) };
-            case ReportDamagedDeletes report when await DeleteFileAsync(report.Channel, report.File, ct) is { Inherited: { } from }:
+            case ReportDamagedDeletes report when await DeleteFileAsync(report.Channel, report.File, ct) is { Inherited: { } from }
+                && await DeleteFileAsync(from.Channel, from.Id, ct) is not null:
                 return report with { Channel = from.Channel, Collection = from.Channel.Collection, File = from.Id };
             case CommitFlush { Segment: var repaired }
                 when await SegmentAsync(repaired.Collection, repaired.Id, ct) is { IsDamaged: true, State: SegmentState.Flushed }:

@@ -30,6 +30,12 @@ public sealed class MemoryQuota(long bytesMax)
 
     internal long EqualShare => bytesMax / Math.Max(1, Volatile.Read(ref _reservations));
 
+    internal void SetLimit(long bytes)
+    {
+        Volatile.Write(ref bytesMax, bytes);
+        GrantWaiters();
+    }
+
     /// <summary>Reserves the bytes even beyond the limit, for memory that is already allocated or cannot wait.</summary>
     public Reservation Charge(long bytes = 0)
     {

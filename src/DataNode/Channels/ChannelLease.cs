@@ -15,6 +15,8 @@ internal sealed record DrainRequest(Timestamp Until, TaskCompletionSource Done);
 /// </summary>
 internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coordinator, Retry retry) : IDisposable
 {
+    private const int ErrorLengthMax = 500;
+
     private readonly CancellationTokenSource _lost = new();
     private readonly ConcurrentDictionary<CollectionId, bool> _writtenCollections = new();
 
@@ -30,6 +32,9 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
 
     /// <summary>The tick of the latest delete that the channel's worker has read, by shard.</summary>
     public ConcurrentDictionary<VChannel, Timestamp> LastDeletes { get; } = new();
+
+    /// <summary>The collections in which a failed job may have left files. Garbage collection takes them from here.</summary>
+    public ConcurrentDictionary<CollectionId, bool> Abandoned { get; } = new();
 
     /// <summary>Wakes the channel's worker.</summary>
     public AsyncSignal Wake { get; } = new();
@@ -62,7 +67,7 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
                 $"expected a commit for {Channel} in term {Term}, found {commit.Channel} in term {commit.Term}");
         }
 
-        if (commit is not ConfirmTerm)
+        if (commit is not (ConfirmTerm or ReportJob or ReportErasure))
         {
             // The commit's files already exist, so garbage collection must check this collection even if the commit fails.
             _writtenCollections.TryAdd(commit.Channel.Collection, true);
@@ -73,6 +78,25 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
             await coordinator.CommitAsync(commit, token);
             return true;
         }, ct);
+    }
+
+    /// <summary>Records in the shard's checkpoint that a kind of job has begun or ceased to fail.</summary>
+    public async ValueTask<bool> ReportAsync(ChannelCheckpoint? known, string job, string? error, CancellationToken ct) =>
+        known is null || (known.FailureOf(job) is null) == (error is null)
+        || await ReportAsync(new ReportJob(known.Channel, Term, job, error?[..Math.Min(error.Length, ErrorLengthMax)]), ct);
+
+    /// <summary>Returns false if the coordinator rejects the report, as one of release 0.5.0 does during an upgrade.</summary>
+    public async ValueTask<bool> ReportAsync(SegmentCommit report, CancellationToken ct)
+    {
+        try
+        {
+            await CommitAsync(report, ct);
+            return true;
+        }
+        catch (MiniMilvusException e) when (e.Kind != ErrorKind.Fenced)
+        {
+            return false;
+        }
     }
 
     public ValueTask<long> AllocateIdAsync(CancellationToken ct) =>

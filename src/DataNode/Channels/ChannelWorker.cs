@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
@@ -60,6 +61,11 @@ internal sealed class ChannelWorker
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
+                foreach (var known in context.Catalog.Current.Checkpoints.Values.Where(c => c.Channel.PChannel == lease.Channel))
+                {
+                    await lease.ReportAsync(known, ReportJob.Replay, e.Message, ct);
+                }
+
                 await Task.Delay(context.Options.RetryDelayMax, context.Time, ct);
             }
         }

@@ -20,6 +20,11 @@ internal abstract record JobOutcome
 
     public sealed record SealRequested(Shard Shard) : JobOutcome;
 
+    /// <param name="Buffer">Null for the shard's deletes.</param>
+    public sealed record UploadFailed(Shard Shard, WriteBuffer? Buffer, string Error) : JobOutcome;
+
+    public sealed record UploadDue(Shard Shard, WriteBuffer? Buffer) : JobOutcome;
+
     public sealed record Failed(Exception Error) : JobOutcome;
 }
 

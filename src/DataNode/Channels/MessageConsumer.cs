@@ -77,6 +77,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
         {
             if (!IsGrowing(shard, insert.Segment))
             {
+                context.Catalog.Current.FindSegment(shard.Collection, insert.Segment)?.RequireContains(message);
                 return;
             }
 

@@ -29,6 +29,9 @@ internal sealed class Shard(
     public DeleteBuffer Deletes { get; } = new(buffers.Charge());
     public Timestamp LastDeleteAt { get; set; }
     public bool IsDropped { get; set; }
+
+    /// <summary>The partitions that were dropped during an upload, which is not retried if it fails.</summary>
+    public HashSet<PartitionId> DroppedPartitions { get; } = [];
     /// <summary>Whether the shard has received a message since its last checkpoint.</summary>
     public bool IsActive { get; set; }
     /// <summary>Whether to flush the deletes now, regardless of their number.</summary>

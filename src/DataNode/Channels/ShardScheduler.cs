@@ -52,13 +52,29 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         }
     }
 
-    public void StartFlush(Shard shard, WriteBuffer buffer)
+    /// <param name="buffer">Null for the shard's batch of deletes.</param>
+    public void StartFlush(Shard shard, WriteBuffer? buffer)
     {
+        var deletes = shard.Deletes.InFlight;
         UploadsInFlight++;
         jobs.Start(async () =>
         {
-            var committed = await context.Flusher.FlushAsync(lease, shard.Channel, buffer, ct);
-            return new JobOutcome.SegmentDone(shard, buffer, committed);
+            try
+            {
+                if (buffer is not null)
+                {
+                    return new JobOutcome.SegmentDone(shard, buffer, await context.Flusher.FlushAsync(lease, shard.Channel, buffer, ct));
+                }
+
+                await (shard.IsDropped || deletes is null
+                    ? Task.CompletedTask
+                    : context.DeleteFlusher.FlushAsync(lease, shard.Channel, shard.Collection, deletes, ct));
+                return new JobOutcome.DeletesDone(shard);
+            }
+            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.Invalid)
+            {
+                return new JobOutcome.UploadFailed(shard, buffer, e.Message);
+            }
         });
     }
 
@@ -75,13 +91,8 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
             return;
         }
 
-        var batch = shard.Deletes.TakeBatch();
-        UploadsInFlight++;
-        jobs.Start(async () =>
-        {
-            await context.DeleteFlusher.FlushAsync(lease, shard.Channel, shard.Collection, batch, ct);
-            return new JobOutcome.DeletesDone(shard);
-        });
+        shard.Deletes.TakeBatch();
+        StartFlush(shard, buffer: null);
     }
 
     public void DropCollection(Shard shard)
@@ -99,6 +110,12 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
     /// <summary>Marks the partition's growing segments as Dropped in the catalog, so that no flush waits for them.</summary>
     public void DropPartition(Shard shard, PartitionId partition)
     {
+        if (shard.Segments.Values.Any(b => b.Partition == partition && b.IsSealed))
+        {
+            shard.DroppedPartitions.Add(partition);
+        }
+
+        shard.DeletesDue = true; // The erasure of the partition's keys waits for the checkpoint.
         foreach (var buffer in shard.Segments.Values.Where(b => b.Partition == partition && !b.IsSealed && !b.IsDiscarded).ToArray())
         {
             Discard(buffer);
@@ -122,6 +139,17 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
                 UploadsInFlight--;
                 done.Shard.Deletes.ReleaseInFlight();
                 StartDueWork(done.Shard, consumed, now);
+                break;
+            case JobOutcome.UploadFailed failed:
+                Postpone(failed);
+                break;
+            case JobOutcome.UploadDue(var shard, var buffer):
+                if (buffer is { IsDiscarded: false } && (shard.IsDropped || shard.DroppedPartitions.Contains(buffer.Partition)))
+                {
+                    Discard(buffer);
+                }
+
+                StartFlush(shard, buffer);
                 break;
             case JobOutcome.CheckpointDone done:
                 OnCheckpointDone(done, consumed, now);
@@ -174,6 +202,27 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         var deletedFraction = Math.Min(1, (double)shard.Deletes.Count / flushed.Sum(s => s.Rows));
         return deletedFraction >= context.Options.Compaction.DeletedShare / 4
             && deletedFraction * flushed.Sum(s => s.Bytes) >= context.Options.DeletedBytesMin;
+    }
+
+    /// <summary>A failed upload waits without its slot and, if memory is short, without its rows, which the log still has.</summary>
+    private void Postpone(JobOutcome.UploadFailed failed)
+    {
+        var ((shard, buffer, error), pause) = (failed, context.Options.RetryDelayMax / 2);
+        UploadsInFlight--;
+        if (context.Budget.Used >= context.Options.SealPressureBytes / 2 || context.Memory.Pressure > 0)
+        {
+            buffer?.Evict();
+        }
+
+        Log.JobFailed(context.Log, shard.Channel, ReportJob.Flush, pause, error);
+        lease.Abandoned[shard.Collection] = true;
+        jobs.Start(async () =>
+        {
+            var paused = Task.Delay(pause, context.Time, ct);
+            await lease.ReportAsync(context.Catalog.Current.CheckpointOf(shard.Channel), ReportJob.Flush, error, ct);
+            await paused;
+            return new JobOutcome.UploadDue(shard, buffer);
+        });
     }
 
     private void StartCheckpoint(Shard shard, ResumePoint point, ResumePoint consumed, long now)

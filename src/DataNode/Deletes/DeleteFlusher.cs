@@ -29,15 +29,17 @@ internal sealed class DeleteFlusher(
         DeleteBatch batch;
         try
         {
-            batch = await DeleteFile.ReadAsync(objects, damaged.Path, damaged.Collection, ct);
+            batch = await DeleteFile.ReadAsync(objects, damaged, ct);
         }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
+        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound && damaged.Inherited is null)
         {
             var pending = await replay.CollectAsync(damaged, ct);
             batch = await compute.RunAsync(() => Assemble(damaged.Collection, pending), ct);
         }
 
-        await WriteAsync(lease, damaged.Channel, batch, damaged.MaxTick, damaged, ct);
+        await (damaged.Inherited is null
+            ? WriteAsync(lease, damaged.Channel, batch, damaged.MaxTick, damaged, ct)
+            : lease.CommitAsync(new CommitDeletes(damaged.Channel, lease.Term, damaged with { IsDamaged = false }), ct).AsTask());
     }
 
     /// <param name="damaged">The record to replace, or null to create one.</param>

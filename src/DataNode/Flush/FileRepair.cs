@@ -1,83 +1,123 @@
-using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.DataNode.Channels;
-using MiniMilvus.DataNode.Deletes;
+using MiniMilvus.DataNode.Compaction;
+using MiniMilvus.DataNode.Planning;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Flush;
 
 /// <summary>
-/// Rebuilds missing or damaged segment and delete files from the log. A query node that is waiting for such a file holds back log
-/// truncation (S3), so the data is often still there. Repairs run one at a time, and each is attempted once. If the log no longer has the
-/// data, an error message names the files to restore from a backup.
+/// Rebuilds missing or damaged segment and delete files from the log, one at a time. A query node that is waiting for such a file holds
+/// back log truncation (S3) until this reports that the log cannot help. A lost file is then checked at growing intervals, because an
+/// operator may restore it.
 /// </summary>
-internal sealed class FileRepair(
-    CatalogView catalog, LeaseSet leases, SegmentFlusher flusher, DeleteFlusher deletes, ILogger log)
+internal sealed class FileRepair(NodeContext context, LeaseSet leases, CompactionJob verifier)
 {
-    private readonly HashSet<string> _attemptedPaths = new(StringComparer.Ordinal);
+    private readonly JobBackoff _backoff = new(context.Options.RetryDelayMax, context.Time);
+
+    /// <summary>Why a file cannot be rebuilt, by path.</summary>
+    private readonly Dictionary<string, string> _lost = new(StringComparer.Ordinal);
 
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
         {
-            var added = leases.Added;
-            var snapshot = catalog.Current;
-            foreach (var collection in snapshot.Collections.Values)
+            var (added, snapshot, damaged) = (leases.Added, context.Catalog.Current, new HashSet<string>());
+            foreach (var shard in snapshot.Collections.Values.SelectMany(c => c.Channels))
             {
-                foreach (var segment in snapshot.SegmentsOf(collection.Id).Values
-                    .Where(s => s is { State: SegmentState.Flushed, IsDamaged: true }))
+                if (leases.Find(shard.PChannel) is { } lease
+                    && (snapshot.HasDamage(shard) || snapshot.CheckpointOf(shard)?.FailureOf(ReportJob.Rebuild) is not null))
                 {
-                    await TryRepairOnceAsync(segment.Channel, segment.ManifestPath, (lease, token) => RepairAsync(lease, segment, token),
-                        reason => Log.SegmentNotRepaired(log, segment.Id, segment.Channel, segment.ManifestPath, reason), ct);
-                }
-
-                foreach (var file in collection.Channels.SelectMany(c => snapshot.DeleteFilesOf(c).Values).Where(f => f.IsDamaged))
-                {
-                    await TryRepairOnceAsync(file.Channel, file.Path, (lease, token) => deletes.RepairAsync(lease, file, token),
-                        reason => Log.DeletesNotRepaired(log, file.Channel, file.Path, reason), ct);
+                    damaged.UnionWith(await RepairAsync(lease, snapshot, shard, ct));
                 }
             }
 
-            await await Task.WhenAny(catalog.ChangedAsync(snapshot.Revision, ct).AsTask(), added);
+            _backoff.Retain((path, _) => damaged.Contains(path));
+            _lost.Keys.Except(damaged).ToList().ForEach(path => _lost.Remove(path));
+            using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            Task[] retry = damaged.Count == 0 ? [] : [Task.Delay(context.Options.RetryDelayMax, context.Time, wait.Token)];
+            await await Task.WhenAny([context.Catalog.ChangedAsync(snapshot.Revision, wait.Token).AsTask(), added, .. retry]);
+            wait.Cancel();
+        }
+    }
+
+    /// <returns>The paths of the shard's damaged files.</returns>
+    private async Task<List<string>> RepairAsync(ChannelLease lease, CatalogSnapshot snapshot, VChannel shard, CancellationToken ct)
+    {
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Lost);
+        var paths = new List<string>();
+        try
+        {
+            foreach (var segment in snapshot.DamagedSegmentsOf(shard))
+            {
+                await TryAsync(segment.ManifestPath, () => RepairAsync(lease, segment, linked.Token),
+                    reason => Log.SegmentNotRepaired(context.Log, segment.Id, shard, segment.ManifestPath, reason));
+            }
+
+            foreach (var file in snapshot.DamagedDeletesOf(shard))
+            {
+                await TryAsync(file.Path, () => context.DeleteFlusher.RepairAsync(lease, file, linked.Token),
+                    reason => Log.DeletesNotRepaired(context.Log, shard, file.Path, reason));
+            }
+
+            var error = paths.Select(_lost.GetValueOrDefault).FirstOrDefault(reason => reason is not null);
+            await lease.ReportAsync(snapshot.CheckpointOf(shard), ReportJob.Rebuild, error, linked.Token);
+            return paths;
+        }
+        catch (Exception e) when (e is MiniMilvusException { Kind: ErrorKind.Fenced } or OperationCanceledException)
+        {
+            ct.ThrowIfCancellationRequested();
+            lease.MarkLost(); // The next owner, possibly this node, retries.
+            return [];
+        }
+
+        async Task TryAsync(string path, Func<Task> repair, Action<string> onLost)
+        {
+            paths.Add(path);
+            if (!_backoff.Allows(path, JobBackoff.Rewrite))
+            {
+                return;
+            }
+
+            var pause = _backoff.Postpone(path, JobBackoff.Rewrite);
+            try
+            {
+                await repair();
+            }
+            catch (MiniMilvusException e) when (e.Kind != ErrorKind.Fenced)
+            {
+                lease.Abandoned[shard.Collection] = true;
+                if (e.IsRetriable)
+                {
+                    Log.JobFailed(context.Log, shard, ReportJob.Rebuild, pause, e.Message);
+                }
+                else if (_lost.TryAdd(path, e.Message))
+                {
+                    onLost(e.Message);
+                }
+            }
         }
     }
 
     private async Task RepairAsync(ChannelLease lease, SegmentRecord segment, CancellationToken ct)
     {
-        if (await flusher.RepairAsync(lease, segment, ct))
+        if (_lost.ContainsKey(segment.ManifestPath))
         {
-            Log.SegmentRepaired(log, segment.Id, segment.Channel, segment.ManifestPath);
+            if (await verifier.IsIntactAsync(segment, ct))
+            {
+                await lease.CommitAsync(
+                    new CommitFlush(segment.Channel, lease.Term, segment with { IsDamaged = false }) { IsRestored = true }, ct);
+            }
         }
-    }
-
-    private async Task TryRepairOnceAsync(
-        VChannel channel, string path, Func<ChannelLease, CancellationToken, Task> repair, Action<string> onFailure, CancellationToken ct)
-    {
-        if (leases.Find(channel.PChannel) is not { } lease
-            || !_attemptedPaths.Add(path))
+        else if (segment.Inherited is not null)
         {
-            return;
+            throw MiniMilvusException.Corrupted("the collection that wrote its files no longer has them"); // F6
         }
-
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Lost);
-        try
+        else if (await context.Flusher.RepairAsync(lease, segment, ct))
         {
-            await repair(lease, linked.Token);
-        }
-        catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Corrupted)
-        {
-            onFailure(e.Message);
-        }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Fenced)
-        {
-            lease.MarkLost(); // The channel's worker logs this and exits.
-            _attemptedPaths.Remove(path);
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-            _attemptedPaths.Remove(path); // The lease was lost. The next owner, possibly this node, retries.
+            Log.SegmentRepaired(context.Log, segment.Id, segment.Channel, segment.ManifestPath);
         }
     }
 }

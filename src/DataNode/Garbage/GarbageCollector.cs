@@ -12,6 +12,9 @@ using MiniMilvus.Storage.Objects;
 
 namespace MiniMilvus.DataNode.Garbage;
 
+/// <summary>Asks the query nodes which segments of a collection they serve. Throws Unavailable if one does not answer.</summary>
+internal delegate Task<HashSet<SegmentId>> ServedSegments(CollectionRecord collection, CancellationToken ct);
+
 /// <summary>
 /// Deletes segment, index and delete files that were dropped, replaced or abandoned, as decided by <see cref="GarbageFiles"/>.
 /// <para>
@@ -21,7 +24,7 @@ namespace MiniMilvus.DataNode.Garbage;
 /// numbers (S9).
 /// </para>
 /// <para>
-/// A reader that already has a deleted file open can still read it. Later readers find its replacement in the catalog.
+/// Compaction inputs are kept for as long as a query node serves them, because it may read them on demand (D6).
 /// </para>
 /// </summary>
 internal sealed class GarbageCollector(
@@ -49,6 +52,12 @@ internal sealed class GarbageCollector(
 
     // Collections in which the last pass removed files or records. Either can make the other obsolete.
     private readonly HashSet<CollectionId> _changed = [];
+
+    // Collections whose last pass failed or left files to a query node, and when that was.
+    private readonly Dictionary<(PChannel Channel, CollectionId Collection), long> _postponed = [];
+
+    /// <summary>Tells which compaction inputs are still in use.</summary>
+    public ServedSegments FindServed { get; init; } = (_, _) => Task.FromResult(new HashSet<SegmentId>());
 
     /// <summary>Collects at each deadline. A periodic full scan finds the files that have no record, such as failed uploads.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -88,7 +97,7 @@ internal sealed class GarbageCollector(
             {
                 next = Clamp(await CollectDueAsync(lease, snapshot, shared, isFullScan, ct), next);
             }
-            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Fenced or ErrorKind.Unavailable or ErrorKind.Corrupted)
+            catch (MiniMilvusException e) when (e.Kind != ErrorKind.Internal)
             {
                 // After Fenced, the channel's worker exits. After the other errors, the next pass tries again.
                 Log.GarbageNotCollected(log, lease.Channel, e.Message);
@@ -116,6 +125,15 @@ internal sealed class GarbageCollector(
 
         foreach (var collection in CollectionsOf(snapshot, lease.Channel))
         {
+            var failures = CheckpointsOf(snapshot, collection, lease).SelectMany(c => c.Failures?.Keys ?? []).ToList();
+            next = failures.Count > 0 ? Clamp(s_retryDelay, next) : next; // A job that fails again changes nothing in the catalog.
+            if (_postponed.TryGetValue((lease.Channel, collection.Id), out var since)
+                ? time.GetElapsedTime(since) >= options.RetryDelayMax
+                : lease.Abandoned.TryRemove(collection.Id, out _) || failures.Contains(ReportJob.GarbageCollection))
+            {
+                wanted.Add(collection.Id);
+            }
+
             var deadlines = (DropHorizon horizon, Timestamp retainedFrom) => collection.Channels.Where(v => v.PChannel == lease.Channel)
                 .SelectMany(shard => GarbageDeadlines.Of(snapshot, shared, collection, shard, horizon, retainedFrom));
             if (!deadlines(DropHorizon.None, Timestamp.Zero).Any())
@@ -150,8 +168,12 @@ internal sealed class GarbageCollector(
         }
 
         _collected[lease.Channel] = due;
-        return next;
+        _postponed.Keys.Where(key => snapshot.FindCollection(key.Collection) is null).ToList().ForEach(key => _postponed.Remove(key));
+        return _postponed.Keys.Any(key => key.Channel == lease.Channel) ? Clamp(options.RetryDelayMax, next) : next;
     }
+
+    private static IEnumerable<ChannelCheckpoint> CheckpointsOf(CatalogSnapshot catalog, CollectionRecord collection, ChannelLease lease) =>
+        collection.Channels.Where(v => v.PChannel == lease.Channel).Select(catalog.CheckpointOf).OfType<ChannelCheckpoint>();
 
     private static IEnumerable<CollectionRecord> CollectionsOf(CatalogSnapshot snapshot, PChannel channel) => snapshot.Collections.Values
         .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == channel)).OrderBy(c => c.Id);
@@ -179,16 +201,58 @@ internal sealed class GarbageCollector(
         var count = 0;
         foreach (var collection in CollectionsOf(snapshot, lease.Channel).Where(c => only?.Contains(c.Id) != false))
         {
-            var files = await ListAsync(collection.Id, ct);
+            string? error = null;
+            _postponed.Remove((lease.Channel, collection.Id));
+            try
+            {
+                await CollectOneAsync(collection);
+            }
+            catch (MiniMilvusException e) when (e.Kind is not (ErrorKind.Fenced or ErrorKind.Internal))
+            {
+                Log.GarbageNotCollected(log, lease.Channel, error = e.Message);
+                _postponed[(lease.Channel, collection.Id)] = time.GetTimestamp();
+            }
+
+            foreach (var known in CheckpointsOf(snapshot, collection, lease))
+            {
+                await lease.ReportAsync(known, ReportJob.GarbageCollection, error, ct);
+            }
+        }
+
+        // An upload by this node can finish after the files of a dropped collection were deleted. This node writes only to collections that
+        // it has seen in the catalog, so one that has since disappeared was dropped (D1).
+        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null && only?.Contains(c) != false))
+        {
+            // Unregister before deleting, so that a concurrent write registers the collection again for the next pass.
+            lease.ForgetCollection(collection);
+            lease.Abandoned.TryRemove(collection, out _);
+            count += (await objects.DeleteUnsharedAsync(collection, shared, ct)).Deleted;
+        }
+
+        metrics.Collected(count);
+        Log.GarbageCollected(log, lease.Channel, count);
+        return count;
+
+        async Task CollectOneAsync(CollectionRecord collection)
+        {
+            var files = (await objects.ListFilesAsync(collection.Id, ct)).Select(file => file.Key).ToHashSet();
             var segmentsWithFiles = files.Select(key => ObjectPaths.ParseSegment(key)?.Segment).OfType<SegmentId>().ToHashSet();
             var dropHorizon = _tolerance.HorizonOf(snapshot, shared, collection.Id, lease.Channel, now);
             var isFinished = (long number) => number < attemptHorizon && !active.Contains(number);
-            var unused = new GarbageFiles(snapshot, collection, lease.Channel, files, isFinished, dropHorizon).Find();
-            // Skip files that a snapshot or fork references. Their segment's record is kept, so a later pass checks them again (F3).
-            foreach (var key in unused.Where(key => !shared.Contains(key)))
+            var unused = new GarbageFiles(snapshot, collection, lease.Channel, files, isFinished, dropHorizon).Find().ToList();
+            var served = await FindServedInputsAsync(snapshot, collection, dropHorizon, ct);
+            if (served.Count > 0)
             {
-                await objects.DeleteAsync(key, ct);
-                count++;
+                // They also need the delete files that they had when they were replaced. The record protects inherited files.
+                unused.RemoveAll(key => ObjectPaths.ParseSegment(key) is not { } path || served.Contains(path.Segment));
+                segmentsWithFiles.UnionWith(served);
+                _postponed[(lease.Channel, collection.Id)] = time.GetTimestamp();
+            }
+
+            // Skip files that a snapshot or fork references. Their segment's record is kept, so a later pass checks them again (F3).
+            if (await objects.DeleteAllAsync(unused.Where(key => !shared.Contains(key)), ct) is > 0 and var deleted)
+            {
+                count += deleted;
                 _changed.Add(collection.Id);
             }
 
@@ -199,33 +263,15 @@ internal sealed class GarbageCollector(
                     _retention.At(collection, now), segmentsWithFiles, ct);
             }
         }
-
-        // An upload by this node can finish after the files of a dropped collection were deleted. This node writes only to collections that
-        // it has seen in the catalog, so one that has since disappeared was dropped (D1).
-        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null && only?.Contains(c) != false))
-        {
-            // Unregister before deleting, so that a concurrent write registers the collection again for the next pass.
-            lease.ForgetCollection(collection);
-            count += (await objects.DeleteUnsharedAsync(collection, shared, ct)).Deleted;
-        }
-
-        metrics.Collected(count);
-        Log.GarbageCollected(log, lease.Channel, count);
-        return count;
     }
 
-    private async Task<HashSet<string>> ListAsync(CollectionId collection, CancellationToken ct)
+    private async Task<HashSet<SegmentId>> FindServedInputsAsync(
+        CatalogSnapshot snapshot, CollectionRecord collection, DropHorizon horizon, CancellationToken ct)
     {
-        var files = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var prefix in new[] { ObjectPaths.CollectionPrefix(collection), ObjectPaths.DeletesPrefix(collection) })
-        {
-            await foreach (var file in objects.ListAsync(prefix, ct))
-            {
-                files.Add(file.Key);
-            }
-        }
-
-        return files;
+        var inputs = snapshot.SegmentsOf(collection.Id).Values
+            .Where(s => s.State == SegmentState.Compacted && s.CompactedAt <= horizon.OfFiles(s)).Select(s => s.Id).ToHashSet();
+        inputs.IntersectWith(inputs.Count > 0 && collection.IsLoaded ? await FindServed(collection, ct) : []);
+        return inputs;
     }
 
     /// <summary>

@@ -37,12 +37,10 @@ internal static class GarbageDeadlines
             yield return (file, Between(horizon.OfRecords, file.MaxTick));
         }
 
-        // An erasure also rewrites the delete files up to its flush. The old files have no record, so any change to that list is due.
-        if (snapshot.Compactions.Values.LastOrDefault(r => r.IsErasure && r.Collection == collection.Id) is { } erasure)
+        // An erasure also rewrites delete files, and the old ones have no record.
+        if (snapshot.CheckpointOf(shard)?.ErasedUntil is { Value: > 0 } erased)
         {
-            var files = snapshot.DeleteFilesOf(shard).Values.OrderBy(f => f.From).ToList();
-            var ids = files.Take(1 + files.Count(f => f.MaxTick <= erasure.RequestedAt)).Select(f => f.Id);
-            yield return ((shard, erasure.Id, string.Join(',', ids)), Between(horizon.OfRecords, erasure.RequestedAt));
+            yield return ((shard, erased), Between(horizon.OfRecords, erased));
         }
     }
 

@@ -14,6 +14,24 @@ internal abstract record Job
     /// <summary>Orders the due jobs of all shards, highest first.</summary>
     public long Priority { get; init; }
 
+    /// <summary>Its keys in <see cref="JobBackoff"/>.</summary>
+    public IEnumerable<(string Manifest, long Work)> WorkIn(ShardView view) => this switch
+    {
+        BuildIndex build => [(build.Segment.ManifestPath, build.Index.Id)],
+        MergeDeleteFiles => [("", JobBackoff.Rewrite)],
+        FlushShard flush => [("", flush.Request)],
+        _ => InputsIn(view).Select(s => (s.ManifestPath, JobBackoff.Rewrite)),
+    };
+
+    public ImmutableArray<SegmentRecord> InputsIn(ShardView view) => this switch
+    {
+        Count count => count.Segments,
+        BuildIndex build => [build.Segment],
+        Compact compact => compact.Plan.Inputs,
+        Manual manual => view.InputsOf(manual.Plan),
+        _ => [],
+    };
+
     /// <summary>Matches new delete files against the keys of these segments.</summary>
     public sealed record Count(ImmutableArray<SegmentRecord> Segments) : Job;
 
@@ -30,4 +48,7 @@ internal abstract record Job
 
     /// <summary>Moves the rows and deletes that precede a manual compaction into files, where it can reach them.</summary>
     public sealed record FlushShard(long Request) : Job;
+
+    /// <summary>Updates the failures and the progress of erasure in the shard's checkpoint.</summary>
+    public sealed record Report(string? CompactionError, string? IndexError, Timestamp ErasedUntil) : Job;
 }

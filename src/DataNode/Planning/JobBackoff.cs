@@ -13,25 +13,33 @@ internal sealed class JobBackoff(TimeSpan initialDelay, TimeProvider time)
 
     private const int FactorMax = 64;
 
-    private readonly ConcurrentDictionary<(string Manifest, long Work), (long Since, TimeSpan Delay)> _entries = [];
+    private readonly ConcurrentDictionary<(string Manifest, long Work), Entry> _entries = [];
 
     /// <summary>The remaining time of each suspension.</summary>
     public IEnumerable<TimeSpan> Remaining => _entries.Values.Select(RemainingOf).Where(r => r > TimeSpan.Zero);
 
+    /// <summary>The error of a failed compaction or, if <paramref name="isRewrite"/> is false, of another job. Null if none.</summary>
+    public string? FindError(bool isRewrite) =>
+        _entries.Where(e => (e.Key.Work == Rewrite) == isRewrite).Select(e => e.Value.Error).Max(StringComparer.Ordinal);
+
     public bool Allows(string manifest, long work) => !_entries.TryGetValue((manifest, work), out var e) || RemainingOf(e) <= TimeSpan.Zero;
 
     /// <returns>The delay, which doubles with each failure.</returns>
-    public TimeSpan Postpone(string manifest, long work)
+    public TimeSpan Postpone(string manifest, long work, string? error = null)
     {
         var previous = _entries.GetValueOrDefault((manifest, work)).Delay;
         var delay = previous == TimeSpan.Zero ? initialDelay : previous < FactorMax * initialDelay ? 2 * previous : previous;
-        _entries[(manifest, work)] = (time.GetTimestamp(), delay);
+        _entries[(manifest, work)] = new(time.GetTimestamp(), delay, error);
         return delay;
     }
 
     public void Reset(string manifest, long work) => _entries.TryRemove((manifest, work), out _);
 
-    public void GiveUp(string manifest, long work) => _entries[(manifest, work)] = (time.GetTimestamp(), TimeSpan.MaxValue);
+    public void GiveUp(string manifest, long work, string error) =>
+        _entries[(manifest, work)] = new(time.GetTimestamp(), TimeSpan.MaxValue, error);
+
+    /// <summary>The work whose suspension has ended.</summary>
+    public List<(string Manifest, long Work)> Ended => [.. _entries.Keys.Where(key => Allows(key.Manifest, key.Work))];
 
     public void Retain(Func<string, long, bool> isNeeded)
     {
@@ -41,5 +49,7 @@ internal sealed class JobBackoff(TimeSpan initialDelay, TimeProvider time)
         }
     }
 
-    private TimeSpan RemainingOf((long Since, TimeSpan Delay) entry) => entry.Delay - time.GetElapsedTime(entry.Since);
+    private TimeSpan RemainingOf(Entry entry) => entry.Delay - time.GetElapsedTime(entry.Since);
+
+    private readonly record struct Entry(long Since, TimeSpan Delay, string? Error);
 }

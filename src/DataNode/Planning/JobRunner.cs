@@ -7,6 +7,7 @@ using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Compaction;
 using MiniMilvus.DataNode.Deletes;
 using MiniMilvus.DataNode.Indexing;
+using MiniMilvus.Segments;
 using MiniMilvus.Segments.Compaction;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Objects;
@@ -23,6 +24,7 @@ internal sealed record DueJob(ShardAgenda Shard, ShardView View, Job Job)
         Job.BuildIndex => "index",
         Job.Count => "count",
         Job.FlushShard => View.Channel.Name,
+        Job.Report => "report",
         _ => "rewrite",
     };
 }
@@ -46,6 +48,7 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
                 Job.Manual manual => RunManualAsync(shard, view, manual, ct),
                 Job.MergeDeleteFiles merge => MergeDeletesAsync(shard, view, merge, ct),
                 Job.FlushShard flush => FlushAsync(shard, view, flush, ct),
+                Job.Report report => ReportAsync(shard.Lease, view, report, ct),
                 _ => BuildAsync(shard, work.Build!, ct),
             });
             await RefreshAsync(ct); // The next plan must see the result.
@@ -54,17 +57,38 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
         {
             shard.Lease.MarkLost(); // The channel's worker logs this and exits.
         }
+        catch (MiniMilvusException e) when (job is not (Job.Report or Job.FlushShard))
+        {
+            Postpone(shard, view, job.WorkIn(view), e.Message);
+        }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
             // The job is no longer needed, or the next owner runs it.
         }
     }
 
+    private void Postpone(ShardAgenda shard, ShardView view, IEnumerable<(string Manifest, long Work)> keys, string error)
+    {
+        var (pause, work) = keys.Select(k => (shard.Backoff.Postpone(k.Manifest, k.Work, error), k.Work)).DefaultIfEmpty().Max();
+        shard.Lease.Abandoned[view.Collection.Id] = true;
+        Log.JobFailed(context.Log, view.Channel, work == JobBackoff.Rewrite ? ReportJob.Compaction : ReportJob.IndexBuild, pause, error);
+    }
+
+    private async Task ReportAsync(ChannelLease lease, ShardView view, Job.Report report, CancellationToken ct)
+    {
+        var known = view.Catalog.CheckpointOf(view.Channel);
+        var erasure = new ReportErasure(view.Channel, lease.Term, report.ErasedUntil);
+        var isAccepted = await lease.ReportAsync(known, ReportJob.Compaction, report.CompactionError, ct)
+            && await lease.ReportAsync(known, ReportJob.IndexBuild, report.IndexError, ct)
+            && (erasure.Until <= known?.ErasedUntil || await lease.ReportAsync(erasure, ct));
+        await Task.Delay(isAccepted ? TimeSpan.Zero : context.Options.RetryDelayMax, context.Time, ct);
+    }
+
     private async Task CountAsync(ShardAgenda shard, ShardView view, Job.Count count, CancellationToken ct)
     {
         foreach (var segment in count.Segments)
         {
-            await TryAsync(shard, [segment], async () =>
+            await TryAsync(shard, view, [segment], async () =>
                 shard.Dead[segment.ManifestPath] = await shard.DeadOf(segment).CountAsync(objects, compute, segment, view.Files, ct), ct);
         }
     }
@@ -83,13 +107,13 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
         }
         catch (OutOfMemoryException)
         {
-            var pause = shard.Backoff.Postpone(segment.ManifestPath, index);
+            var pause = shard.Backoff.Postpone(segment.ManifestPath, index, $"segment {segment.Id}: not enough memory");
             Log.IndexPostponed(context.Log, segment.Id, index, segment.Rows, pause);
         }
         catch (Exception e) when (e is not (MiniMilvusException or OperationCanceledException))
         {
             // The index is too large for a file, or this is a bug. Failing the node would only repeat the error after a restart.
-            shard.Backoff.GiveUp(segment.ManifestPath, index);
+            shard.Backoff.GiveUp(segment.ManifestPath, index, $"segment {segment.Id}: {e.Message}");
             Log.IndexGivenUp(context.Log, segment.Id, index, e);
         }
     }
@@ -99,21 +123,23 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
         await gate.WaitAsync(ct);
         var importedUntil = view.Collection.Partitions.Where(p => p.Id != plan.Partition && plan.Inputs.Any(s => s.Partition == p.Id))
             .Select(p => p.CreatedAt).DefaultIfEmpty().Max();
-        return await TryAsync(shard, plan.Inputs,
+        return await TryAsync(shard, view, plan.Inputs,
             () => compaction.RunAsync(shard.Lease, plan, view.PurgeableFiles, view.Expiry, importedUntil, request, ct), ct);
     }
 
     private async Task RunManualAsync(ShardAgenda shard, ShardView view, Job.Manual manual, CancellationToken ct)
     {
         var (request, plan) = manual;
-        var inputs = plan.Inputs.Select(id => view.Catalog.FindSegment(view.Collection.Id, id)).ToList();
-        if (inputs.All(s => s is { State: SegmentState.Flushed }) && view.StateOf(plan.Partition) == DdlState.Created
-            && await CompactAsync(shard, view, new(plan.Channel, plan.Partition, [.. inputs.Select(s => s!)]), request, ct))
+        var inputs = view.InputsOf(plan);
+        var isDamaged = inputs.Any(s => s.IsDamaged) || view.Catalog.DamagedDeletesOf(view.Channel).Any();
+        if (!isDamaged && !inputs.IsEmpty && view.StateOf(plan.Partition) == DdlState.Created
+            && (!await CompactAsync(shard, view, new(plan.Channel, plan.Partition, inputs), request, ct)
+                || inputs.Length == plan.Inputs.Length))
         {
-            return; // The commit recorded the result.
+            return; // The plan is retried after a delay, or the commit recorded the result.
         }
 
-        var state = inputs.All(s => s is { State: SegmentState.Compacted }) ? CompactionPlanState.Completed : CompactionPlanState.Failed;
+        var state = isDamaged ? CompactionPlanState.Failed : CompactionPlanState.Completed;
         var end = new EndCompactionPlan(plan.Channel, shard.Lease.Term, view.Collection.Id, request, plan.Inputs, state);
         await shard.Lease.CommitAsync(end, ct);
     }
@@ -141,8 +167,10 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
     }
 
     /// <summary>Runs a step that reads segments. A failure suspends the damaged ones or, if there are none, all of them.</summary>
-    private async Task<bool> TryAsync(ShardAgenda shard, ImmutableArray<SegmentRecord> segments, Func<Task> step, CancellationToken ct)
+    private async Task<bool> TryAsync(
+        ShardAgenda shard, ShardView view, ImmutableArray<SegmentRecord> segments, Func<Task> step, CancellationToken ct)
     {
+        string? error = null;
         try
         {
             try
@@ -152,10 +180,10 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Conflict or ErrorKind.NotFound or ErrorKind.Corrupted)
             {
-                var isDamaged = e.Kind != ErrorKind.Conflict && await FindDamageAsync(shard, segments, ct);
+                var isDamaged = e.Kind != ErrorKind.Conflict && await FindDamageAsync(shard, view, segments, ct);
                 if (isDamaged || e.Kind == ErrorKind.Corrupted)
                 {
-                    Log.NotCompacted(context.Log, segments[0].Channel, e.Message);
+                    Log.NotCompacted(context.Log, segments[0].Channel, error = e.Message);
                 }
                 else
                 {
@@ -168,13 +196,16 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
         catch (OutOfMemoryException)
         {
             Log.CompactionPostponed(context.Log, shard.Lease.Channel);
+            error = "not enough memory";
         }
 
-        segments.ToList().ForEach(s => shard.Backoff.Postpone(s.ManifestPath, JobBackoff.Rewrite));
+        shard.Lease.Abandoned[view.Collection.Id] = true;
+        segments.ToList().ForEach(s => shard.Backoff.Postpone(s.ManifestPath, JobBackoff.Rewrite, error));
         return false;
     }
 
-    private async Task<bool> FindDamageAsync(ShardAgenda shard, ImmutableArray<SegmentRecord> segments, CancellationToken ct)
+    private async Task<bool> FindDamageAsync(
+        ShardAgenda shard, ShardView view, ImmutableArray<SegmentRecord> segments, CancellationToken ct)
     {
         var snapshot = await RefreshAsync(ct);
         var isFound = false;
@@ -190,12 +221,24 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
             }
         }
 
+        foreach (var file in view.Files.Where(f => !isFound && segments.Any(s => CompactionPlanner.Concerns(f, s))))
+        {
+            try
+            {
+                await DeleteFile.ReadAsync(objects, file, ct);
+            }
+            catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
+            {
+                await shard.Lease.CommitAsync(new ReportDamagedDeletes(file.Channel, default, file.Collection, file.Id, file.Path), ct);
+            }
+        }
+
         return isFound;
     }
 
     private static ValueTask ReportDamageAsync(ShardAgenda shard, SegmentRecord segment, long work, CancellationToken ct)
     {
-        shard.Backoff.GiveUp(segment.ManifestPath, work);
+        shard.Backoff.Postpone(segment.ManifestPath, work);
         return shard.Lease.CommitAsync(
             new ReportDamage(segment.Channel, shard.Lease.Term, segment.Id, segment.Collection, segment.ManifestPath), ct);
     }

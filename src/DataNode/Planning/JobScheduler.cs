@@ -48,7 +48,7 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
                 await RemoveCompletedAsync(); // Before reading the catalog, so that it shows their results.
                 var (added, snapshot) = (leases.Added, context.Catalog.Current);
                 await PlanAsync(snapshot, ct);
-                _running.FindAll(r => r.Work.Build is { } build && !IsNeeded(snapshot, build)).ForEach(r => r.Stop.Cancel());
+                _running.FindAll(r => !IsNeeded(snapshot, r.Work)).ForEach(r => r.Stop.Cancel());
                 // Text indexes come last, because query nodes can build them in memory in the meantime.
                 foreach (var work in _plans.Values.SelectMany(p => p.Due).OrderByDescending(w => w.Job.Priority)
                     .ThenBy(w => w.Build?.Format == IndexFormat.Text).Where(CanStart))
@@ -94,7 +94,8 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
                 {
                     plans[channel] = old;
                 }
-                else if ((!files.IsEmpty || requests.Contains(collection.Id) || segments.Values.Any(s => s.State == SegmentState.Flushed))
+                else if ((!files.IsEmpty || requests.Contains(collection.Id) || segments.Values.Any(s => s.State == SegmentState.Flushed)
+                        || snapshot.CheckpointOf(channel)?.Failures is not null || snapshot.PendingErasuresOf(channel, []).Any())
                     && (now ??= await NowAsync(lease, ct)) is { } at)
                 {
                     var horizon = SubscriptionRecord.KeepSnapshots(
@@ -154,9 +155,11 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
 
     private TimeSpan RemainingOf(ShardPlan plan) => plan.ValidFor - context.Time.GetElapsedTime(plan.At);
 
-    private static bool IsNeeded(CatalogSnapshot snapshot, MissingIndex build) =>
-        snapshot.FindCollection(build.Collection.Id)?.AllIndexes().Any(i => i.Id == build.Index.Id) == true
-        && snapshot.FindSegment(build.Collection.Id, build.Segment.Id) is { State: SegmentState.Flushed };
+    private static bool IsNeeded(CatalogSnapshot snapshot, DueJob work) =>
+        snapshot.FindCollection(work.View.Collection.Id) is { State: DdlState.Created } collection
+        && work.Job.InputsIn(work.View).All(s => collection.Partitions.Any(p => p.Id == s.Partition.Whole))
+        && (work.Build is not { } build || (collection.AllIndexes().Any(i => i.Id == build.Index.Id)
+            && snapshot.FindSegment(collection.Id, build.Segment.Id) is { State: SegmentState.Flushed }));
 
     /// <returns>Null if the lease was lost.</returns>
     private static async Task<Timestamp?> NowAsync(ChannelLease lease, CancellationToken ct)

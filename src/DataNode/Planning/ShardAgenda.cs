@@ -6,6 +6,7 @@ using MiniMilvus.DataNode.Channels;
 using MiniMilvus.DataNode.Deletes;
 using MiniMilvus.DataNode.Indexing;
 using MiniMilvus.Segments.Compaction;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.DataNode.Planning;
 
@@ -39,9 +40,10 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
             .ToList();
         var manifests = segments.Select(s => s.ManifestPath).ToHashSet();
         Dead.Keys.Except(manifests).ToList().ForEach(path => Dead.TryRemove(path, out _));
-        Backoff.Retain((path, work) =>
-            path.Length > 0 ? manifests.Contains(path) : work == JobBackoff.Rewrite || requests.Any(r => r.Id == work));
+        Backoff.Retain((path, work) => (path.Length == 0 || manifests.Contains(path))
+            && (work == JobBackoff.Rewrite || requests.Any(r => r.Id == work) || collection.AllIndexes().Any(i => i.Id == work)));
         var waits = Backoff.Remaining.ToList(); // Read first, so that a suspension that ends during planning is not missed.
+        var resumed = Backoff.Ended;
 
         var isAutomatic = compaction.IsEnabled && compaction.IsAutomatic
             && !"false".Equals(collection.Properties.GetValueOrDefault(AutomaticProperty), StringComparison.OrdinalIgnoreCase);
@@ -65,18 +67,31 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
                 .Select(group => new Job.Count([.. group]) { DueAt = group.Key, Priority = -group.Min(CountedUntil) }),
             .. JobPlanner.Plan(counts, compaction.For(collection), options.DeletedBytesMin),
         ];
-        var erasesKeys = eraseUntil > ErasedUntil && !segments.Exists(s => AwaitsErasure(view, s, eraseUntil));
-        if ((isAutomatic || erasesKeys) && Backoff.Allows("", JobBackoff.Rewrite)
-            && DeleteMerger.Plan(view, erasesKeys, options).Merges.SelectMany(m => m.Files).ToList() is [.., var newest] files)
+        var pending = view.Catalog.PendingErasuresOf(view.Channel, requests).Where(at => at > ErasedUntil).ToList();
+        var keysUntil = pending.Where(at => at <= view.Horizon && at <= view.FlushedUntil).DefaultIfEmpty().Max();
+        var erasesKeys = keysUntil > ErasedUntil && !HasDroppedRows(view, keysUntil) && !view.Catalog.HasDamage(view.Channel)
+            && !counts.Segments.Any(s => s.MustErase || AwaitsErasure(view, s.Record, eraseUntil));
+        if ((isAutomatic || erasesKeys) && Backoff.Allows("", JobBackoff.Rewrite))
         {
-            var dueAt = (files.Find(f => f.Matched is null) ?? newest).MaxTick.Plus(compaction.TriggerInterval);
-            // After compactions, which make deletes obsolete.
-            jobs.Add(new Job.MergeDeleteFiles(erasesKeys ? eraseUntil : null) { DueAt = erasesKeys ? default : dueAt, Priority = -1 });
+            if (DeleteMerger.Plan(view, erasesKeys, options).Merges.SelectMany(m => m.Files).ToList() is [.., var newest] files)
+            {
+                var dueAt = erasesKeys ? default : (files.Find(f => f.Matched is null) ?? newest).MaxTick.Plus(compaction.TriggerInterval);
+                // After compactions, which make deletes obsolete.
+                jobs.Add(new Job.MergeDeleteFiles(erasesKeys ? keysUntil : null) { DueAt = dueAt, Priority = -1 });
+            }
+            else if (erasesKeys)
+            {
+                ErasedUntil = keysUntil;
+            }
         }
+
+        // A failure is forgotten once its work is no longer planned, because it has succeeded or become unnecessary.
+        resumed.Except(jobs.SelectMany(job => job.WorkIn(view))).ToList().ForEach(key => Backoff.Reset(key.Manifest, key.Work));
+        jobs.AddRange(Reports(view));
 
         // Time alone changes the list when a job becomes due, a delete or an erasure passes the horizon, or rows and imports age.
         var deletes = view.Files.Where(_ => erasures.Count > 0 || counts.Segments.Any(s => s.Retained > 0)).Select(f => f.MaxTick);
-        waits.AddRange([.. Until(view.Now, jobs.Select(j => j.DueAt)), .. Until(view.Horizon, deletes.Concat(erasures))]);
+        waits.AddRange([.. Until(view.Now, jobs.Select(j => j.DueAt)), .. Until(view.Horizon, deletes.Concat(erasures).Concat(pending))]);
         if (isAutomatic && segments.Exists(s => TimeToLive.Of(collection) is not null || counts.HomeOf(s.Partition).IsPart))
         {
             waits.Add(compaction.TriggerInterval);
@@ -89,6 +104,21 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
 
     public DeadRows DeadOf(SegmentRecord segment) => Dead.GetValueOrDefault(segment.ManifestPath, DeadRows.None);
 
+    private IEnumerable<Job> Reports(ShardView view)
+    {
+        var (compaction, index) = (Backoff.FindError(isRewrite: true), Backoff.FindError(isRewrite: false));
+        var isOutdated = view.Catalog.CheckpointOf(view.Channel) is { } known && (ErasedUntil > known.ErasedUntil
+            || (compaction is null) != (known.FailureOf(ReportJob.Compaction) is null)
+            || (index is null) != (known.FailureOf(ReportJob.IndexBuild) is null));
+        return isOutdated ? [new Job.Report(compaction, index, ErasedUntil)] : [];
+    }
+
+    /// <summary>Whether a partition that was dropped by that time still has segments, whose deletes must be kept.</summary>
+    private static bool HasDroppedRows(ShardView view, Timestamp until) =>
+        (view.Collection.DroppedPartitions ?? []).Where(p => p.DroppedAt <= until).Select(p => p.Id).Intersect(
+            view.Catalog.SegmentsOf(view.Collection.Id).Values
+                .Where(s => s.State == SegmentState.Flushed && s.Channel == view.Channel).Select(s => s.Partition.Whole)).Any();
+
     private IEnumerable<Job> ManualJobs(ShardView view, IReadOnlyList<CompactionRecord> requests)
     {
         // Plans wait for the flush. Expiry needs one too: it uses the time of the checkpoint, which stands still on an idle log.
@@ -98,7 +128,8 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
         [
             .. unflushed.TakeLast(1).Where(r => Backoff.Allows("", r.Id)).Select(r => new Job.FlushShard(r.Id)),
             .. requests.Except(unflushed).SelectMany(
-                r => r.Plans.Where(p => p.Channel == view.Channel && p.State == CompactionPlanState.Executing),
+                r => r.Plans.Where(p => p.Channel == view.Channel && p.State == CompactionPlanState.Executing
+                    && view.InputsOf(p).All(s => s.IsDamaged || Backoff.Allows(s.ManifestPath, JobBackoff.Rewrite))),
                 (r, plan) => new Job.Manual(r.Id, plan) { Priority = long.MaxValue - r.Id }),
         ];
     }
@@ -134,7 +165,8 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
             AwaitsCount = isCountDue && dead.Last is null,
             IsCompactable = IsCompactable(view, segment),
             MissingIndexes = [.. view.Collection.AllIndexes().Where(i =>
-                MissingIndex.IsMissing(view.Collection.Schema, segment, i) && Backoff.Allows(segment.ManifestPath, i.Id))],
+                !segment.IsDamaged && MissingIndex.IsMissing(view.Collection.Schema, segment, i)
+                && Backoff.Allows(segment.ManifestPath, i.Id))],
         };
     }
 

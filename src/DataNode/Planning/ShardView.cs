@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Time;
@@ -22,6 +23,13 @@ internal sealed record ShardView(CatalogSnapshot Catalog, CollectionRecord Colle
     public Timestamp FlushedUntil => Catalog.CheckpointOf(Channel)?.Tick ?? Timestamp.Zero;
 
     public DdlState StateOf(PartitionId partition) => Partitions.GetValueOrDefault(partition, DdlState.Dropping);
+
+    /// <summary>The inputs that have been neither compacted nor dropped since the plan was made.</summary>
+    public ImmutableArray<SegmentRecord> InputsOf(CompactionPlan plan) =>
+    [
+        .. plan.Inputs.Select(id => Catalog.FindSegment(Collection.Id, id)).OfType<SegmentRecord>()
+            .Where(s => s.State == SegmentState.Flushed && StateOf(s.Partition) == DdlState.Created),
+    ];
 
     private Dictionary<PartitionId, DdlState> Partitions => field ??= Collection.Partitions.ToDictionary(p => p.Id, p => p.State);
 }

@@ -24,7 +24,7 @@ internal sealed class LeaderView(
         var answers = await Task.WhenAll(addresses.Select(AskAsync));
         var reports = answers.Where(a => a.IsKnown).ToDictionary(a => a.Address, a => a.Report);
         reports[""] = reports[address] = ownReport();
-        return ownership.IsHeld
+        return await IsOwnerAsync()
             ? new SnapshotBuilder(catalog.Current, reports, time.GetUtcNow()).Build(address, stores.Current, history)
             : throw MiniMilvusException.Unavailable($"the coordinator at {address} has not renewed its lease");
     }
@@ -43,6 +43,20 @@ internal sealed class LeaderView(
         catch (MiniMilvusException e)
         {
             return (node, e.Kind != ErrorKind.NotFound, null);
+        }
+    }
+
+    /// <summary>On a full bucket, the lease cannot be renewed, but ownership can still be confirmed.</summary>
+    private async Task<bool> IsOwnerAsync()
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
+        try
+        {
+            return ownership.IsHeld || await ownership.ConfirmAsync(limit.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
         }
     }
 }

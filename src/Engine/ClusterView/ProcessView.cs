@@ -51,6 +51,9 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
     /// <summary>Empty if this process does not measure recall.</summary>
     public string RecallJson => Recall is null ? "" : JsonSerializer.Serialize(Recall.Report(), StatisticsJson.Default.FieldRecallArray);
 
+    /// <summary>Returns <see cref="ProcessFaults"/>.</summary>
+    public Func<string> FaultsJson { get; init; } = () => "";
+
     public void Observe(StreamingNodeRole? streamingNode, TailingLogReader queryReads) =>
         (_streamingNode, _queryReads) = (streamingNode, queryReads);
 
@@ -97,6 +100,7 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
         Version = ProtocolVersion.Current,
         Cache = CacheJson,
         Recall = RecallJson,
+        Faults = FaultsJson(),
         Problem = Health?.Readiness.Problem ?? "",
         Coordinators = options.CoordinatorAddress,
         Reads =
@@ -123,4 +127,5 @@ internal sealed class ProcessView(HostOptions options, IClusterPeers peers, Time
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(CacheStatistics))]
 [JsonSerializable(typeof(FieldRecall[]))]
+[JsonSerializable(typeof(ProcessFaults))]
 internal sealed partial class StatisticsJson : JsonSerializerContext;

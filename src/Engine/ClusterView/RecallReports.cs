@@ -24,7 +24,7 @@ internal static class RecallReports
         let samples = nodes.Sum(r => r.Samples)
         select new RecallView(nodes.Key.Collection, nodes.Key.Field, samples, nodes.Sum(r => r.Recall * r.Samples) / samples)
         {
-            Collection = collection.Database == "default" ? collection.Name : $"{collection.Database}.{collection.Name}",
+            Collection = ShardStatus.NameOf(collection),
             Field = collection.Schema.Find(index.Field)?.Name,
         };
 }

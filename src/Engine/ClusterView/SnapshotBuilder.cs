@@ -37,6 +37,7 @@ internal sealed class SnapshotBuilder(CatalogSnapshot catalog, IReadOnlyDictiona
             [.. history.Totals.Select(t => new EventTotal(t.Kind, t.Count, t.Reason))])
         {
             Leader = leader,
+            Faults = catalog.Faults(reports.Values.SelectMany(r => ProcessFaults.Parse(r?.Faults).Faults)) is [_, ..] all ? all : null,
             Subscribers = Subscribers().ToList() is { Count: > 0 } subscribers ? subscribers : null,
             Recall = RecallReports.Combine(catalog, measured).ToList() is { Count: > 0 } recall ? recall : null,
         };

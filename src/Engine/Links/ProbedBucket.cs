@@ -11,17 +11,25 @@ namespace MiniMilvus.Engine.Links;
 /// <summary>
 /// Judges the link to the bucket by the progress of the process's own requests, and sends a request only if they prove nothing. A probe
 /// therefore never waits behind the transfers of a busy node, and a bucket that answers reads but no writes counts as unreachable.
+/// A full bucket is reachable: no other node could do better, and reads continue.
 /// </summary>
-internal sealed class ProbedBucket(IObjectStore inner, TimeProvider time) : IObjectStore
+internal sealed class ProbedBucket(IObjectStore inner, TimeProvider time, Action<Exception>? rolledBack = null) : IObjectStore
 {
     private const string ScratchKey = ConditionalPutProbe.Scratch + "link";
     private const long Never = long.MinValue;
+    /// <summary>A nearly full bucket accepts small objects, so a success does not prove that there is space.</summary>
+    private static readonly TimeSpan s_fullFor = TimeSpan.FromSeconds(10);
+
+    private readonly RollbackGuard _guard = new(inner, time, rolledBack);
     private long _answeredAt = Never;
+    private long _fullAt = Never;
 
     /// <summary>The start of the first put since one was last answered.</summary>
     private long _putsWaitSince = Never;
 
     public bool MapsViews => inner.MapsViews;
+
+    public bool IsFull => AgeOf(ref _fullAt) < s_fullFor;
 
     /// <param name="whenIdle">False if no other node could take over, so that an idle server pays for no requests.</param>
     public async Task ProbeAsync(bool whenIdle, CancellationToken ct)
@@ -42,13 +50,18 @@ internal sealed class ProbedBucket(IObjectStore inner, TimeProvider time) : IObj
         Interlocked.CompareExchange(ref _putsWaitSince, time.GetTimestamp(), Never);
         try
         {
-            var stored = await ObserveAsync(inner.PutAsync(key, content, condition, ct));
+            var stored = await ObserveAsync(_guard.PutAsync(key, content, condition, ct));
             Volatile.Write(ref _putsWaitSince, Never);
             return stored;
         }
-        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict)
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict || e.Reason == ErrorReason.DiskFull)
         {
-            Volatile.Write(ref _putsWaitSince, Never); // A failed condition is an answer.
+            Volatile.Write(ref _putsWaitSince, Never); // These errors are answers.
+            if (e.Reason == ErrorReason.DiskFull)
+            {
+                Volatile.Write(ref _fullAt, time.GetTimestamp());
+            }
+
             throw;
         }
     }
@@ -66,7 +79,7 @@ internal sealed class ProbedBucket(IObjectStore inner, TimeProvider time) : IObj
 
     public IAsyncEnumerable<ObjectInfo> ListAsync(string prefix, string after, CancellationToken ct) => inner.ListAsync(prefix, after, ct);
 
-    public ValueTask DeleteAsync(string key, CancellationToken ct) => inner.DeleteAsync(key, ct);
+    public ValueTask DeleteAsync(string key, CancellationToken ct) => _guard.DeleteAsync(key, ct);
 
     private TimeSpan? AgeOf(ref long timestamp) => Volatile.Read(ref timestamp) is var at and not Never ? time.GetElapsedTime(at) : null;
 

@@ -71,7 +71,7 @@ internal sealed class ProcessHealth(HostOptions options, long id, string address
             }
 
             var callee = catalog.Current.Sessions.Values.Where(s => s.Exclusion is null).Select(Peer.Of).FirstOrDefault(broken.Contains);
-            return new(true, callee is null ? null : $"cannot reach {callee}");
+            return new(true, callee is not null ? $"cannot reach {callee}" : Bucket is { IsFull: true } ? "the bucket is full" : null);
         }
     }
 

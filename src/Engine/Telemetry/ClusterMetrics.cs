@@ -21,6 +21,13 @@ internal sealed class ClusterMetrics : IDisposable
         Gauge("node_up", "1 if the node answers and is not excluded", s => s.Nodes.Select(n => Of(
             n.State is NodeView.Unreachable or NodeView.Down or NodeView.Excluded ? 0 : 1, [.. Tags(n), new("version", n.Version)])));
         Gauge("broken_links", "Links that a process reports as broken", s => s.Leader is null ? [] : [Of(s.BrokenLinks?.Count ?? 0)]);
+        string[] kinds =
+        [
+            FaultReport.DamagedFile, FaultReport.FailingJob, FaultReport.FailingReads, FaultReport.RejectedWrites,
+            FaultReport.PendingErasure,
+        ];
+        Gauge("faults", "Lasting conditions that affect users", s => kinds.Where(_ => s.Leader is not null)
+            .Select(kind => Of(s.Faults?.Count(f => f.Kind == kind) ?? 0, [new("kind", kind)])));
         Gauge("channel_owner", "The node id of the channel's owner", s => s.Channels.Select(c => Of(c.Owner.Id ?? 0, Tag(c))));
         Gauge("channel_term", "The term of the channel's owner", s => s.Channels.Select(c => Of(c.Term, Tag(c))));
         Gauge("channel_open", "1 if the owner has the channel open", s => s.Channels.Select(

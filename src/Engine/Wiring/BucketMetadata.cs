@@ -12,7 +12,8 @@ namespace MiniMilvus.Engine.Wiring;
 /// <summary>Decides whether a coordinator keeps its metadata in the bucket, and makes it the owner (decision 30).</summary>
 internal sealed class BucketMetadata(HostOptions options, ServerHooks hooks, Platform platform, Action<Exception> failed, ILogger logger)
 {
-    private const string Advice = "Nothing was changed; see \"Old or lost metadata\" in docs/operating/troubleshooting.md";
+    private const string Advice =
+        "Nothing was changed; see `minimilvus repair metadata` under \"Old or lost metadata\" in docs/operating/troubleshooting.md";
 
     public static async Task<bool> IsPossibleAsync(
         HostOptions options, Folders folders, Func<Task<IObjectStore>> bucket, CancellationToken ct) =>

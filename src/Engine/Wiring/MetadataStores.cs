@@ -4,13 +4,15 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Host;
 using MiniMilvus.Maintenance.Moving;
+using MiniMilvus.Maintenance.Repair;
 using MiniMilvus.Storage;
 using MiniMilvus.Storage.Meta;
+using MiniMilvus.Storage.Objects;
 using MiniMilvus.Storage.Progress;
 
 namespace MiniMilvus.Engine.Wiring;
 
-/// <summary>Gives <see cref="MetadataMover"/> its stores. They are opened as a coordinator opens them, which excludes a server.</summary>
+/// <summary>Opens the stores for a move or a repair of the metadata as a coordinator does, which excludes a server.</summary>
 internal sealed class MetadataStores(
     HostOptions options, ServerHooks hooks, OwnedResources resources, TextWriter output, TimeProvider time) : IMetadataStores
 {
@@ -37,6 +39,23 @@ internal sealed class MetadataStores(
         await using var resources = new OwnedResources();
         var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
         await new MetadataStores(alone, hooks, resources, output, time).MoveAsync(KindOf(to), ct);
+    }
+
+    /// <summary>Applies a repair, unless the metadata has changed since the revision that it was planned on.</summary>
+    public static async Task RepairAsync(
+        HostOptions options, List<RepairStep> steps, long revision, TimeProvider time, CancellationToken ct)
+    {
+        await using var resources = new OwnedResources();
+        var alone = options with { Roles = Roles.All, Coordinator = options.Coordinator with { EnableActiveStandby = false } };
+        var stores = new MetadataStores(alone, ServerHooks.None, resources, TextWriter.Null, time);
+        var objects = await stores.Open(alone).ConnectAsync(mayCreate: false, ct);
+        var meta = steps.Exists(step => step.Records.Count > 0) ? await stores.OwnAsync(await stores.FindAsync(objects, ct), ct) : null;
+        if (meta is not null && (await meta.RangeAsync("", ct)).Entries.Any(e => e.ModRevision > revision && e.Lease == 0))
+        {
+            throw MiniMilvusException.Conflict(ErrorReason.NotReady, "a server has run since the repair was planned; repeat the command");
+        }
+
+        await RepairStep.ApplyAsync(steps, meta, objects, ct);
     }
 
     public string NameOf(MetadataStoreKind kind) => kind switch
@@ -75,13 +94,16 @@ internal sealed class MetadataStores(
         _ => MetadataStoreKind.Bucket,
     };
 
+    private async Task<MetadataStoreKind> FindAsync(IObjectStore objects, CancellationToken ct) =>
+        await BucketMetadata.IsPossibleAsync(options, Platform.Real.Folders, () => Task.FromResult(objects), ct)
+            ? MetadataStoreKind.Bucket
+            : KindOf(options.MetaType);
+
     private async Task MoveAsync(MetadataStoreKind to, CancellationToken ct)
     {
         var stores = Open(options);
         var objects = await stores.ConnectAsync(mayCreate: false, ct);
-        _source = await BucketMetadata.IsPossibleAsync(options, Platform.Real.Folders, () => Task.FromResult(objects), ct)
-            ? MetadataStoreKind.Bucket
-            : KindOf(options.MetaType);
+        _source = await FindAsync(objects, ct);
         var id = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue) | 1;
         var hasMoved = await new MetadataMover(objects, stores.Place, this).MoveAsync(_source, to, id, ct);
         await output.WriteLineAsync($"the metadata is {(hasMoved ? "now" : "already")} in {NameOf(to)}");

@@ -12,7 +12,8 @@ internal static class Outage
 
     public static bool Explains(HostOptions options, Exception failure) =>
         IsPossible(options)
-        && failure is MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown, Reason: not ErrorReason.DiskFull }
+        && failure is MiniMilvusException { Kind: ErrorKind.Unavailable or ErrorKind.OutcomeUnknown } error
+        && (error.Reason != ErrorReason.DiskFull || error.InnerException is not (null or IOException)) // A full bucket is an outage.
         && failure.InnerException switch
         {
             // A failing local disk is also reported as Unavailable, but waiting does not repair it.

@@ -63,7 +63,8 @@ internal sealed class RoleHost(
     /// <summary>The events of this process's stations, for the live view.</summary>
     public EventHub Events { get; } = new(platform.Time, showsNames);
 
-    public ProcessView Cluster => field ??= new(options, new ClusterClient(_connections, platform.Time), platform.Time);
+    public ProcessView Cluster => field ??=
+        new(options, new ClusterClient(_connections, platform.Time), platform.Time) { FaultsJson = () => ProcessFaults.JsonOf(this) };
 
     public Task<Exception> Failed => _failed.Task;
 

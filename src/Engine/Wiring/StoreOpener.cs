@@ -188,7 +188,9 @@ internal sealed class StoreOpener(
         }
 
         var owner = platform.RandomHex(16);
-        return resources.Add(await MarkedMetaStore.OpenAsync(meta, objects, owner, lease, _time, failed, ct));
+        var marked = resources.Add(await MarkedMetaStore.OpenAsync(meta, objects, owner, lease, _time, failed, ct));
+        marked.IsExternal = options.MetaType == MetaType.Etcd;
+        return marked;
     }
 
     public Task<string?> FindMetadataProblemAsync(IMetaStore meta, IObjectStore objects, CancellationToken ct)
@@ -210,7 +212,7 @@ internal sealed class StoreOpener(
         _bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(mayCreate, ct);
         return _objects = hooks.Objects(_bucket is null
             ? await LocalObjectStore.OpenAsync(_disk!, "objects", _processes.Self, _processes.IsRunning, ct)
-            : Bucket = new ProbedBucket(resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), _time));
+            : Bucket = new ProbedBucket(resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), _time, failed));
     }
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>
@@ -241,7 +243,8 @@ internal sealed class StoreOpener(
     {
         IWoodpecker log;
         var self = platform.ProcessName;
-        var settings = options.Woodpecker.CountedIn(memory) with { IsSingleProcess = (options.Roles & Roles.All) == Roles.All };
+        var isAlone = (options.Roles & Roles.All) == Roles.All;
+        var settings = options.Woodpecker.CountedIn(memory) with { IsSingleProcess = isAlone, WaitsForSpace = true };
         var isLocal = options.StorageType == StorageType.Local;
         var fence = isLocal
             ? null
@@ -287,8 +290,20 @@ internal sealed class StoreOpener(
         }
     }
 
-    private async Task<IOwnership> OwnAsync(string folder, CancellationToken ct) => resources.Add(await platform.Folders.OwnAsync(
-        Path.Combine(options.DataFolder, folder), _disk!.IsRemote, options.AllowUnlockedDataFolder, _time, failed, ct));
+    private async Task<IOwnership> OwnAsync(string folder, CancellationToken ct)
+    {
+        if (_disk is RealDisk disk && !options.AllowUnlockedDataFolder)
+        {
+            disk.Replacements ??= new(IsAppended, failed);
+        }
+
+        return resources.Add(await platform.Folders.OwnAsync(
+            Path.Combine(options.DataFolder, folder), _disk!.IsRemote, options.AllowUnlockedDataFolder, _time, failed, ct));
+
+        // With log stores, several processes may recover a local segment.
+        bool IsAppended(string path) => path.StartsWith("meta/journal-", StringComparison.Ordinal)
+            || (!options.Woodpecker.IsReplicated && path.EndsWith(".wal", StringComparison.Ordinal));
+    }
 
     private async Task ForwardFailureAsync(EmbeddedMetaStore store)
     {

@@ -1,3 +1,4 @@
+using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine.Links;
 using MiniMilvus.Host;
@@ -55,7 +56,9 @@ internal sealed record Stores(
             data = new(await opener.OpenLogAsync(meta, objects, logStores, process.Memory, logger, ct), objects, logStores);
         }
 
-        return new(meta, new CatalogView(meta, time), data, opener.Ownership, opener.Disk, opener.Bucket, logStore);
+        var catalog = new CatalogView(meta, time);
+        (data?.Log as WoodpeckerEngine)?.ObserveConsumers(log => catalog.Current.ConsumedOf(new PChannel(log)));
+        return new(meta, catalog, data, opener.Ownership, opener.Disk, opener.Bucket, logStore);
     }
 
     public static S3Options S3Of(MinioOptions o) => new()

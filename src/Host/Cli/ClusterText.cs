@@ -15,6 +15,7 @@ internal sealed class ClusterText(ClusterSnapshot snapshot)
             ? $"leader: {FindName(leader) ?? NodeIdentity.Coordinator} at {leader}"
             : "no leader; these are the last known assignments",
         .. Table(["NODE", "ADDRESS", "STATE", "VERSION", "SHARDS", "LAG"], snapshot.Nodes.Select(RowOf)),
+        .. Table(["FAULT OF", "CONDITION"], snapshot.Faults?.Select(f => new[] { f.Collection ?? f.Subject, f.Text }) ?? []),
         .. Table(["BROKEN LINK FROM", "TO"], snapshot.BrokenLinks?.Select(link => new[] { NameOf(link.From), NameOf(link.To) }) ?? []),
         .. Table(["CHANNEL", "OWNER", "TERM", "STATE", "DATA NODE", "FLUSH LAG", "QUERY LAG"], snapshot.Channels.Select(RowOf)),
         .. Table(["SHARD", "COLLECTION", "QUERY NODE", "STATE"], snapshot.Shards.Select(RowOf)),

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using MiniMilvus.Engine.Configuration;
+using MiniMilvus.Maintenance.Repair;
 
 namespace MiniMilvus.Host.Cli;
 
-/// <content>Repair of damaged logs.</content>
+/// <content>Repair of logs, segments and metadata.</content>
 internal static partial class CommandLine
 {
     private static Command Repair(Func<ParseResult, Settings> load)
@@ -13,18 +14,60 @@ internal static partial class CommandLine
         {
             Description = "Discard the damaged entries and keep all others; without this option nothing is written",
         };
+        var cuts = new Option<bool>("--cut")
+        {
+            Description = "For a log in a bucket or on log stores: end it before the first lost entry, discarding all later ones",
+        };
         var log = new Command(
             "log",
             "List the lost entries of a damaged log, or discard them so that its collections can be used again. "
             + "Exit codes: 0 no damage remains; 1 damage remains or the server is running; 2 invalid arguments or no such log; "
             + "3 folder or metadata store unreachable")
         {
-            name, accepts,
+            name, accepts, cuts,
         };
         log.TreatUnmatchedTokensAsErrors = false;
-        log.SetAction((parsed, ct) => GuardAsync(
-            () => RepairVerb.RunAsync(load(parsed).Options, CheckName(parsed.GetValue(name)), parsed.GetValue(accepts), Console.Out,
-                TimeProvider.System, ct), Unreachable));
-        return new Command("repair", "Repair a data folder; the server must be stopped") { log };
+        log.SetAction((parsed, ct) => GuardAsync(() =>
+        {
+            var (options, only, isAccepted) = (load(parsed).Options, CheckName(parsed.GetValue(name)), parsed.GetValue(accepts));
+            return parsed.GetValue(cuts)
+                ? new RepairPlanVerb(source => LogCut.PlanAsync(source, only, ct))
+                    .RunAsync(options, isAccepted ? Consent.DataLoss : Consent.None, Console.Out, TimeProvider.System, ct)
+                : RepairVerb.RunAsync(options, only, isAccepted, Console.Out, TimeProvider.System, ct);
+        }, Unreachable));
+
+        var collection = new Option<string?>("--destroy")
+        {
+            HelpName = "COLLECTION",
+            Description = "The collection whose files are deleted; DATABASE.COLLECTION outside the default database",
+        };
+        return new Command("repair", "Repair a deployment; without a confirming option, only show what would change")
+        {
+            log,
+            WithPlan(new("segments", "Read all segment and delete files: recheck restored ones and discard lost ones"), load,
+                (_, ct) => new(source => new SegmentRepair(source).PlanAsync(ct))),
+            WithPlan(new("metadata", "Verify and accept metadata that is older than its data, as in a copy of a running server"), load,
+                (_, ct) => new(source => new MetadataRepair(source).PlanAsync(ct), AcceptsOldMetadata: true)),
+            WithPlan(new("space", "List the space of each collection, or free a full bucket by deleting one's files") { collection }, load,
+                (parsed, ct) => new(source => SpaceRepair.PlanAsync(source, parsed.GetValue(collection), ct))),
+        };
+    }
+
+    private static Command WithPlan(
+        Command command, Func<ParseResult, Settings> load, Func<ParseResult, CancellationToken, RepairPlanVerb> verb)
+    {
+        var consents = new Dictionary<Consent, string>
+        {
+            [Consent.Change] = "Apply the repair if it loses no rows",
+            [Consent.DataLoss] = "Apply it even if it loses the listed rows",
+            [Consent.Undelete] = "Apply it even if it loses rows and revives deleted ones",
+        }.ToDictionary(c => c.Key, c => new Option<bool>(RepairPlanVerb.OptionOf(c.Key)) { Description = c.Value });
+        consents.Values.ToList().ForEach(command.Add);
+        command.Description += ". Exit codes: 0 done; 1 not applied, or the server is running; 2 invalid arguments; 3 store unreachable";
+        command.TreatUnmatchedTokensAsErrors = false;
+        command.SetAction((parsed, ct) => GuardAsync(() => verb(parsed, ct).RunAsync(
+            load(parsed).Options, consents.LastOrDefault(c => parsed.GetValue(c.Value)).Key, Console.Out, TimeProvider.System, ct),
+            Unreachable));
+        return command;
     }
 }

@@ -16,6 +16,7 @@ internal static class DoctorVerb
         var check = new HealthCheck(DeploymentSettings.Of(options), connections, time)
         {
             CheckCache = new CacheCheck(options, connections.Peers).RunAsync,
+            AskForFaults = new FaultCheck(options, connections.Peers).RunAsync,
             CheckLinks = new LinkCheck(options, connections.Peers, time).RunAsync,
             CheckRecall = new RecallCheck(options, connections.Peers).RunAsync,
         };

@@ -78,7 +78,7 @@ internal static class RepairVerb
 
             if (loss.Refusal is { } refusal)
             {
-                await output.WriteLineAsync($"NOT REPAIRED log '{loss.Log.Name}': {refusal}");
+                await output.WriteLineAsync($"NOT REPAIRED log '{loss.Log.Name}': {refusal}; or add --cut to end the log there");
             }
 
             if (!acceptsLoss || loss.Refusal is not null)

@@ -20,15 +20,22 @@ internal static class VerifyVerb
         using var deployment = await Deployment.OpenAsync(DeploymentSettings.Of(options), connections, output, time, ct);
         var (run, damages) = (new Verification(deployment.Logs, deployment.Objects), 0L);
         var said = new HashSet<string>(StringComparer.Ordinal);
+        var repairs = new SortedSet<string>(StringComparer.Ordinal);
         await SayAsync(await deployment.FindMetadataErrorAsync(ct));
         await SayAsync(await FindDamagedRecordAsync(deployment, ct));
         await foreach (var found in run.RunAsync(ct))
         {
             await SayAsync(found.Problem);
+            repairs.UnionWith(found.Problem is null ? [] : [found.Key is null ? "log" : "segments"]);
             if (found.Note is { } note)
             {
                 await output.WriteLineAsync($"TRUNCATED {note}");
             }
+        }
+
+        foreach (var repair in repairs)
+        {
+            await output.WriteLineAsync($"`minimilvus repair {repair}` shows what is lost, and saves the rest");
         }
 
         var comparison = new LogVerifier(deployment.Logs, deployment.Store, deployment.Metadata.ReadAsync);

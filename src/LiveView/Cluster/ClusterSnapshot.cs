@@ -34,6 +34,9 @@ internal sealed record ClusterSnapshot(
     /// <summary>The processes that stopped reporting to the leader in the last ten minutes; null if there are none.</summary>
     public IReadOnlyList<NodeIdentity>? Silent { get; init; }
 
+    /// <summary>Null if there are none.</summary>
+    public IReadOnlyList<FaultReport>? Faults { get; init; }
+
     /// <summary>Null if no search has been sampled.</summary>
     public IReadOnlyList<RecallView>? Recall { get; init; }
 
@@ -56,6 +59,7 @@ internal sealed record ClusterSnapshot(
         Shards = [.. Shards.Select(s => s with { Collection = null })],
         Subscribers = Subscribers?.Select(s => s with { Collection = null, Subscription = null }).ToList(),
         Recall = Recall?.Select(r => r with { Collection = null, Field = null }).ToList(),
+        Faults = Faults?.Select(f => f with { Collection = null, Error = null }).ToList(),
     };
 
     /// <summary>Keeps the last known assignments, but no state or lag that only a leader could confirm.</summary>
@@ -66,6 +70,7 @@ internal sealed record ClusterSnapshot(
         Error = error,
         Subscribers = null,
         Recall = null,
+        Faults = null,
         BrokenLinks = null,
         Silent = null,
         Nodes = [.. Nodes.Select(n => n with { State = NodeView.Unknown, Lag = null, Problem = null })],

@@ -4,6 +4,7 @@ import { drawDemo } from './demo.js';
 import { drawEvents } from './history.js';
 import { drawLinks } from './links.js';
 import { drawNodes, idleChannels, lagText, nameOf, stateLabel } from './nodes.js';
+import { drawFaults } from './faults.js';
 import { drawRecall } from './recall.js';
 import { duration, element, plural } from './text.js';
 
@@ -28,6 +29,7 @@ function draw(cluster) {
   drawNodes(at('roles'), cluster, control);
   drawLinks(at('links'), cluster, control);
   drawEvents(at('events'), cluster);
+  drawFaults(at('faults'), cluster);
   drawRecall(at('recall'), cluster);
   at('subscriptions').hidden = !cluster.subscribers;
   at('subscribers').replaceChildren(...(cluster.subscribers ?? []).map(({ collection, subscription, connected, lag_seconds }) =>

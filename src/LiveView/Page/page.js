@@ -1,6 +1,7 @@
 // The page at /webui/: every log, the segments and the last searches, fed by one stream.
 
 import { connect } from './pipeline.js';
+import { drawFaults } from './faults.js';
 import { drawRecall } from './recall.js';
 import { drawSegments } from './segments.js';
 import { mountLegend, mountTape, paceControls } from './tape.js';
@@ -8,7 +9,7 @@ import { Pace } from './pace.js';
 import { duration, element, plural } from './text.js';
 import { took, waitedFor, wayOfSearch } from './way.js';
 
-const RECALL_POLL_MS = 3000;
+const CLUSTER_POLL_MS = 3000;
 const at = id => document.getElementById(id);
 const pipeline = connect('events');
 const pace = new Pace();
@@ -19,7 +20,7 @@ mountLegend(at('legend'));
 at('pace').append(paceControls(pace));
 pipeline.onChange(draw);
 pace.onChange(draw);
-pollRecall();
+pollCluster();
 
 function draw() {
   const logs = [...pipeline.logs.values()];
@@ -57,13 +58,15 @@ function drawRest(logs) {
   for (const old of at('searches').querySelectorAll('details:not([open])')) if (!known.has(old.id)) old.remove();
 }
 
-async function pollRecall() {
+async function pollCluster() {
   if (!document.hidden && pace.mode !== 'paused') {
     // Relative to the origin, because fetch rejects a URL that contains the user and password.
     const url = new URL('cluster.json', location.origin + location.pathname);
-    drawRecall(at('recall'), await fetch(url).then(response => response.json()).catch(() => null));
+    const cluster = await fetch(url).then(response => response.json()).catch(() => null);
+    drawFaults(at('faults'), cluster);
+    drawRecall(at('recall'), cluster);
   }
-  setTimeout(pollRecall, RECALL_POLL_MS);
+  setTimeout(pollCluster, CLUSTER_POLL_MS);
 }
 
 function place(log, host) {

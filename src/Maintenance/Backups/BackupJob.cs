@@ -30,17 +30,32 @@ public sealed class BackupJob(
     long freshBytesMax = BackupJob.FreshBytesMax)
 {
     public const long FreshBytesMax = 64L << 20;
-    private const int AttemptsMax = 5;
+    private const int AttemptsMax = 20;
 
     public async Task<BackupManifest> RunAsync(string database, string name, BackupPoint point, CancellationToken ct)
     {
+        try
+        {
+            return await AttemptAsync(database, name, point, ct);
+        }
+        catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound
+            && e.Reason is not (ErrorReason.CollectionNotFound or ErrorReason.DatabaseNotFound))
+        {
+            throw new MiniMilvusException(e.Kind, e.Reason,
+                $"{e.Message}; if data is damaged, `minimilvus repair segments` or `minimilvus repair log` saves the rest", e);
+        }
+    }
+
+    private async Task<BackupManifest> AttemptAsync(string database, string name, BackupPoint point, CancellationToken ct)
+    {
+        var staged = new StagedFiles(source, target);
         for (var attempt = 1; ; attempt++)
         {
             var seen = 0L;
             try
             {
-                var cut = await CollectionCut.OpenAsync(logs, source, LookAsync, (database, name), point, time.GetUtcNow(), ct);
-                return await WriteAsync(cut, cut.Collection, attempt, ct);
+                var cut = await CollectionCut.OpenAsync(logs, staged, LookAsync, (database, name), point, time.GetUtcNow(), ct);
+                return await WriteAsync(cut, staged, attempt, ct);
             }
             catch (MiniMilvusException e) when (attempt < AttemptsMax && seen > 0 && e.Reason != ErrorReason.DiskFull
                 && e.Kind is ErrorKind.NotFound or ErrorKind.Corrupted or ErrorKind.Unavailable)
@@ -50,7 +65,7 @@ public sealed class BackupJob(
                     throw;
                 }
 
-                await foreach (var half in target.ListAsync("", ct))
+                await foreach (var half in target.ListAsync(ObjectPaths.SegmentsRoot, ct))
                 {
                     await target.DeleteAsync(half.Key, ct);
                 }
@@ -65,8 +80,9 @@ public sealed class BackupJob(
         }
     }
 
-    private async Task<BackupManifest> WriteAsync(CollectionCut cut, CollectionRecord collection, int attempt, CancellationToken ct)
+    private async Task<BackupManifest> WriteAsync(CollectionCut cut, StagedFiles staged, int attempt, CancellationToken ct)
     {
+        var collection = cut.Collection;
         var segments = ImmutableArray.CreateBuilder<BackupSegment>();
         var highest = 0L;
         // The log first: it moves on while large segments are copied.
@@ -84,6 +100,7 @@ public sealed class BackupJob(
                 SegmentWriter.WriteAsync(target, Origin(fresh.Channel, fresh.Partition, fresh.Start, fresh.End), rows, fresh.Ticks, ct));
         }
 
+        await (attempt > 1 ? staged.UpdateAsync(cut.Catalog, collection, ct) : Task.CompletedTask);
         await foreach (var (segment, reader, ticks, rows) in cut.SealedAsync(ct))
         {
             var origin = Origin(segment.Channel, segment.Partition, segment.Start, segment.End);
@@ -95,6 +112,7 @@ public sealed class BackupJob(
             }, ticks, ct));
         }
 
+        await staged.RetainAsync([], ct);
         var manifest = new BackupManifest
         {
             Collection = collection, Tick = cut.Tick, TakenAt = time.GetUtcNow(), Shards = cut.Shards,

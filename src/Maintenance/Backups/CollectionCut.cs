@@ -39,6 +39,8 @@ internal sealed class CollectionCut
 
     public CollectionRecord Collection => _collection;
 
+    public CatalogSnapshot Catalog => _catalog;
+
     public Timestamp Tick { get; private set; }
 
     public ImmutableArray<BackupShard> Shards => [.. _collection.Channels.Select(c => new BackupShard(c, _until[c.PChannel]))];
@@ -109,7 +111,7 @@ internal sealed class CollectionCut
     {
         var held = new Dictionary<(VChannel, PartitionId, int), FreshRows>();
         var persisted = _catalog.SegmentsOf(
-            _collection.Id).Values.Where(s => s.State != SegmentState.Growing).Select(s => s.Id).ToHashSet();
+            _collection.Id).Values.Where(s => s.State != SegmentState.Growing).ToDictionary(s => s.Id);
         var checkpoints = _collection.Channels.ToDictionary(c => c, c => _catalog.CheckpointOf(c)?.Position ?? LogPosition.Beginning);
         foreach (var (log, from) in _sources)
         {
@@ -119,7 +121,8 @@ internal sealed class CollectionCut
                 read = message.Position.Next;
                 // A replay skips what is persisted (S5). Below a shard's checkpoint all is, also in segments that are forgotten by now;
                 // the log is read from the lowest checkpoint of its shards.
-                if (message.Body is not InsertBody insert || message.CommitTick > Tick || persisted.Contains(insert.Segment)
+                if (message.Body is not InsertBody insert || message.CommitTick > Tick
+                    || persisted.GetValueOrDefault(insert.Segment)?.EndsBefore(message) == false
                     || message.Position < checkpoints[message.Channel!.Value] || !IsThere(insert.Partition))
                 {
                     continue;

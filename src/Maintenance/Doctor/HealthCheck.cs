@@ -34,6 +34,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
     /// <summary>Called if the deployment is running.</summary>
     internal Func<CatalogSnapshot, CancellationToken, Task<IReadOnlyList<HealthFinding>>>? CheckLinks { get; init; }
 
+    /// <summary>Called if the deployment is running.</summary>
+    internal Func<CatalogSnapshot, Action<HealthFinding>, CancellationToken, Task<List<FaultReport>>>? AskForFaults { get; init; }
+
     public async Task<IReadOnlyList<HealthFinding>> RunAsync(CancellationToken ct)
     {
         await GuardAsync("bucket", LookAtBucketAsync, ct);
@@ -64,6 +67,7 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
                 $"clock of {endpoint.Authority}", await ServerClock.AskAsync(endpoint, handler, AnswerTime, time, ct), isSigned: true));
         }
 
+        Add(await StoreFindings.OfDeleteMarkersAsync(store, ct));
         var random = new Random(HashCode.Combine(Environment.MachineName, Environment.ProcessId, time.GetTimestamp()));
         _probed = await new ConditionalPutProbe(store, random, time).RunAsync(ct);
         _findings.Add(StoreFindings.OfProbe(_probed));
@@ -174,6 +178,8 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             _findings.AddRange(await CheckRecall(catalog, ct));
         }
 
+        var reported = _isUp && AskForFaults is not null ? await AskForFaults(catalog, Add, ct) : [];
+        _findings.AddRange(catalog.Faults(reported).Select(Describe));
         Add(NodeFindings.OfFiles(catalog, _isUp));
         var logs = new List<LogInspection>();
         await foreach (var log in deployment.Logs.InspectAllAsync(ct))
@@ -198,6 +204,18 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
                 _findings.Add(TruncationFindings.Of(log, catalog, known, _isUp, options.Backlog));
             }
         }
+    }
+
+    private HealthFinding Describe(FaultReport fault)
+    {
+        var what = fault.Collection is null ? fault.Subject : $"'{fault.Collection}', shard {fault.Subject}";
+        var found = fault.Error is null ? fault.Text : $"{fault.Text}: {fault.Error}";
+        return fault.Kind switch
+        {
+            FaultReport.PendingErasure => HealthFinding.Ok(what, $"{found}; {fault.Advice}"),
+            FaultReport.FailingJob when !_isUp => HealthFinding.Warning(what, $"in the last run, {found}", "no fault", fault.Advice),
+            _ => HealthFinding.Problem(what, found, "no fault", fault.Advice),
+        };
     }
 
     private void LookAtLease(MetaRange known)
@@ -269,7 +287,9 @@ public sealed class HealthCheck(DeploymentOptions options, IProcessConnections c
             {
                 _findings.Add(
                     HealthFinding.Problem(what, e.Message, e.Kind == ErrorKind.Corrupted ? "what verifies" : "an answer",
-                        e.Kind == ErrorKind.Corrupted ? "run minimilvus verify" : "check the settings and that it is running"));
+                        e.Kind == ErrorKind.Corrupted ? "run minimilvus verify"
+                        : e.Reason == ErrorReason.DiskFull ? "raise its quota, or run minimilvus repair space"
+                        : "check the settings and that it is running"));
             }
         }
     }

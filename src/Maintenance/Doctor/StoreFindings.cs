@@ -40,6 +40,23 @@ internal static class StoreFindings
                 "fence of logs", $"{found.Store}: {found.Evidence}", $"the answer of the first start ({decided.Store}: {decided.Evidence})",
                 "use the object store on which the logs were created: a streaming node will not start on this one");
 
+    /// <summary>Null if there are none.</summary>
+    public static async Task<HealthFinding?> OfDeleteMarkersAsync(S3ObjectStore store, CancellationToken ct)
+    {
+        const string What = "delete markers";
+        try
+        {
+            return await store.CountDeleteMarkersAsync(ct) is > 0 and var count
+                ? HealthFinding.Warning(What, $"at least {count}: the bucket is versioned, so deleted objects keep their rows and space",
+                    "none", "suspend versioning, and add a lifecycle rule that removes noncurrent versions and expired delete markers")
+                : null;
+        }
+        catch (MiniMilvusException)
+        {
+            return HealthFinding.Ok(What, "not checked: the store did not list its versions (s3:ListBucketVersions)");
+        }
+    }
+
     public static HealthFinding OfLocalMetadata(string folder, string target) => HealthFinding.Warning(
         "metadata store", $"the bucket cannot be read without {folder}", "metadata that survives this machine",
         $"stop the server and run minimilvus move-metadata --to {target}");

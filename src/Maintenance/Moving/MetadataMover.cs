@@ -139,7 +139,7 @@ internal sealed class MetadataMover(IObjectStore objects, string place, IMetadat
     /// <summary>A server may have run on a backup of the source while the move was interrupted.</summary>
     private async Task RequireProgressAsync(IMetaStore meta, CancellationToken ct)
     {
-        var marks = await ProgressMark.ListAsync(objects, ct);
+        var marks = await ProgressMark.ListAsync(objects, [], ct);
         if (ProgressMark.FindUnreached(marks, ProgressMark.In(await meta.RangeAsync(ProgressMark.Prefix, ct))) is { } evidence)
         {
             throw OutdatedMetadata.Error(OutdatedMetadata.Describe(evidence));

@@ -22,7 +22,7 @@ internal sealed class MetadataAge(
     public async Task<string?> FindProblemAsync(CancellationToken ct)
     {
         var deployment = await DeploymentMark.FindAsync(objects, ct);
-        var marks = await ProgressMark.ListAsync(objects, ct);
+        var marks = await ProgressMark.ListAsync(objects, await readMetadata(ct) is { } earlier ? ProgressMark.In(earlier) : [], ct);
         if (await readMetadata(ct) is not { } metadata)
         {
             return null;
@@ -34,16 +34,17 @@ internal sealed class MetadataAge(
         }
 
         var evidence = ProgressMark.FindUnreached(marks, ProgressMark.In(metadata))
-            ?? await FindUnrecordedLogAsync(metadata, ct)
+            ?? await FindUnrecordedLogAsync(metadata, findsUnknown: marks.Count == 0 || folder is not null, ct)
             ?? (marks.Count == 0 ? await FindUnknownCollectionAsync(metadata, ct) : null);
         return evidence is null ? null : OutdatedMetadata.Describe(evidence);
     }
 
     /// <summary>A log does not wait for its marks. A finding must be repeatable, because a running server outdates any snapshot.</summary>
-    private async Task<string?> FindUnrecordedLogAsync(MetaRange before, CancellationToken ct) =>
-        await StaleLogMetadata.FindAsync(ReadOnlyMetaStore.Of(before), objects, folder, ct) is { } finding
+    /// <param name="findsUnknown">Whether to search for logs without a record, which passes over all delete markers in a bucket.</param>
+    private async Task<string?> FindUnrecordedLogAsync(MetaRange before, bool findsUnknown, CancellationToken ct) =>
+        await StaleLogMetadata.FindAsync(ReadOnlyMetaStore.Of(before), objects, folder, findsUnknown, ct) is { } finding
         && await readMetadata(ct) is { } after
-        && await StaleLogMetadata.FindAsync(ReadOnlyMetaStore.Of(after), objects, folder, ct) == finding
+        && await StaleLogMetadata.FindAsync(ReadOnlyMetaStore.Of(after), objects, folder, findsUnknown, ct) == finding
             ? finding
             : null;
 

@@ -6,6 +6,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Proxy.Compaction;
 
@@ -83,7 +84,25 @@ internal sealed class CompactionHandler(Catalog catalog, IIdAllocator ids)
         ? (await catalog.FreshAsync(ct)).Compactions.GetValueOrDefault(id)
         : throw MiniMilvusException.Invalid($"compaction id: expected more than 0, found {id}");
 
-    // As in Milvus: one that is not known (any more) has nothing left to do.
-    private static CompactionState StateOf(CompactionRecord? compaction) =>
-        compaction is null || compaction.IsCompleted ? CompactionState.Completed : CompactionState.Executing;
+    /// <summary>
+    /// The protocol has no state for a failure, but clients stop waiting at the undefined one. An erasure continues after its plans, so it
+    /// is also unfinished while that work is failing. As in Milvus, an unknown compaction has nothing left to do.
+    /// </summary>
+    private CompactionState StateOf(CompactionRecord? compaction)
+    {
+        var view = catalog.Current;
+        if (compaction is null || view.FindCollection(compaction.Collection) is not { } collection)
+        {
+            return CompactionState.Completed;
+        }
+
+        var erasing = collection.Channels.Select(view.CheckpointOf).OfType<ChannelCheckpoint>()
+            .Where(shard => compaction.IsErasure && shard.ErasedUntil < compaction.RequestedAt).ToList();
+        var hasFailed = compaction.Plans.Any(p => p.State == CompactionPlanState.Failed) || erasing.Exists(s => view.HasDamage(s.Channel));
+        string[] needed = [ReportJob.Replay, ReportJob.Flush, ReportJob.Compaction];
+        return !compaction.IsCompleted ? CompactionState.Executing
+            : hasFailed ? CompactionState.UndefiedState
+            : erasing.Exists(shard => needed.Any(job => shard.FailureOf(job) is not null)) ? CompactionState.Executing
+            : CompactionState.Completed;
+    }
 }

@@ -4,6 +4,7 @@ using Grpc.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Proxy.Ddl;
 using MiniMilvus.Proxy.Errors;
+using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Storage.Catalog;
 using WireStatus = MiniMilvus.Contracts.Wire.Common.Status;
 
@@ -25,6 +26,7 @@ internal sealed class RpcGuard(CatalogView catalog, TimeProvider time, ProxyMetr
     {
         var start = time.GetTimestamp();
         var ct = context.CancellationToken;
+        CallerDeadline.Set(context.Deadline);
         try
         {
             if (rpc is not (nameof(MilvusGrpcService.CheckHealth) or nameof(MilvusGrpcService.GetComponentStates)

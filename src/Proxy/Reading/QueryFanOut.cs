@@ -38,19 +38,20 @@ internal sealed class QueryFanOut(
         CollectionRecord collection, ReadPoint at, Func<QueryTarget, ReadPoint, CancellationToken, ValueTask<T>> read, CancellationToken ct)
         where T : IReadResult
     {
-        var guarantee = at.Guarantee;
-        using var stop = new CancellationTokenSource(options.ReadTimeout, time);
+        var (guarantee, timeout) = (at.Guarantee, CallerDeadline.ReadTimeout(options, time));
+        using var stop = new CancellationTokenSource(timeout, time);
         using var link = ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), stop);
         var isReached = guarantee <= Timestamp.Eventually
             || collection.Channels.All(c => _reached.GetValueOrDefault(c.PChannel) >= at.Cut.At(c, guarantee));
-        var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, stop.Token);
+        MiniMilvusException? full = null;
+        var signals = isReached ? Task.CompletedTask : SignalAsync(collection, guarantee, GiveUp, stop.Token);
         try
         {
             var reading = _replicas.ReadAsync(collection, at, at.Cut.IsNone ? read : ReadAtCutAsync, stop.Token);
             if (isReached && guarantee > Timestamp.Eventually && !reading.IsCompleted
                 && await Task.WhenAny(reading, Task.Delay(s_signalDelay, time, stop.Token)) != reading)
             {
-                signals = SignalAsync(collection, guarantee, stop.Token);
+                signals = SignalAsync(collection, guarantee, whenFull: null, stop.Token);
             }
 
             var results = await reading;
@@ -65,13 +66,19 @@ internal sealed class QueryFanOut(
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            throw MiniMilvusException.Unavailable(
-                $"collection '{collection.Name}': no answer at timestamp {guarantee} within {options.ReadTimeout} (Proxy:ReadTimeout)", e);
+            throw full ?? MiniMilvusException.Unavailable(
+                $"collection '{collection.Name}': no answer at timestamp {guarantee} within {timeout} (Proxy:ReadTimeout)", e);
         }
         finally
         {
             stop.Cancel();
             await signals;
+        }
+
+        void GiveUp(MiniMilvusException noTick)
+        {
+            full = noTick;
+            stop.Cancel();
         }
 
         // A node that ignores the cut returns later rows, which the other reads of the request might not see.
@@ -95,7 +102,8 @@ internal sealed class QueryFanOut(
             {
                 // An owner that this proxy cannot reach, or its successor, may still be sending ticks to the query nodes.
                 reaching = ReachAsync(collection, fresh, stop.Token);
-                if (await Task.WhenAny(asking, reaching) == reaching)
+                if (await Task.WhenAny(asking, reaching) == reaching
+                    && reaching.Exception?.InnerException is not MiniMilvusException { Reason: ErrorReason.DiskFull })
                 {
                     await reaching;
                     return ReadCut.None;
@@ -112,6 +120,15 @@ internal sealed class QueryFanOut(
             await Task.WhenAny(Task.WhenAll(asking, reaching));
         }
     }
+
+    /// <summary>The highest confirmed tick of the collection's logs. It covers every acknowledged write.</summary>
+    public async Task<Timestamp> FindLastTickAsync(CollectionRecord collection, CancellationToken ct) =>
+        (await Task.WhenAll(collection.Channels.Select(c => c.PChannel).Distinct().Select(async log =>
+        {
+            var tick = await streaming.GetConfirmedTickAsync(log, Timestamp.Zero, ct);
+            Remember(log, tick);
+            return tick;
+        }))).Max();
 
     /// <summary>Waits until the shards reach the guarantee, and returns the tSafe of each.</summary>
     public async Task<Dictionary<VChannel, Timestamp>> ReachAsync(CollectionRecord collection, Timestamp guarantee, CancellationToken ct)
@@ -178,15 +195,20 @@ internal sealed class QueryFanOut(
     private void Remember(PChannel channel, Timestamp reached) =>
         _reached.AddOrUpdate(channel, static (_, now) => now, static (_, known, now) => Timestamp.Later(known, now), reached);
 
-    private Task SignalAsync(CollectionRecord collection, Timestamp atLeast, CancellationToken ct) =>
-        Task.WhenAll(collection.Channels.Select(c => c.PChannel).Distinct().Select(channel => SignalAsync(channel, atLeast, ct)));
+    private Task SignalAsync(CollectionRecord collection, Timestamp atLeast, Action<MiniMilvusException>? whenFull, CancellationToken ct) =>
+        Task.WhenAll(collection.Channels.Select(c => c.PChannel).Distinct().Select(channel => SignalAsync(channel, atLeast, whenFull, ct)));
 
     /// <summary>A signal only speeds up the tick, so errors are just logged. The read reports any real problem.</summary>
-    private async Task SignalAsync(PChannel channel, Timestamp atLeast, CancellationToken ct)
+    /// <param name="whenFull">Called if the tick cannot come until there is space in the bucket.</param>
+    private async Task SignalAsync(PChannel channel, Timestamp atLeast, Action<MiniMilvusException>? whenFull, CancellationToken ct)
     {
         try
         {
             await streaming.SignalAsync(channel, atLeast, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
+        {
+            whenFull?.Invoke(e);
         }
         catch (MiniMilvusException e)
         {

@@ -65,8 +65,20 @@ internal sealed class ReadTimestampResolver(
             return await CheckedAsync(request.TravelTimestamp > 0 ? "travel_timestamp" : "guarantee_timestamp", exact, ct);
         }
 
+        Timestamp guarantee;
+        try
+        {
+            guarantee = await ResolveLevelAsync(request, collection, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull)
+        {
+            // The oracle grants nothing while it cannot store its limit. Rows continue to expire by the wall clock.
+            var now = TimeToLive.Of(collection) is null ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
+            guarantee = Timestamp.Later(await reader.FindLastTickAsync(collection, ct), Timestamp.FromUnixMilliseconds(now));
+        }
+
         // Read no earlier than the last completed import, or only some of its rows might be visible (S12).
-        return collection.Partitions.Aggregate(await ResolveLevelAsync(request, collection, ct),
+        return collection.Partitions.Aggregate(guarantee,
             (at, p) => p.Id.IsPart && p.State == DdlState.Created ? Timestamp.Later(at, p.CreatedAt) : at);
     }
 
@@ -76,6 +88,21 @@ internal sealed class ReadTimestampResolver(
     /// </summary>
     /// <param name="guarantee">The result of <see cref="ResolveAsync"/>.</param>
     public async ValueTask<T> ReadAtFloorAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
+        Func<ReadAttempt, ValueTask<T>> read, CancellationToken ct)
+    {
+        try
+        {
+            return await ReadOnceAsync(request, collection, guarantee, read, ct);
+        }
+        catch (MiniMilvusException e) when (e.Reason == ErrorReason.DiskFull && !request.IsExact)
+        {
+            // A full bucket stops new ticks. A Strong read needs none, and satisfies every level.
+            var strong = ConsistencyRequest.Strong with { IsIterator = request.IsIterator };
+            return await ReadOnceAsync(strong, collection, await ResolveAsync(strong, collection, ct), read, ct);
+        }
+    }
+
+    private async ValueTask<T> ReadOnceAsync<T>(ConsistencyRequest request, CollectionRecord collection, Timestamp guarantee,
         Func<ReadAttempt, ValueTask<T>> read, CancellationToken ct)
     {
         var floor = new Floor(guarantee, ReadCut.None);

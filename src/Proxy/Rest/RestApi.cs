@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using Grpc.Core;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.Proxy.Access;
 using MiniMilvus.Proxy.Errors;
 using MiniMilvus.Proxy.Grpc;
+using MiniMilvus.Proxy.Reading;
 using MiniMilvus.Proxy.Rest.Routes;
 
 namespace MiniMilvus.Proxy.Rest;
@@ -66,6 +68,7 @@ public sealed class RestApi(
             ? TimeSpan.FromSeconds(Math.Min(asked, TimeoutSecondsMax))
             : s_timeout;
         var began = time.GetTimestamp();
+        CallerDeadline.Set(time.GetUtcNow().UtcDateTime + seconds);
         using var timeout = new CancellationTokenSource(seconds, time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         try
@@ -100,6 +103,11 @@ public sealed class RestApi(
             await RestAnswer.RefuseAsync(http, StatusCodes.Status408RequestTimeout, StatusMapper.TimeoutCode,
                 $"request timeout: not completed within {seconds.TotalSeconds} s; "
                 + (isRead ? "nothing was changed" : "a change may or may not have been applied"));
+        }
+        catch (IOException e) when (http.RequestAborted.IsCancellationRequested || e is BadHttpRequestException or ConnectionResetException)
+        {
+            Log.Cancelled(logger, route, time.GetElapsedTime(began).TotalMilliseconds); // The client stopped sending its request.
+            http.Abort();
         }
         catch (Exception e) when (!http.Response.HasStarted)
         {

@@ -127,7 +127,7 @@ public sealed class ChannelAppender(
                     await GiveUpOwnerAsync(assignment, attempt, e, bounded.Token);
                 }
                 catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.OutcomeUnknown
-                    && attempt < options.AppendAttemptsMax)
+                    && e.Reason != ErrorReason.DiskFull && attempt < options.AppendAttemptsMax)
                 {
                     await Task.Delay(options.SignalRetryDelay, time, bounded.Token);
                 }

@@ -4,6 +4,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Time;
 using MiniMilvus.QueryNode.Loading;
+using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Channels;
@@ -35,9 +36,29 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
         var isOverdue = time.GetElapsedTime(runner.ReadySince) >= WaitMax;
         return view.ReplicasOf(runner.Channel).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old
             || view.Sessions[old.NodeId].Exclusion is not null
-            || (isOverdue && !shard.Snapshot.Cold.Any(s => s.HasFailedToLoad))
-            || ((isOverdue || IsIndexed(shard.Snapshot))
-                && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct));
+            || (await CanReadAsync(shard.Snapshot.Cold, ct) && (isOverdue || (IsIndexed(shard.Snapshot)
+                && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct))));
+    }
+
+    /// <summary>Loading reads no cold segment, so it proves nothing. <see cref="LazyLoader"/> retries a segment that fails here.</summary>
+    private async Task<bool> CanReadAsync(IReadOnlyList<StoredSegment> cold, CancellationToken ct)
+    {
+        var unknown = cold.Where(s => !s.IsProbed).TakeWhile(_ => !cold.Any(s => s.HasFailedToLoad));
+        await Concurrently.ForEachAsync(unknown, parts.Options.LoadConcurrency, async (segment, token) =>
+        {
+            try
+            {
+                await parts.Store.ProbeAsync(segment.Files, token);
+            }
+            catch (MiniMilvusException e)
+            {
+                segment.HasFailedToLoad = !SegmentStore.IsDamage(e); // Damage is the same on every node.
+                segment.RequestLoad();
+            }
+
+            segment.IsProbed = true;
+        }, ct);
+        return cold.All(s => s is { IsProbed: true, HasFailedToLoad: false });
     }
 
     private bool IsIndexed(ShardSnapshot shard) =>
@@ -71,7 +92,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
 
     /// <summary>
     /// Requests a load of the segments that are cold here but resident on the old node, and returns their number. A segment that recently
-    /// did not fit is skipped, because it can be read on demand. An unreadable segment still counts, because searches would fail on it.
+    /// did not fit is skipped, because it can be read on demand.
     /// </summary>
     private int RequestSegments(LoadStatus old, IEnumerable<StoredSegment> cold)
     {
@@ -79,7 +100,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
 
         // HasExpired(now) is true only if the idle timeout is zero, in which case segments in a bucket are never loaded.
         var missing = cold
-            .Where(s => resident.Contains(s.Id) && (s.RetryAt <= now || s.HasFailedToLoad) && !parts.Eviction.HasExpired(now)).ToList();
+            .Where(s => resident.Contains(s.Id) && s.RetryAt <= now && !parts.Eviction.HasExpired(now)).ToList();
         foreach (var segment in missing)
         {
             segment.UsedAt = now;

@@ -21,6 +21,7 @@ internal sealed class ShardParts
     {
         (Options, Metrics, Stations, Pool, Memory) = (options, metrics, stations, pool, memory);
         (Growing, Loads) = (memory.NewQuota(options.GrowingBytesMax), new MemoryQuota(options.LoadConcurrency));
+        Unflushed = new UnflushedShards(Growing);
         Store = new SegmentStore(objects, pool);
         Store.Cache?.Invalidate(ObjectPaths.DeletesRoot); // Cached delete files may be stale, and the catalog has no checksums for them.
         Eviction = new EvictionPolicy(Store, catalog, options, time);
@@ -55,6 +56,8 @@ internal sealed class ShardParts
     /// The memory quota for growing segments and buffered deletes. When it is full, shards stop reading the log until a handoff (Q8).
     /// </summary>
     public MemoryQuota Growing { get; }
+
+    public UnflushedShards Unflushed { get; }
 
     /// <summary>Limits the concurrent background loads of all shards. Its unit is one load, not one byte.</summary>
     public MemoryQuota Loads { get; }

@@ -39,6 +39,7 @@ internal sealed class ShardRunner(
     private volatile LoadedShard? _shard;
     private volatile Exception? _failure;
     private volatile LazyLoader? _lazyLoader;
+    private volatile SegmentHandoff? _handoff;
     private long _failingSince;
     private CatchUpProgress? _catchUp;
     private readonly AsyncSignal _phaseChanged = new();
@@ -82,6 +83,11 @@ internal sealed class ShardRunner(
             && time.GetElapsedTime(Interlocked.Read(ref _failingSince)) >= s_capacityWait))
         ? failure
         : null;
+
+    /// <summary>Whether the shard keeps failing to load, or a segment's files cannot be read.</summary>
+    public bool IsFailing => PersistentFailure is not null || _handoff?.IsStuck == true
+        || (_failure is not null && time.GetElapsedTime(Interlocked.Read(ref _failingSince)) >= s_capacityWait)
+        || _shard?.Snapshot.Cold.Any(s => s.HasFailedToLoad) == true;
 
     public PrewarmProgress Prewarm =>
         Ready is not null && _lazyLoader is { } lazy ? lazy.Prewarm : new(At: default, Percent: 0, Failure: null);
@@ -159,7 +165,7 @@ internal sealed class ShardRunner(
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var publisher = new SegmentPublisher(shard, catalog, parts, logger);
         var lazy = _lazyLoader = new LazyLoader(shard, collection, catalog, publisher, parts, time, logger);
-        var handoff = new SegmentHandoff(channel, collection, shard, lazy, publisher, parts, time, logger);
+        var handoff = _handoff = new SegmentHandoff(channel, collection, shard, lazy, publisher, parts, time, logger);
         var damaged = await handoff.LoadTargetAsync(
             view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
         shard.SetInitialCheckpoint(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
@@ -172,7 +178,11 @@ internal sealed class ShardRunner(
             }
 
             from = LogPosition.Min(from, damaged.Start);
-            await positions.SetAsync(channel, from, ct);
+            if (PersistentFailure is null || damaged.AwaitsRebuild(catalog.Current)) // A lost file must not hold back the shared log.
+            {
+                await positions.SetAsync(channel, from, ct);
+            }
+
             foreach (var segment in damaged.Segments)
             {
                 // Report only after registering the position, so that the log retains the rows needed to rebuild the files.
@@ -188,7 +198,8 @@ internal sealed class ShardRunner(
             if (damaged.IsInherited)
             {
                 throw MiniMilvusException.Corrupted($"{damaged.Name} is damaged ({damaged.Problem.Message}); a fork cannot load "
-                    + "until the collection that wrote its shared files has rebuilt them", damaged.Problem); // F6
+                    + $"until the collection that wrote its shared files has rebuilt them; if it cannot, {ShardStatus.RepairAdvice}",
+                    damaged.Problem); // F6
             }
         }
 
@@ -227,8 +238,8 @@ internal sealed class ShardRunner(
         {
             // Retrying cannot recover these rows until an operator restores the files.
             throw MiniMilvusException.Corrupted(
-                $"{damaged.Name} is damaged ({damaged.Problem.Message}), and the log no longer contains its rows at {damaged.Start}",
-                damaged.Problem);
+                $"{damaged.Name} is damaged ({damaged.Problem.Message}), and the log no longer contains its rows at {damaged.Start}; "
+                + ShardStatus.RepairAdvice, damaged.Problem);
         }
     }
 
@@ -241,7 +252,8 @@ internal sealed class ShardRunner(
                 var why = record.CompactedFrom.IsEmpty
                     ? $"the log holds {rows} of its {record.Rows} rows"
                     : "it is a compaction output, so its files must be rebuilt first";
-                throw MiniMilvusException.Corrupted($"segment {record.Id} is damaged ({problem.Message}), and {why}", problem);
+                throw MiniMilvusException.Corrupted(
+                    $"segment {record.Id} is damaged ({problem.Message}), and {why}; if this lasts, {ShardStatus.RepairAdvice}", problem);
             }
         }
     }
@@ -316,6 +328,16 @@ internal sealed class ShardRunner(
     private async ValueTask ApplyAsync(LoadedShard shard, LogMessage message, CancellationToken ct)
     {
         var bytes = shard.BytesOf(message);
+        if (bytes == 0 && message.Body is InsertBody skipped)
+        {
+            catalog.Current.FindSegment(collection, skipped.Segment)?.RequireContains(message);
+        }
+
+        while (parts.Unflushed.MustWait(channel, bytes))
+        {
+            await Task.Delay(parts.Options.RetryDelay, time, ct);
+        }
+
         var reserved = bytes == 0 ? parts.Growing.Charge() : parts.Growing.TryReserve(bytes);
         if (reserved is null)
         {
@@ -333,6 +355,7 @@ internal sealed class ShardRunner(
     private void Reset(LoadedShard shard, Exception reason)
     {
         _shard = null;
+        parts.Unflushed.Set(channel, isFailing: false);
         Volatile.Write(ref _phase, (int)ShardPhase.Loading);
         _phaseChanged.Pulse();
         _segmentsTotal = 0;

@@ -55,7 +55,8 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
                     continue;
                 }
 
-                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record)) // Otherwise no timer is needed.
+                if (!shard.Snapshot.Sealed.IsEmpty || IsPrewarming || Eviction.IsPinned(record)
+                    || shard.Snapshot.Cold.Any(s => s.HasFailedToLoad)) // Otherwise no timer is needed.
                 {
                     var hasEmpty = shard.Snapshot.Sealed.Any(s => EvictionPolicy.IsEmpty(s.Residency!));
                     timer.Change(hasEmpty ? EvictionPolicy.EmptyTimeout : EvictionPolicy.Hysteresis, Timeout.InfiniteTimeSpan);
@@ -118,7 +119,8 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
             _prewarm = _prewarm with { Percent = cold.Count == 0 ? 100 : 100 * resident / (resident + cold.Count) };
         }
 
-        return [.. cold.Where(s => s.RetryAt <= now && (wantsAll || IsRequested(s))).Take(parts.Options.LoadConcurrency)];
+        return [.. cold.Where(s => s.RetryAt <= now && (wantsAll || IsRequested(s) || s.HasFailedToLoad))
+            .Take(parts.Options.LoadConcurrency)];
 
         // A load request for a local segment never expires, because a read is waiting for it.
         bool IsRequested(StoredSegment stored) => stored.IsRequested && (parts.Store.IsLocal || !Eviction.HasExpired(stored.UsedAt));
@@ -131,6 +133,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         try
         {
             var isPromoted = await parts.Store.ReadAsync(stored, () => TryPromoteAsync(stored, record, ct));
+            await (!isPromoted && stored.HasFailedToLoad ? parts.Store.ProbeAsync(stored.Files, ct) : Task.CompletedTask);
             stored.HasFailedToLoad = false;
             if (isPromoted)
             {

@@ -92,6 +92,20 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
             throw MiniMilvusException.Unavailable(
                 ErrorReason.CollectionNotFullyLoaded, $"segment {stored.Id} was replaced or is damaged; retry the read: {e.Message}", e);
         }
+        catch (MiniMilvusException e) when (!SealedBudget.IsShortage(e))
+        {
+            stored.HasFailedToLoad = true;
+            throw e.Kind == ErrorKind.Invalid ? MiniMilvusException.Unavailable($"segment {stored.Id}: {e.Message}", e) : e;
+        }
+    }
+
+    /// <summary>Throws unless the store grants access to every file that a cold read may need.</summary>
+    public async Task ProbeAsync(StoredFiles files, CancellationToken ct)
+    {
+        var paths = (await OpenAsync(Origin, files.Record, ct)).Manifest.Files.Select(f => f.Path)
+            .Concat(files.Record.Indexes.Where(i => i.ColdBytes > 0).Select(i => ObjectPaths.ColdIndexOf(i.Path)))
+            .Concat(files.Deletes.Select(f => f.Path));
+        await Task.WhenAll(paths.Select(path => Origin.GetRangeAsync(path, 0, 1, ct).AsTask()));
     }
 
     public Task<SegmentReader> OpenAsync(SegmentRecord record, CancellationToken ct) => OpenAsync(objects, record, ct);

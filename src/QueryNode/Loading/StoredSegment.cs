@@ -45,7 +45,10 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
     /// <summary>The earliest time for another attempt to load it.</summary>
     public TimeSpan RetryAt { get; set; }
 
-    /// <summary>Whether the last attempt to load it failed for a reason other than a lack of space.</summary>
+    /// <summary>Whether all its files were accessible when the shard moved here.</summary>
+    public bool IsProbed { get; set; }
+
+    /// <summary>Whether the last attempt to load or read it failed for a reason other than a lack of space.</summary>
     public bool HasFailedToLoad { get; set; }
 
     /// <summary>How many times a load has run out of memory since the last prewarm request.</summary>

@@ -29,6 +29,11 @@ internal sealed record TargetDamage(IReadOnlyList<DamagedSegment> Segments, IRea
 
     public string Name => Segments.Count > 0 ? $"segment {Segments[0].Record.Id}" : $"delete file {Deletes[0].Record.Id}";
 
+    /// <summary>Whether a data node may still rebuild one of the files, and so needs the log.</summary>
+    public bool AwaitsRebuild(CatalogSnapshot now) => Segments.Select(s => s.Record.Inherited?.Channel ?? s.Record.Channel)
+        .Concat(Deletes.Select(d => d.Record.Inherited?.Channel ?? d.Record.Channel))
+        .Any(writer => now.HasDamage(writer) && now.CheckpointOf(writer)?.FailureOf(ReportJob.Rebuild) is null);
+
     /// <summary>Whether one of the files has left the catalog, which means that it was garbage-collected rather than damaged.</summary>
     public bool IsStale(CatalogSnapshot now, VChannel channel, CollectionId collection) =>
         Segments.Any(

@@ -30,11 +30,19 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// <summary>Delete files found damaged when the target was loaded. The log is retained for them until they are repaired.</summary>
     private List<DamagedDeletes> _damagedDeletes = [];
 
+    /// <summary>The manifests that were damaged at the first load, whose caller reports them.</summary>
+    private HashSet<string> _damagedAtStart = [];
+
+    private Exception? _loadFailure;
+
     /// <summary>
     /// The known compaction outputs. An intermediate output is kept after it leaves the catalog, to trace a loaded segment to its
     /// successor.
     /// </summary>
     private readonly Dictionary<SegmentId, SegmentRecord> _outputs = [];
+
+    /// <summary>Whether a new segment has failed to load for so long that the retries have reached their longest delay.</summary>
+    public bool IsStuck { get; private set; }
 
     /// <summary>
     /// Publishes all flushed segments. Local segments are loaded, while segments in a bucket stay cold. Damaged or missing files are
@@ -93,6 +101,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         ReleaseObsolete(view, record, lineage);
+        _damagedAtStart = [.. damaged.Select(s => s.Record.ManifestPath)];
         return new TargetDamage([.. damaged], _damagedDeletes);
     }
 
@@ -104,12 +113,29 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         var backoff = new Backoff(time, parts.Options.RetryDelay, parts.Options.RetryDelayMax);
         while (true)
         {
+            _loadFailure = null;
+            parts.Unflushed.Set(channel, view.CheckpointOf(channel)?.FailureOf(ReportJob.Flush) is not null);
             var (hasRows, hasIndexes) = await CatchUpAsync(view, backoff.Next, ct);
             if (hasRows && view.CheckpointOf(channel) is { } checkpoint)
             {
                 // Trim only now that all rows of this view are loaded. Until then, a segment may need deletes below its checkpoint.
                 shard.TrimDeletes(checkpoint.Position);
                 checkpointed(checkpoint.Position);
+            }
+
+            IsStuck = _loadFailure is not null && backoff.Next >= parts.Options.RetryDelayMax;
+            if (IsStuck && !hasRows && !SealedBudget.IsShortage(_loadFailure!))
+            {
+                // The growing form keeps serving, but not at the cost of the log or the memory that other collections need.
+                if (parts.Growing.IsWaitedFor || parts.Memory.Pressure > 0)
+                {
+                    throw MiniMilvusException.Unavailable($"{channel}: memory is short, and {_loadFailure!.Message}", _loadFailure);
+                }
+
+                if (view.CheckpointOf(channel) is { } known && (!view.HasDamage(channel) || known.FailureOf(ReportJob.Rebuild) is not null))
+                {
+                    checkpointed(known.Position);
+                }
             }
 
             lazy.Changed.Pulse();
@@ -149,7 +175,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             {
                 if (!shard.IsSettled(segment.Id))
                 {
-                    if (!segment.CompactedFrom.IsEmpty && !CanReplace(segment, record, lineage, out var isBehind))
+                    if (!segment.CompactedFrom.IsEmpty && !CanReplace(segment, view, lineage, out var isBehind))
                     {
                         // The compaction inputs continue to serve reads.
                         hasIndexes &= !isBehind; // False makes the caller retry.
@@ -167,7 +193,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             catch (Exception e) when (e is not OperationCanceledException)
             {
                 // The growing form or the compaction inputs continue to serve reads, so it is safe to retry later.
-                Log.LoadFailed(logger, e, channel, segment.Id, delay);
+                Log.LoadFailed(logger, _loadFailure = e, channel, segment.Id, delay);
                 hasIndexes = false;
                 hasRows &= !segment.CompactedFrom.IsEmpty && lineage.IsHeld(segment, shard.IsSettled);
             }
@@ -180,13 +206,15 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// <param name="isBehind">
     /// True if the shard only needs to catch up, so the caller must retry even if the catalog does not change.
     /// </param>
-    private bool CanReplace(SegmentRecord output, CollectionRecord record, Lineage lineage, out bool isBehind)
+    private bool CanReplace(SegmentRecord output, CatalogSnapshot view, Lineage lineage, out bool isBehind)
     {
         // The output lacks the rows deleted up to PurgedUntil, so wait until tSafe reaches that timestamp. The exception is when replay is
         // blocked on memory that the replacement frees. Reads then fail with a retriable error until tSafe catches up.
         isBehind = shard.SafeTime.Value < output.PurgedUntil && !parts.Growing.IsWaitedFor;
         // The inputs prevent trimming of the delete buffer (Q10), so do not wait for the output's index if replay needs memory.
-        if (isBehind || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor)
+        // Nor if index builds are failing, because the inputs' files would never be erased.
+        if (isBehind || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor
+            || view.CheckpointOf(channel)?.FailureOf(ReportJob.IndexBuild) is not null)
         {
             return !isBehind;
         }
@@ -200,7 +228,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         }
 
         var coldIndexes = cold.SelectMany(s => s.Record.Indexes).Where(i => i.ColdBytes > 0);
-        return !record.Indexes.Any(i => output.Indexes.All(built => built.IndexId != i.Id)
+        return !view.Collections[collection].Indexes.Any(i => output.Indexes.All(built => built.IndexId != i.Id)
             && (resident.Exists(s => s.HasGraph(i.Field, i.Id)) || coldIndexes.Any(built => built.IndexId == i.Id)));
     }
 
@@ -209,7 +237,18 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     {
         var (record, hasIndexes) = (stored.Record, true);
         stored.UsedAt = shard.Snapshot.Stored.Select(s => s.UsedAt).Append(TimeSpan.MinValue).Max();
-        if (await LoadOrPublishColdAsync(stored, owner, ct) is { } segment)
+        SealedSegment? segment;
+        try
+        {
+            segment = await LoadOrPublishColdAsync(stored, owner, ct);
+        }
+        catch (MiniMilvusException e) when (SegmentStore.IsDamage(e) && !record.IsDamaged && !_damagedAtStart.Contains(record.ManifestPath))
+        {
+            await parts.Damage.ReportAsync(record, ct);
+            throw;
+        }
+
+        if (segment is not null)
         {
             try
             {

@@ -66,7 +66,7 @@ internal sealed class BucketReader(IObjectStore bucket)
         {
             try
             {
-                var chunk = hasFailed ? default : await GetRangeAsync(key, offset, ChunkBytes, ct);
+                var chunk = hasFailed ? default : await GetRangeAsync(key, offset, Math.Min(ChunkBytes, bytes - offset), ct);
                 await previous;
                 await write(RequireLength(key, chunk, bytes - offset));
             }

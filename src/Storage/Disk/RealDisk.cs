@@ -54,6 +54,8 @@ public sealed class RealDisk : IDisk
     /// <summary>The absolute path of the folder.</summary>
     public string Root => _root;
 
+    internal ReplacedFileGuard? Replacements { get; set; }
+
     public ValueTask<IDiskFile> OpenAsync(string path, DiskOpenMode mode, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
@@ -67,7 +69,8 @@ public sealed class RealDisk : IDisk
             _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, null),
         };
         var files = mode == DiskOpenMode.Read ? _reading : _writing;
-        return new(new RealDiskFile(files, files.Add(Open(open), () => Open(FileMode.Open)), full, _queue, maps: !IsRemote));
+        var file = new RealDiskFile(files, files.Add(Open(open), () => Open(FileMode.Open)), full, _queue, maps: !IsRemote);
+        return new(mode == DiskOpenMode.Read || Replacements is null ? file : Replacements.Wrap(file, path, full));
 
         SafeFileHandle Open(FileMode how) => Guard(() => File.OpenHandle(full, how, access, FileShare.ReadWrite | FileShare.Delete));
     }

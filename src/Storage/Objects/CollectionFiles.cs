@@ -1,10 +1,14 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Storage.Objects;
 
 public static class CollectionFiles
 {
+    /// <summary>This many failed deletes suggest an outage, and not a fault of single files.</summary>
+    private const int FailuresMax = 3;
+
     /// <summary>Deletes every file of a collection that is dropped: of its segments, indexes and deletes.</summary>
     /// <returns>How many there were.</returns>
     public static async ValueTask<int> DeleteCollectionAsync(this IObjectStore objects, CollectionId collection, CancellationToken ct) =>
@@ -14,22 +18,43 @@ public static class CollectionFiles
     public static async ValueTask<(int Deleted, int Kept)> DeleteUnsharedAsync(
         this IObjectStore objects, CollectionId collection, SharedFiles shared, CancellationToken ct)
     {
-        var (deleted, kept) = (0, 0);
-        foreach (var prefix in new[] { ObjectPaths.CollectionPrefix(collection), ObjectPaths.DeletesPrefix(collection) })
+        var files = await objects.ListFilesAsync(collection, ct);
+        var deleted = await objects.DeleteAllAsync(files.Select(f => f.Key).Where(key => !shared.Contains(key)), ct);
+        return (deleted, files.Count - deleted);
+    }
+
+    /// <summary>A collection's segment, index and delete files.</summary>
+    internal static async ValueTask<List<ObjectInfo>> ListFilesAsync(this IObjectStore objects, CollectionId id, CancellationToken ct)
+    {
+        var files = new List<ObjectInfo>();
+        foreach (var prefix in new[] { ObjectPaths.CollectionPrefix(id), ObjectPaths.DeletesPrefix(id) })
         {
             await foreach (var file in objects.ListAsync(prefix, ct))
             {
-                if (shared.Contains(file.Key))
-                {
-                    kept++;
-                    continue;
-                }
-
-                await objects.DeleteAsync(file.Key, ct);
-                deleted++;
+                files.Add(file);
             }
         }
 
-        return (deleted, kept);
+        return files;
+    }
+
+    /// <summary>Continues past a file that cannot be deleted, and throws its error at the end.</summary>
+    internal static async ValueTask<int> DeleteAllAsync(this IObjectStore objects, IEnumerable<string> keys, CancellationToken ct)
+    {
+        var (deleted, failures) = (0, new List<MiniMilvusException>());
+        foreach (var key in keys.TakeWhile(_ => failures.Count < FailuresMax))
+        {
+            try
+            {
+                await objects.DeleteAsync(key, ct);
+                deleted++;
+            }
+            catch (MiniMilvusException e)
+            {
+                failures.Add(e);
+            }
+        }
+
+        return failures is [var first, ..] ? throw first : deleted;
     }
 }

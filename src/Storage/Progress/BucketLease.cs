@@ -55,14 +55,14 @@ internal sealed class BucketLease(
     }
 
     /// <summary>Returns when the previous holder no longer serves. Throws Invalid if it is alive.</summary>
-    public async Task ClaimAsync(string owner, CancellationToken ct)
+    public async Task ClaimAsync(string owner, List<ProgressMark> counters, CancellationToken ct)
     {
         _owner = owner;
         var previous = await ReadClaimAsync(ct);
         await WriteClaimAsync(process, ct);
 
         // A claim without the newest mark is that of an interrupted start, and says nothing about the holder.
-        if (previous.Owner.Length > 0 && await ProgressMark.ListAsync(objects, ct) is [.., var newest]
+        if (previous.Owner.Length > 0 && await ProgressMark.ListAsync(objects, counters, ct) is [.., var newest]
             && (newest.Owner != previous.Owner || (previous.Process.Length > 0 && isAlive(previous.Process))))
         {
             Waiting?.Invoke(ProcessMark.Describe(previous.Process));
@@ -122,7 +122,7 @@ internal sealed class BucketLease(
         {
             _isContested = true; // Until the marks have been listed, the restored claim proves nothing.
             await WriteClaimAsync(process, ct);
-            if ((await ProgressMark.ListAsync(objects, ct)).Find(mark => mark.Start >= own.Start && mark.Owner != _owner) is { } newer)
+            if ((await ProgressMark.ListAsync(objects, [], ct)).Find(m => m.Start >= own.Start && m.Owner != _owner) is { } newer)
             {
                 _isDeposed = true;
                 deposed(OutdatedMetadata.Error($"a server with a copy of this metadata has taken over the bucket ({newer.ObjectKey})"));

@@ -41,6 +41,9 @@ internal sealed class MarkedMetaStore : IMetaStore, IAsyncDisposable
     private MarkedMetaStore(IMetaStore meta, IObjectStore objects, BucketLease? lease, TimeProvider time, Action<Exception> failed) =>
         (_meta, _objects, _lease, _time, _failed, _loop) = (meta, objects, lease, time, failed, new BackgroundTask(RunAsync));
 
+    /// <summary>Whether the store is a separate service, which would accept writes after it was restored.</summary>
+    public bool IsExternal { get; set; }
+
     /// <summary>Throws Invalid if the metadata is older than the data, or if a server with a copy of it is running.</summary>
     /// <param name="owner">Random letters and digits.</param>
     /// <param name="lease">Acquired here. Null if a folder lock or etcd already excludes a second server.</param>
@@ -50,16 +53,27 @@ internal sealed class MarkedMetaStore : IMetaStore, IAsyncDisposable
         CancellationToken ct)
     {
         var store = new MarkedMetaStore(meta, objects, lease, time, failed);
-        await (lease?.ClaimAsync(owner, ct) ?? Task.CompletedTask);
+        var counters = ProgressMark.In(await meta.RangeAsync(ProgressMark.Prefix, ct));
+        await (lease?.ClaimAsync(owner, counters, ct) ?? Task.CompletedTask);
+        store._stored = await ProgressMark.ListAsync(objects, counters, ct);
         await store.CreateCounterAsync(owner, ct);
         await (lease?.AcquireAsync(store._counter, ct) ?? Task.CompletedTask);
         store._loop.Start();
         return store;
     }
 
-    public ValueTask<MetaTransactionResult> TransactAsync(
-        ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct) =>
-        Changes(operations, s_markedKeys) ? TransactAndMarkAsync(compares, operations, ct) : _meta.TransactAsync(compares, operations, ct);
+    public async ValueTask<MetaTransactionResult> TransactAsync(
+        ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
+    {
+        var isMarked = Changes(operations, s_markedKeys);
+        if (IsExternal && (isMarked || Changes(operations, [CatalogKeys.CheckpointPrefix])))
+        {
+            // In restored metadata, a new checkpoint would pass the rows of segments whose records are lost.
+            await RangeAsync(ProgressMark.Prefix, ct);
+        }
+
+        return await (isMarked ? TransactAndMarkAsync(compares, operations, ct) : _meta.TransactAsync(compares, operations, ct));
+    }
 
     public ValueTask<MetaEntry?> GetAsync(string key, CancellationToken ct) => _meta.GetAsync(key, ct);
 
@@ -99,7 +113,6 @@ internal sealed class MarkedMetaStore : IMetaStore, IAsyncDisposable
 
     private async Task CreateCounterAsync(string owner, CancellationToken ct)
     {
-        _stored = await ProgressMark.ListAsync(_objects, ct);
         var counters = ProgressMark.In(await _meta.RangeAsync(ProgressMark.Prefix, ct));
         if (ProgressMark.FindUnreached(_stored, counters) is { } evidence)
         {

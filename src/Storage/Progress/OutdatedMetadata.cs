@@ -6,7 +6,7 @@ namespace MiniMilvus.Storage.Progress;
 internal static class OutdatedMetadata
 {
     public const string Advice = "use the metadata that last served this data (--data or --etcd.endpoints); "
-        + "if it is lost, see \"Old or lost metadata\" in docs/operating/troubleshooting.md";
+        + "if this is a copy, run `minimilvus repair metadata`; see \"Old or lost metadata\" in docs/operating/troubleshooting.md";
 
     public static string Describe(string evidence) =>
         $"the metadata is older than its data: {evidence}. It was restored from a copy, or another server has run on a copy of it";

@@ -22,36 +22,56 @@ internal sealed record ProgressMark(long Start, string Owner, long Count)
 
     public string MetaKey => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Start}-{Owner}");
 
-    public string ObjectKey => string.Create(CultureInfo.InvariantCulture, $"{MetaKey}-{Count}");
+    /// <summary>Padded, so that marks are listed in order. Release 0.5.0 stored them under <see cref="ToString"/>.</summary>
+    public string ObjectKey => StoredKey ?? string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Start:D9}-{Owner}-{Count:D12}");
+
+    private string? StoredKey { get; init; }
 
     /// <summary>The marks in the object store, oldest first.</summary>
-    public static async ValueTask<List<ProgressMark>> ListAsync(IObjectStore objects, CancellationToken ct)
+    /// <param name="counters">Lets the listing skip the older marks, each of which has left a delete marker in a versioned bucket.</param>
+    public static async ValueTask<List<ProgressMark>> ListAsync(IObjectStore objects, List<ProgressMark> counters, CancellationToken ct)
     {
-        var keys = new List<string>();
-        await foreach (var info in objects.ListAsync(Prefix, ct))
+        const int Margin = 256;
+        if (counters.FindAll(counter => counter.Count > 0) is not [.., var last] used)
         {
-            keys.Add(info.Key);
+            return await ListAfterAsync("");
         }
 
-        return Parse(keys);
+        // A short run may have ended before it deleted its predecessor's marks.
+        var first = last.Count < Margin && used is [.., var previous, _] ? previous : last;
+        var recent = await ListAfterAsync((first with { Count = Math.Max(0, first.Count - Margin) }).ObjectKey[..^1]);
+        return recent.Exists(mark => mark.Owner == last.Owner || mark.Owner == first.Owner) ? recent : await ListAfterAsync("");
+
+        async Task<List<ProgressMark>> ListAfterAsync(string after)
+        {
+            var keys = new List<string>();
+            await foreach (var info in objects.ListAsync(Prefix, after, ct))
+            {
+                keys.Add(info.Key);
+            }
+
+            return Parse(keys, isStored: true);
+        }
     }
 
     /// <summary>The counters in the metadata, oldest first.</summary>
     public static List<ProgressMark> In(MetaRange metadata) => Parse(metadata.Entries
         .Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal))
-        .Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Key}-{CatalogCodec.Number(entry)}")));
+        .Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Key}-{CatalogCodec.Number(entry)}")), isStored: false);
 
     /// <summary>Describes a newest mark that the metadata has not reached, or returns null.</summary>
     /// <param name="counters">Must have been read after <paramref name="stored"/>.</param>
     public static string? FindUnreached(List<ProgressMark> stored, List<ProgressMark> counters) => stored
         .Where(mark => mark.Start == stored[^1].Start && !counters.Exists(mark.IsReachedBy))
-        .Select(mark => $"the storage has the mark {mark.ObjectKey}, but the metadata "
-            + (counters.Count == 0 ? "has none" : $"ends at {counters[^1].ObjectKey}"))
+        .Select(mark => $"the storage has the mark {mark}, but the metadata "
+            + (counters.Count == 0 ? "has none" : $"ends at {counters[^1]}"))
         .LastOrDefault();
 
     public bool IsReachedBy(ProgressMark counter) => counter.Start == Start && counter.Owner == Owner && counter.Count >= Count;
 
-    private static List<ProgressMark> Parse(IEnumerable<string> keys)
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{MetaKey}-{Count}");
+
+    private static List<ProgressMark> Parse(IEnumerable<string> keys, bool isStored)
     {
         var marks = new List<ProgressMark>();
         foreach (var key in keys)
@@ -60,7 +80,7 @@ internal sealed record ProgressMark(long Start, string Owner, long Count)
                 && long.TryParse(first, CultureInfo.InvariantCulture, out var start)
                 && long.TryParse(last, CultureInfo.InvariantCulture, out var count))
             {
-                marks.Add(new ProgressMark(start, owner, count));
+                marks.Add(new ProgressMark(start, owner, count) { StoredKey = isStored ? key : null });
             }
         }
 

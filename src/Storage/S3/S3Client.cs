@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -17,7 +18,7 @@ internal static class S3Client
         HttpMessageHandler handler = new SocketsHttpHandler
         {
             MaxConnectionsPerServer = options.ConnectionsMax, ConnectTimeout = options.ConnectTimeout, AllowAutoRedirect = false,
-            ConnectCallback = PeerDialer.Default.ConnectCallback,
+            ConnectCallback = ConnectAsync,
         };
         if (options.Profile.SignsForGoogle)
         {
@@ -64,5 +65,26 @@ internal static class S3Client
         }
 
         return config;
+    }
+
+    /// <summary>Limits the unsent bytes in the kernel. Its buffer would otherwise hide the progress of megabytes on a slow link.</summary>
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
+    {
+        const int LinuxOption = 25, MacOption = 0x201, UnsentBytesMax = 256 << 10; // TCP_NOTSENT_LOWAT
+        var socket = await PeerDialer.Default.ConnectAsync(context.DnsEndPoint, ct);
+        try
+        {
+            if (OperatingSystem.IsLinux() || OperatingSystem.IsMacOS())
+            {
+                socket.SetRawSocketOption(
+                    (int)ProtocolType.Tcp, OperatingSystem.IsLinux() ? LinuxOption : MacOption, BitConverter.GetBytes(UnsentBytesMax));
+            }
+        }
+        catch (SocketException)
+        {
+            // Some sandboxes lack the option. Progress is then seen later.
+        }
+
+        return new NetworkStream(socket, ownsSocket: true);
     }
 }

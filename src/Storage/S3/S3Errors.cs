@@ -26,12 +26,18 @@ internal static class S3Errors
         "XMinioInvalidResourceName",
     ];
 
+    private static readonly string[] Full =
+        ["XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "QuotaExceeded", "InsufficientCapacity", "InsufficientStorage"];
+
+    public static bool AsksForDigest(MiniMilvusException e) => CodeOf(e) == "MissingContentMD5"
+        || (CodeOf(e) == "InvalidRequest" && e.Message.Contains("Content-MD5", StringComparison.OrdinalIgnoreCase));
+
     /// <summary>The store's error code; null if the store did not answer.</summary>
     public static string? CodeOf(MiniMilvusException e) => (e.InnerException as AmazonServiceException)?.ErrorCode;
 
     /// <summary>Whether wrong credentials, or a wrong bucket, region or profile, would explain the error.</summary>
     public static bool RejectsSettings(MiniMilvusException e) =>
-        e.InnerException is AmazonServiceException answer && !Passing.Contains(answer.ErrorCode)
+        e.InnerException is AmazonServiceException answer && !Passing.Contains(answer.ErrorCode) && e.Reason != ErrorReason.DiskFull
         && ((int)answer.StatusCode is 301 or 400 or 401 or 403 or 405 or 501
             || answer.ErrorCode is "NoSuchBucket" or "BucketAlreadyExists" or "BucketNameUnavailable");
 
@@ -66,6 +72,8 @@ internal static class S3Errors
             (412, "PreconditionFailed") or (409, "FileAlreadyExists") when isConditional => Conflict(text, e),
             (501, "NotImplemented") when isConditional => new MiniMilvusException(ErrorKind.Invalid, ErrorReason.NotSupported, text, e),
             (_, var code) when Permanent.Contains(code) => Invalid(text, e),
+            (var status, var code) when operation == "put" && (status == 507 || Full.Contains(code)) => MiniMilvusException.Unavailable(
+                ErrorReason.DiskFull, $"the bucket is full; raise its quota, or run `minimilvus repair space`: {text}", e),
             (_, "NoSuchBucket") => MiniMilvusException.Unavailable(
                 $"{options.Name} does not exist: create it, or correct the settings ({operation} of '{key}')", e),
             (401 or 403, var code) when !Passing.Contains(code) => MiniMilvusException.Unavailable(

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using System.Text;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -11,7 +12,7 @@ namespace MiniMilvus.Storage.S3;
 
 /// <summary>
 /// Objects in a bucket, through AWSSDK.S3; one call is one request (a list: one a page; MinIO's put bound to an ETag: two), never retried
-/// here. Every request ends within its time limit. A whole object is one put: multipart uploads are not used, for their commit is not
+/// here. A request without progress times out. A whole object is one put: multipart uploads are not used, for their commit is not
 /// conditional everywhere. Only the store's own answer counts, and anything else is Unavailable (D3). So are rejected credentials and a
 /// missing bucket once the store is open. A condition that the store does not implement is Invalid (reason NotSupported).
 /// </summary>
@@ -22,6 +23,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
     private readonly AmazonS3Client _client;
     private readonly IDisposable _sockets;
     private readonly TimeProvider _time;
+    private volatile bool _needsDigest;
 
     private S3ObjectStore(S3Options options, TimeProvider time)
     {
@@ -41,7 +43,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         try
         {
             // AWSSDK has its own retries for obtaining credentials, so this step is not repeated.
-            await store.RunAsync("open", "", 0, null, _ => Task.FromResult(true), ct);
+            await store.RunAsync("open", "", _ => Task.FromResult(true), ct);
             await new StartupRetry(time).RunAsync(() => store.FindBucketAsync(ct), ct);
             return store;
         }
@@ -62,7 +64,8 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
 
         // A put that was given up may still be sending for a moment: the stream ends with the call, and the signed hash refuses changed
         // bytes.
-        using var stream = new SequenceStream(content);
+        using var deadline = new TransferDeadline(Options.TimeoutOf(content.Length), _time);
+        using var stream = new SequenceStream(content) { OnRead = deadline.Advance };
         var request = new PutObjectRequest
         {
             BucketName = Options.Bucket,
@@ -71,10 +74,19 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
             AutoCloseStream = false,
             UseChunkEncoding = false,
             ContentType = "application/octet-stream",
+            MD5Digest = _needsDigest ? DigestOf(content) : null,
         };
         S3Conditions.Add(request, condition, Options);
-        var response = await RunAsync("put", key, content.Length, condition, token => _client.PutObjectAsync(request, token), ct);
-        return new ObjectInfo(key, content.Length, RequireETag("put", key, response.ETag));
+        try
+        {
+            var response = await RunAsync("put", key, deadline, condition, token => _client.PutObjectAsync(request, token), ct);
+            return new ObjectInfo(key, content.Length, RequireETag("put", key, response.ETag));
+        }
+        catch (MiniMilvusException e) when (request.MD5Digest is null && S3Errors.AsksForDigest(e))
+        {
+            _needsDigest = true; // The bucket has a default retention period. Other buckets are spared the cost of the digest.
+            return await PutAsync(key, content, condition, ct);
+        }
     }
 
     /// <summary>
@@ -105,7 +117,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         try
         {
             var request = new GetObjectRequest { BucketName = Options.Bucket, Key = KeyOf(key), ByteRange = new ByteRange(0, 0) };
-            using var found = await RunAsync("head", key, 0, null, token => _client.GetObjectAsync(request, token), ct);
+            using var found = await RunAsync("head", key, token => _client.GetObjectAsync(request, token), ct);
             return S3Ranges.ObjectBytes(found) is { } bytes
                 ? new ObjectInfo(key, bytes, RequireETag("head", key, found.ETag))
                 : throw MiniMilvusException.Unavailable(
@@ -114,7 +126,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         catch (MiniMilvusException e) when (S3Errors.CodeOf(e) == "InvalidRange")
         {
             // The object is empty.
-            var found = await RunAsync("head", key, 0, null,
+            var found = await RunAsync("head", key,
                 token => _client.GetObjectMetadataAsync(Options.Bucket, KeyOf(key), token), ct);
             return new ObjectInfo(key, found.ContentLength, RequireETag("head", key, found.ETag));
         }
@@ -170,7 +182,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         try
         {
             var request = new DeleteObjectRequest { BucketName = Options.Bucket, Key = KeyOf(key) };
-            await RunAsync("delete", key, 0, null, token => _client.DeleteObjectAsync(request, token), ct);
+            await RunAsync("delete", key, token => _client.DeleteObjectAsync(request, token), ct);
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
         {
@@ -182,6 +194,20 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
     {
         _client.Dispose();
         _sockets.Dispose();
+    }
+
+    /// <summary>Counts only those on the first page of versions.</summary>
+    internal async Task<int> CountDeleteMarkersAsync(CancellationToken ct)
+    {
+        var request = new ListVersionsRequest { BucketName = Options.Bucket, Prefix = Options.Prefix, MaxKeys = Options.ListPageKeys };
+        var page = await RunAsync("list", Options.Prefix, token => _client.ListVersionsAsync(request, token), ct);
+        return page.Versions?.Count(version => version.IsDeleteMarker == true) ?? 0;
+    }
+
+    private static string DigestOf(ReadOnlySequence<byte> content)
+    {
+        using var stream = new SequenceStream(content);
+        return Convert.ToBase64String(CryptographicOperations.HashData(HashAlgorithmName.MD5, stream));
     }
 
     private async ValueTask<ListObjectsV2Response> FindBucketAsync(CancellationToken ct)
@@ -202,7 +228,7 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
     {
         try
         {
-            await RunAsync("create", Options.Bucket, 0, null,
+            await RunAsync("create", Options.Bucket,
                 token => _client.PutBucketAsync(new PutBucketRequest { BucketName = Options.Bucket }, token), ct);
         }
         catch (MiniMilvusException e) when (S3Errors.CodeOf(e) == "BucketAlreadyOwnedByYou")
@@ -235,10 +261,11 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         var request = new GetObjectRequest { BucketName = Options.Bucket, Key = KeyOf(key), ByteRange = range };
         try
         {
-            using var response = await RunAsync("get", key, 0, null, token => _client.GetObjectAsync(request, token), ct);
+            using var response = await RunAsync("get", key, token => _client.GetObjectAsync(request, token), ct);
             RequireETag("get", key, response.ETag);
             S3Ranges.Check(response, range, key, Options);
-            return await RunAsync("get", key, response.ContentLength, null, token => ReadAsync(key, response, token), ct);
+            using var deadline = new TransferDeadline(Options.TimeoutOf(response.ContentLength), _time);
+            return await RunAsync("get", key, deadline, null, token => ReadAsync(key, response, deadline, token), ct);
         }
         catch (MiniMilvusException e) when (range is not null && S3Errors.CodeOf(e) == "InvalidRange")
         {
@@ -246,7 +273,8 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> ReadAsync(string key, GetObjectResponse response, CancellationToken ct)
+    private async Task<ReadOnlyMemory<byte>> ReadAsync(
+        string key, GetObjectResponse response, TransferDeadline deadline, CancellationToken ct)
     {
         if (response.ContentLength > Array.MaxLength)
         {
@@ -256,16 +284,14 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         // What the server says is believed as it comes true: it costs no memory before.
         var buffer = GC.AllocateUninitializedArray<byte>((int)Math.Min(response.ContentLength, UnseenBytesMax));
         var read = 0;
-        while (true)
+        while (read < buffer.Length && await response.ResponseStream.ReadAsync(buffer.AsMemory(read), ct) is > 0 and var received)
         {
-            read += await response.ResponseStream.ReadAtLeastAsync(
-                buffer.AsMemory(read), buffer.Length - read, throwOnEndOfStream: false, ct);
-            if (read < buffer.Length || read == response.ContentLength)
+            read += received;
+            deadline.Advance(received);
+            if (read == buffer.Length)
             {
-                break;
+                Array.Resize(ref buffer, (int)Math.Min(response.ContentLength, 4L * buffer.Length));
             }
-
-            Array.Resize(ref buffer, (int)Math.Min(response.ContentLength, 4L * buffer.Length));
         }
 
         // also where the checksum is verified
@@ -282,14 +308,19 @@ public sealed class S3ObjectStore : IObjectStore, IDisposable
         {
             BucketName = Options.Bucket, Prefix = prefix, MaxKeys = keys, StartAfter = after, ContinuationToken = token,
         };
-        return RunAsync("list", prefix, 0, null, t => _client.ListObjectsV2Async(request, t), ct);
+        return RunAsync("list", prefix, t => _client.ListObjectsV2Async(request, t), ct);
     }
 
-    private async ValueTask<T> RunAsync<T>(
-        string operation, string key, long bytes, PutCondition? condition, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    private async ValueTask<T> RunAsync<T>(string operation, string key, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    {
+        using var deadline = new TransferDeadline(Options.RequestTimeout, _time);
+        return await RunAsync(operation, key, deadline, condition: null, call, ct);
+    }
+
+    private async ValueTask<T> RunAsync<T>(string operation, string key, TransferDeadline deadline, PutCondition? condition,
+        Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
-        using var deadline = new CancellationTokenSource(Options.TimeoutOf(bytes), _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
         if (_credentials is AmbientCredentials ambient)
         {

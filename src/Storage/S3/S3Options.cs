@@ -28,12 +28,12 @@ public sealed record S3Options
     /// <summary>Null takes the profile's choice.</summary>
     public bool? PathStyle { get; init; }
 
-    /// <summary>Bounds a request; a longer body gets more, by <see cref="BytesPerSecondMin"/>.</summary>
+    /// <summary>How long a request may make no progress. A larger body gets longer, by <see cref="BytesPerSecondMin"/>.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The slowest transfer that is not given up.</summary>
+    /// <summary>The assumed rate while progress is invisible, as when the store processes a received object.</summary>
     public long BytesPerSecondMin { get; init; } = 1024 * 1024;
 
     public int ConnectionsMax { get; init; } = 64;
@@ -53,7 +53,7 @@ public sealed record S3Options
     public string Name =>
         $"{Profile} bucket '{Bucket}' at {EffectiveEndpoint?.GetLeftPart(UriPartial.Authority) ?? $"AWS region {EffectiveRegion}"}";
 
-    /// <summary>Bounds a request that carries so many bytes either way.</summary>
+    /// <summary>How long a request with a body of this size may make no progress.</summary>
     internal TimeSpan TimeoutOf(long bytes) => RequestTimeout + TimeSpan.FromSeconds((double)bytes / BytesPerSecondMin);
 
     /// <exception cref="MiniMilvusException">Invalid: which setting, what was expected, what was found.</exception>

@@ -50,6 +50,10 @@ internal sealed class S3ReplyFilter(HttpMessageHandler inner) : DelegatingHandle
                 _expectsRequestId = true;
             }
         }
+        else if (request.RequestUri.Query.TrimStart('?').Split('&').Any(parameter => parameter is "versions" or "versions="))
+        {
+            Require(IsDocument(await BufferAsync(reply, ct), "ListVersionsResult", "IsTruncated"), "a complete listing");
+        }
         else if (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head)
         {
             // A static page has an ETag and supports ranges, just like an object.

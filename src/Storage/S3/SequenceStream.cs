@@ -15,6 +15,8 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
     private long _position;
     private bool _ended;
 
+    public Action<int>? OnRead { get; init; }
+
     public override bool CanRead => true;
 
     public override bool CanSeek => true;
@@ -43,6 +45,7 @@ internal sealed class SequenceStream(ReadOnlySequence<byte> content) : Stream
         var end = content.GetPosition(take, _at);
         content.Slice(_at, end).CopyTo(buffer);
         (_at, _position) = (end, _position + take);
+        OnRead?.Invoke(take);
         return take;
     }
 

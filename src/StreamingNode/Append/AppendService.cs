@@ -17,6 +17,8 @@ namespace MiniMilvus.StreamingNode.Append;
 /// </summary>
 internal sealed class AppendService(TimeProvider time, IStationSink stations) : IStreamingHandler
 {
+    public const string RepairAdvice = "restore it from a copy, or stop the server and run `minimilvus repair log`";
+
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<PChannel, ChannelOwner> _owners = new();
@@ -165,7 +167,7 @@ internal sealed class AppendService(TimeProvider time, IStationSink stations) : 
         if (!_owners.TryGetValue(channel, out var owner))
         {
             return _corrupt.TryGetValue(channel, out var damage)
-                ? throw MiniMilvusException.Corrupted($"the log is damaged: {damage.Message}", damage)
+                ? throw MiniMilvusException.Corrupted($"the log is damaged: {damage.Message}; {RepairAdvice}", damage)
                 : null;
         }
 

@@ -22,6 +22,17 @@ internal sealed class BacklogThrottle(
 
     public double Pressure => _watermarks.PressureAt(gauge.Bytes);
 
+    /// <summary>The shards that cannot flush and have used up their share. Their part of the log no longer counts as backlog.</summary>
+    public IReadOnlySet<VChannel> Blocked { get; private set; } = new HashSet<VChannel>();
+
+    /// <summary>Why all appends are rejected, or null.</summary>
+    public string? Overload =>
+        gauge.Bytes > _watermarks.High ? "too much of the log is not flushed" : memory.Pressure >= 1 ? "memory is full" : null;
+
+    public Func<VChannel, bool> CannotFlush { get; set; } = _ => false;
+
+    public void UpdateBlocked(IEnumerable<VChannel> shards) => Blocked = shards.Where(IsBlocked).ToHashSet();
+
     public ValueTask DelayIfNeededAsync(CancellationToken ct)
     {
         var memoryPressure = memory.Pressure;
@@ -40,8 +51,15 @@ internal sealed class BacklogThrottle(
         return new(Task.Delay(delay, time, ct));
     }
 
-    public void ThrowIfOverloaded()
+    public void ThrowIfOverloaded(VChannel shard)
     {
+        if (IsBlocked(shard))
+        {
+            Interlocked.Increment(ref _rejected);
+            throw MiniMilvusException.Unavailable(
+                ErrorReason.RateLimited, $"{shard} accepts no writes until its rows can be flushed; `minimilvus doctor` shows the error");
+        }
+
         var found = gauge.Bytes;
         if (found > _watermarks.High)
         {
@@ -59,4 +77,7 @@ internal sealed class BacklogThrottle(
                 + "MiB in use or a memory budget exhausted; retry after segments have been flushed (Q8)");
         }
     }
+
+    /// <summary>A shard whose flush is failing is blocked as soon as it would slow the others.</summary>
+    private bool IsBlocked(VChannel shard) => CannotFlush(shard) && (Blocked.Contains(shard) || Pressure > 0 || memory.Pressure > 0);
 }

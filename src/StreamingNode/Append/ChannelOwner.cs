@@ -44,7 +44,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
         (_assignment, _options, _writer, Tail) = (assignment, options, writer, tail);
         (Backlog, _recent, _receipts) = (state.Backlog, state.Recent, state.Receipts);
         ReplayedFrom = state.FirstTick;
-        _archive = objects is null ? null : new ReceiptArchive(assignment.Channel, _receipts, objects, time);
+        _archive = objects is null ? null : new ReceiptArchive(assignment.Channel, _receipts, objects, time) { LogEnd = state.LastTick };
         _throttle = new BacklogThrottle(assignment.Channel, Backlog, memory, options, time);
         _requests = Channel.CreateBounded<SequencerRequest>(new BoundedChannelOptions(options.QueueRequestsMax) { SingleReader = true });
         _unacked = Channel.CreateBounded<UnackedItem>(
@@ -74,10 +74,11 @@ internal sealed class ChannelOwner : IAsyncDisposable
     /// <param name="objects">
     /// Stores the receipts, which record the idempotency keys already used. If null, appends with such keys are rejected.
     /// </param>
+    /// <param name="reconcile">Compares the replayed state with the metadata before anything is written.</param>
     public static async Task<ChannelOwner> OpenAsync(
         ChannelAssignment assignment, IWoodpecker woodpecker, ICoordinator coordinator, IEnumerable<CollectionRecord> collections,
         StreamingNodeOptions options, MemoryBudget memory, TimeProvider time, IStationSink stations, ChannelRecovery? prepared,
-        RecoveryStore? checkpoints, IObjectStore? objects, CancellationToken ct)
+        RecoveryStore? checkpoints, IObjectStore? objects, Func<ChannelRecovery, Task>? reconcile, CancellationToken ct)
     {
         var channel = assignment.Channel;
         var writer = await woodpecker.OpenWriterAsync(channel.Name, assignment.Term, ct);
@@ -103,6 +104,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
                 recovery.Backlog.Release((await woodpecker.GetWatermarksAsync(channel.Name, ct)).TruncatedUntil);
             }
 
+            await (reconcile?.Invoke(recovery) ?? Task.CompletedTask);
             Emit(Station.LogReplayed);
             var owner = new ChannelOwner(assignment, options, writer, tail, recovery, objects, memory, time);
             var ticks = new TimeTickStage(channel, assignment.Term, coordinator, recovery.LastTick);

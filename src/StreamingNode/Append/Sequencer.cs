@@ -85,6 +85,12 @@ internal sealed class Sequencer(
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Unavailable)
             {
+                // A coordinator that cannot store its timestamp limit has still confirmed the term, so reads continue (Q8).
+                foreach (var signal in _group.OfType<SignalRequest>().Where(s => !s.WaitsForLog && e.Reason == ErrorReason.DiskFull))
+                {
+                    signal.Done.TrySetResult(tail.Tick);
+                }
+
                 RejectGroupFrom(0, e);
                 continue;
             }
@@ -178,6 +184,13 @@ internal sealed class Sequencer(
             return;
         }
 
+        if (tail.Tick < _lastWritten && writer.IsWaitingForSpace)
+        {
+            signal.Done.TrySetException(
+                MiniMilvusException.Unavailable(ErrorReason.DiskFull, $"pchannel {channel}: no new tick, because the bucket is full"));
+            return;
+        }
+
         try
         {
             await unacked.WriteAsync(new UnackedTick(tick, signal.Done), ct);
@@ -232,7 +245,7 @@ internal sealed class Sequencer(
 
             if (request.IsSubjectToBackpressure)
             {
-                backlog.ThrowIfOverloaded();
+                backlog.ThrowIfOverloaded(request.Channel);
                 // An empty append throws if the log is full. Check this before creating a segment for the rows.
                 await writer.AppendBatchAsync([], isRefusable: true, ct);
             }

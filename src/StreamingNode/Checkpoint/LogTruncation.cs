@@ -1,5 +1,6 @@
 using System.Text;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Time;
@@ -34,6 +35,12 @@ internal sealed class LogTruncation(
         var until = owner.Confirmed;
         await catalog.RefreshAsync(ct);
         var snapshot = catalog.Current;
+        owner.Throttle.UpdateBlocked(snapshot.Checkpoints.Keys.Where(shard => shard.PChannel == channel));
+        if (owner.Throttle.Blocked is { Count: > 0 } blocked)
+        {
+            owner.Backlog.Release(LowestCheckpoint(snapshot, channel, until, blocked));
+        }
+
         until = LowestCheckpoint(snapshot, channel, until);
         foreach (var entry in (await meta.RangeAsync(CatalogKeys.Readers(channel), ct)).Entries)
         {
@@ -57,13 +64,14 @@ internal sealed class LogTruncation(
     }
 
     /// <summary>The lowest checkpoint of a channel's shards, but at most <paramref name="until"/>.</summary>
-    public static LogPosition LowestCheckpoint(CatalogSnapshot snapshot, PChannel channel, LogPosition until)
+    public static LogPosition LowestCheckpoint(
+        CatalogSnapshot snapshot, PChannel channel, LogPosition until, IReadOnlySet<VChannel>? except = null)
     {
         foreach (var collection in snapshot.Collections.Values)
         {
             foreach (var vchannel in collection.Channels)
             {
-                if (vchannel.PChannel == channel)
+                if (vchannel.PChannel == channel && except?.Contains(vchannel) != true)
                 {
                     until = LogPosition.Min(until, snapshot.CheckpointOf(vchannel)?.Position ?? LogPosition.Beginning);
                 }

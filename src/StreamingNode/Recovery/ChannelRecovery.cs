@@ -3,6 +3,7 @@ using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.Storage.Catalog;
 using MiniMilvus.StreamingNode.Append;
 using MiniMilvus.StreamingNode.Reading;
 using MiniMilvus.StreamingNode.Tail;
@@ -26,6 +27,7 @@ internal sealed class ChannelRecovery(
     private readonly TransactionAssembler _assembler = new(channel, startsAnywhere: true);
     private readonly List<LogMessage> _deliverable = [];
 
+    private readonly Dictionary<SegmentId, LogPosition> _createdAt = [];
     private TailBuffer? _tail;
     private LogPosition _next = LogPosition.Beginning;
 
@@ -74,6 +76,21 @@ internal sealed class ChannelRecovery(
         }
 
         return _tail ?? new TailBuffer(until, options.TailBufferBytes);
+    }
+
+    /// <summary>The highest segment id in the replayed log, or 0.</summary>
+    public long LastSegment => _createdAt.Keys.Select(id => id.Value).DefaultIfEmpty().Max();
+
+    /// <summary>Closes the segments that were flushed although the log has lost their Flush message, as after a repair (S1).</summary>
+    public void CloseFlushed(CatalogSnapshot catalog)
+    {
+        foreach (var (vchannel, shard) in _shards.ToList())
+        {
+            var flushed = shard.Growing.Where(g => catalog.FindSegment(vchannel.Collection, g.Value.Id) is { } record
+                ? record.State != SegmentState.Growing
+                : _createdAt.TryGetValue(g.Value.Id, out var start) && start < catalog.CheckpointOf(vchannel)?.Position);
+            _shards[vchannel] = shard with { Growing = shard.Growing.RemoveRange(flushed.Select(g => g.Key)) };
+        }
     }
 
     /// <returns>False, with nothing changed, if the log does not contain the checkpoint's last entry.</returns>
@@ -208,6 +225,7 @@ internal sealed class ChannelRecovery(
                 _shards[vchannel] = shard.Drop(drop.Partition);
                 break;
             case CreateSegmentBody created:
+                _createdAt[created.Segment] = message.Position;
                 var newSegment = new GrowingAssignment(created.Segment);
                 _shards[vchannel] = shard with { Growing = shard.Growing.SetItem(created.Partition, newSegment) };
                 break;

@@ -29,6 +29,9 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
     private volatile bool _isLoaded;
     private Timestamp _savedUntil;
 
+    /// <summary>The last tick of earlier terms, or zero. After a restore, a file may name later writes, which are lost.</summary>
+    public Timestamp LogEnd { get; init; }
+
     /// <summary>Loads the receipts of the newest file into memory, unless they are already loaded.</summary>
     public Task LoadAsync(CancellationToken ct) => _isLoaded ? Task.CompletedTask : LoadThenRunAsync(_ => Task.CompletedTask, ct);
 
@@ -58,7 +61,8 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
             using var held = await _gate.EnterAsync(linked.Token);
             if (!_isLoaded && await ListAsync(linked.Token) is [.., var newest])
             {
-                receipts.Restore(await ReadAsync(newest.Key, newest.Until, linked.Token));
+                var file = await ReadAsync(newest.Key, newest.Until, linked.Token);
+                receipts.Restore(LogEnd == Timestamp.Zero ? file : file with { Receipts = file.Receipts.RemoveAll(r => r.Tick > LogEnd) });
                 _savedUntil = newest.Until;
             }
 

@@ -19,4 +19,9 @@ internal interface ISegmentWriter : IAsyncDisposable
 
     /// <summary>Writes the footer durably, for readers without metadata access. The metadata remains authoritative.</summary>
     ValueTask FinishAsync(BlockHeader footer, CancellationToken ct);
+
+    /// <summary>Lets writes wait for space in a full bucket for as long as the log is open.</summary>
+    void WaitForSpaceWhile(Func<bool> isOpen)
+    {
+    }
 }

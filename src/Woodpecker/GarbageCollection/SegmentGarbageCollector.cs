@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Woodpecker.Backends;
 using MiniMilvus.Woodpecker.Metadata;
 
@@ -111,7 +112,14 @@ internal sealed class SegmentGarbageCollector(ILogBackend backend, LogMetadata m
         string log, LogPosition truncated, ImmutableArray<Versioned<LogSegmentRecord>> segments, CancellationToken ct)
     {
         var below = segments.IsEmpty ? 0 : Math.Min(truncated.Segment, segments[0].Record.Number);
-        return below == 0 ? null : (await backend.ListSegmentsAsync(log, below, ct)).Cast<long?>().FirstOrDefault();
+        try
+        {
+            return below == 0 ? null : (await backend.ListSegmentsAsync(log, below, ct)).Cast<long?>().FirstOrDefault();
+        }
+        catch (MiniMilvusException e) when (e.IsRetriable && segments[0].Record.State == LogSegmentState.Truncated)
+        {
+            return null; // Delete markers can make this listing time out, which must not keep the truncated segments.
+        }
     }
 
     private async ValueTask<IReadOnlyList<RetainedSegment>> ListRetainedAsync(

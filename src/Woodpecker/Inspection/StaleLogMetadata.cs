@@ -18,11 +18,15 @@ namespace MiniMilvus.Woodpecker.Inspection;
 internal static class StaleLogMetadata
 {
     /// <summary>Describes the first log whose files or objects are ahead of the metadata, or returns null. Asks no log stores.</summary>
-    internal static async ValueTask<string?> FindAsync(IMetaStore meta, IObjectStore objects, IDisk? disk, CancellationToken ct)
+    internal static async ValueTask<string?> FindAsync(
+        IMetaStore meta, IObjectStore objects, IDisk? disk, bool findsUnknown, CancellationToken ct)
     {
         try
         {
-            foreach (var log in await ListStoredLogsAsync(objects, disk, ct))
+            var logs = findsUnknown
+                ? await ListStoredLogsAsync(objects, disk, ct)
+                : (await meta.RangeAsync(LogKeys.Logs, ct)).Entries.Select(e => LogKeys.NameOf(e.Key)).OfType<string>();
+            foreach (var log in logs)
             {
                 if (await CompareAsync(() => LogFrontier.ReadAsync(meta, log, ct), FindUnrecordedAsync) is { } finding)
                 {

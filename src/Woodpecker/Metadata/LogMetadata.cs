@@ -22,6 +22,9 @@ internal sealed partial class LogMetadata(IMetaStore store, WoodpeckerOptions op
     /// <summary>Called with the log's name when this process has decided the end of a segment.</summary>
     public Action<string>? SegmentEnded { get; set; }
 
+    /// <summary>The position in a log that its consumers have recorded. Recovery must find every entry below it.</summary>
+    public Func<string, LogPosition> Consumed { get; set; } = _ => LogPosition.Beginning;
+
     public async ValueTask<Versioned<LogRecord>?> FindLogAsync(string log, CancellationToken ct)
     {
         var key = LogKeys.Log(log);

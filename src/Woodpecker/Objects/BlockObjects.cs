@@ -17,12 +17,17 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
 
     private readonly Retry _retry = options.ObjectRetry(time);
 
+    /// <summary>If set, a put waits for space while <see cref="IsOpen"/> holds.</summary>
+    public SpaceWait? Space { get; init; }
+
+    public Func<bool> IsOpen { get; set; } = () => false;
+
     /// <summary>Durably creates the object. Returns false if the key already holds different content.</summary>
     public async ValueTask<bool> TryPutAsync(string key, ReadOnlySequence<byte> bytes, CancellationToken ct)
     {
         try
         {
-            await _retry.RunAsync(key, token => store.PutAsync(key, bytes, PutCondition.Absent, token), ct);
+            await _retry.RunAsync(key, token => SendAsync(key, bytes, PutCondition.Absent, token), ct);
             return true;
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.Conflict)
@@ -34,7 +39,7 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
 
     /// <summary>Writes durably and unconditionally. The key must be unique to the caller, so that retries are harmless (W14).</summary>
     public async ValueTask PutAsync(string key, ReadOnlySequence<byte> bytes, CancellationToken ct) =>
-        await _retry.RunAsync(key, token => store.PutAsync(key, bytes, PutCondition.Always, token), ct);
+        await _retry.RunAsync(key, token => SendAsync(key, bytes, PutCondition.Always, token), ct);
 
     /// <summary>Returns null if the object is absent. A store failure is never reported as absence (W11).</summary>
     public ValueTask<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken ct) =>
@@ -138,4 +143,7 @@ internal sealed class BlockObjects(IObjectStore store, WoodpeckerOptions options
         footer.WriteTo(bytes, log, number);
         return new ReadOnlySequence<byte>(bytes);
     }
+
+    private ValueTask<ObjectInfo> SendAsync(string key, ReadOnlySequence<byte> bytes, PutCondition condition, CancellationToken ct) =>
+        Space?.RunAsync(() => store.PutAsync(key, bytes, condition, ct), IsOpen, ct) ?? store.PutAsync(key, bytes, condition, ct);
 }

@@ -35,6 +35,8 @@ internal sealed class LockedSegmentWriter(BlockObjects objects, BlockKeys keys, 
     public ValueTask FinishAsync(BlockHeader footer, CancellationToken ct) =>
         objects.PutAsync(keys[_nextBlock], BlockObjects.Encode(footer, keys.Log, _nextBlock), ct);
 
+    public void WaitForSpaceWhile(Func<bool> isOpen) => objects.IsOpen = isOpen;
+
     public ValueTask DisposeAsync() => default;
 
     private async Task ConfirmAsync(Task uploads, Task previousConfirmation, LogPosition end, long blocks, CancellationToken ct)

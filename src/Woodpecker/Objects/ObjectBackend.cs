@@ -27,6 +27,7 @@ internal sealed class ObjectBackend : ILogBackend
     private readonly IObjectStore _store;
     private readonly TimeProvider _time;
     private readonly BlockObjects _objects;
+    private readonly SpaceWait _space;
     private readonly MemoryQuota _readAhead;
     private readonly LogMetadata _metadata;
     private readonly WoodpeckerOptions _options;
@@ -35,7 +36,7 @@ internal sealed class ObjectBackend : ILogBackend
 
     public ObjectBackend(IObjectStore store, LogMetadata metadata, WoodpeckerOptions options, TimeProvider time, ObjectFence fence)
     {
-        (_store, _time) = (store, time);
+        (_store, _time, _space) = (store, time, new SpaceWait(time));
         (_objects, _readAhead, _metadata, _options) =
             (new BlockObjects(store, options, time), options.NewQuota(options.ReadAheadBytesMax), metadata, options);
         _lockFence = fence == ObjectFence.Lock
@@ -51,7 +52,9 @@ internal sealed class ObjectBackend : ILogBackend
 
     public int BlockBytesMax => _options.BlockBytesMax;
 
-    public DiskHeadroom Headroom => default;
+    public DiskHeadroom Headroom => _space.Rejection is { } reason ? new(1, reason) : default;
+
+    public bool IsWaitingForSpace => _space.Rejection is not null;
 
     public ValueTask<string?> FindUnrecordedAsync(LogFrontier known, CancellationToken ct) => _options.ObjectRetry(_time)
         .RunAsync(LogObjectKeys.Log(known.Log), token => StaleLogMetadata.FindInObjectsAsync(_store, known, token), ct);
@@ -112,22 +115,25 @@ internal sealed class ObjectBackend : ILogBackend
     }
 
     /// <summary>
-    /// Decides whether a missing block was lost or never written. If a later block's header or the truncation point shows that the block
+    /// Decides whether a missing block was lost or never written. If a later block's header or the metadata shows that the block
     /// had been confirmed, it was lost (W16), and this returns that confirmed position. Otherwise this returns null, and the segment ends
     /// at the gap. Later blocks alone do not prove a loss, because concurrent uploads can complete out of order.
     /// </summary>
     private async ValueTask<LogPosition?> DetectLossAsync(ObjectSegmentReader reader, string log, LogPosition end, CancellationToken ct)
     {
-        var truncated = (await _metadata.GetLogAsync(log, ct)).Record.TruncatedUntil;
+        var known = new[] { (await _metadata.GetLogAsync(log, ct)).Record.TruncatedUntil, _metadata.Consumed(log) }.Max();
         var afterGap = await reader.FindConfirmedAfterGapAsync(ct) ?? LogPosition.Beginning;
-        var confirmed = truncated.Segment == end.Segment && truncated > afterGap ? truncated : afterGap;
+        var confirmed = known.Segment == end.Segment && known > afterGap ? known : afterGap;
         return confirmed > end ? confirmed : null;
     }
 
-    public ValueTask<ISegmentWriter> CreateSegmentAsync(string log, long segment, Term epoch, IEpochGuard guard, CancellationToken ct) =>
-        new(guard is LockGuard held
-            ? new LockedSegmentWriter(_objects, new BlockKeys(log, segment, epoch.Value, held.FencingToken), held)
-            : new ObjectSegmentWriter(_objects, log, segment, epoch));
+    public ValueTask<ISegmentWriter> CreateSegmentAsync(string log, long segment, Term epoch, IEpochGuard guard, CancellationToken ct)
+    {
+        var objects = new BlockObjects(_store, _options, _time) { Space = _options.WaitsForSpace ? _space : null };
+        return new(guard is LockGuard held
+            ? new LockedSegmentWriter(objects, new BlockKeys(log, segment, epoch.Value, held.FencingToken), held)
+            : new ObjectSegmentWriter(objects, log, segment, epoch));
+    }
 
     public async ValueTask<ISegmentReader?> OpenSegmentAsync(string log, LogSegmentRecord segment, CancellationToken ct)
     {

@@ -35,6 +35,8 @@ internal sealed class ObjectSegmentWriter(BlockObjects objects, string log, long
         }
     }
 
+    public void WaitForSpaceWhile(Func<bool> isOpen) => objects.IsOpen = isOpen;
+
     public ValueTask DisposeAsync() => default;
 
     private async Task PutAsync(long number, EncodedBlock block, CancellationToken ct)

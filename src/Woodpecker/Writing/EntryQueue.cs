@@ -280,6 +280,8 @@ internal sealed class EntryQueue : IDisposable
         _changed.Pulse();
     }
 
+    public bool IsClosed => Volatile.Read(ref _rejection) is not null;
+
     /// <summary>Rejects new entries and fails all queued and waiting ones (W2).</summary>
     public void Fail(Exception error)
     {

@@ -59,6 +59,7 @@ internal sealed class GroupCommit(
     /// <param name="onThreadBlocked">Called if disk I/O blocks the loop's thread, after all groups in flight have been failed.</param>
     public async Task RunAsync(Action<Exception> onThreadBlocked, CancellationToken ct)
     {
+        _segment.WaitForSpaceWhile(() => !queue.IsClosed);
         watchdog.OnThreadBlocked = error =>
         {
             var inDoubtError = WriterFailure.InDoubt(error);
@@ -224,6 +225,7 @@ internal sealed class GroupCommit(
         await watchdog.CloseAsync(_segment, tail.Confirmed);
         await watchdog.WatchAsync(CreateStorageAsync, "a segment to begin at", start);
         _number = number;
+        _segment.WaitForSpaceWhile(() => !queue.IsClosed);
         if (queue.IsRolloverRequested(number - 1))
         {
             RolledOver();

@@ -131,6 +131,8 @@ internal sealed class LogWriter : ILogWriter
     /// <summary>Obsolete: throws if a batch would be rejected for lack of memory or disk space.</summary>
     public void RequireRoom() => _admission.Admit(Log);
 
+    public bool IsWaitingForSpace => _admission.IsWaitingForSpace;
+
     public ValueTask AdmitAsync(CancellationToken ct)
     {
         var delay = _admission.Admit(Log);

@@ -12,6 +12,9 @@ internal sealed class StorageWatchdog(string log, Term term, TimeSpan timeout, T
     private readonly Lock _lock = new();
     private bool _isInSynchronousPart;
 
+    /// <summary>While this holds, the storage is answering, so the timeout starts again.</summary>
+    public Func<bool> IsWaitingForSpace { get; init; } = () => false;
+
     /// <summary>Whether an operation has timed out.</summary>
     public bool HasExpired { get; private set; }
 
@@ -53,15 +56,22 @@ internal sealed class StorageWatchdog(string log, Term term, TimeSpan timeout, T
 
     public async Task WatchAsync(Task operation, string expectation, LogPosition at)
     {
-        try
+        while (true)
         {
-            await operation.WaitAsync(timeout, time);
-        }
-        catch (TimeoutException e) when (!operation.IsCompleted)
-        {
-            HasExpired = true;
-            ObserveException(operation);
-            throw TimedOut(expectation, at, e);
+            try
+            {
+                await operation.WaitAsync(timeout, time);
+                return;
+            }
+            catch (TimeoutException e) when (!operation.IsCompleted)
+            {
+                if (!IsWaitingForSpace())
+                {
+                    HasExpired = true;
+                    ObserveException(operation);
+                    throw TimedOut(expectation, at, e);
+                }
+            }
         }
     }
 

@@ -42,6 +42,8 @@ internal sealed class WriteAdmission : IDisposable
 
     public double DiskPressure => _backend.Headroom.Pressure;
 
+    public bool IsWaitingForSpace => _backend.IsWaitingForSpace;
+
     /// <summary>Returns the delay for an append, or throws Unavailable if it must be rejected.</summary>
     public TimeSpan Admit(string log)
     {

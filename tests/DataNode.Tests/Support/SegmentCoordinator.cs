@@ -38,7 +38,7 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
                 e is null
                     ? throw MiniMilvusException.NotFound(ErrorReason.SegmentNotFound, $"segment {c.Segment.Id}")
                     : CatalogCodec.Segment(e), s =>
-                    SegmentSteps.Flush(s, c.Segment))),
+                    SegmentSteps.Flush(s, c.Segment, c.IsRestored))),
             ReportDamage c => await ChangeAsync(CatalogKeys.Segment(c.Collection, c.Segment),
                 e => Changed(CatalogCodec.Segment(e!), s => SegmentSteps.Damage(s, c.ManifestPath))),
             CommitIndex c => await ChangeAsync(CatalogKeys.Segment(Owner(c), c.Segment),

@@ -47,6 +47,7 @@ public sealed class Costs : IAsyncLifetime
             server, "bucket", () => bucket.Totals.GetBytes, new Counter("bucket requests for the log per replay", Requests("logs")));
         await SampleAsync(8, () => server.SearchAsync(Documents.VectorSearch), PerOperation("strong search"));
         await SampleAsync(8, () => server.InsertAsync(rows: 10), PerOperation("insert"));
+        await SampleAsync(8, () => server.InsertAsync(rows: 10), new Counter("bucket PUTs per insert", () => Totals("").Puts));
         await SampleAsync(8, server.UpsertAsync, PerOperation("upsert"));
         await SampleAsync(8, server.DeleteAsync, PerOperation("delete"));
         await SampleAsync(1, server.FlushAsync, new Counter("bucket PUTs for segments per flush", () => Totals("segments").Puts));

@@ -28,6 +28,8 @@ internal static class Scenarios
         ["forks"] = new(seed => ForkRun.Run(seed), From(10, ForkRun.ForkOfFork, ForkRun.OutlivedSource)),
         ["undo"] = new(UndoRun.Run),
         ["rewind"] = new(RewindRun.Run),
+        ["restores"] = new(RestoreRun.Run, From(2, RestoredServer.Served, RestoredServer.Rejected, RestoredServer.Repaired)),
+        ["damage"] = new(DamageRun.Run, From(6, DamageRun.Reported)),
         ["consistency"] = new(ConsistencyRun.Run),
         ["updates"] = new(PartialUpsertRun.Run),
     };

@@ -2,8 +2,6 @@ using MiniMilvus.Contracts.Wire.Common;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Simulation.Model;
 using MiniMilvus.Simulation.World;
-using MiniMilvus.Storage.Disk;
-using Files = System.Collections.Generic.SortedDictionary<string, byte[]>;
 
 namespace MiniMilvus.Simulation.Workload;
 
@@ -17,8 +15,8 @@ internal sealed class RewindRun(SimWorld world, SimClient client, Random random)
     private const int Rounds = 12;
 
     private readonly List<CollectionModel> _collections = [];
-    private readonly List<Files> _copies = [];
-    private (Files Metadata, Files Data)? _current;
+    private readonly List<StoreCopy> _copies = [];
+    private StoreCopy? _current;
     private long _next;
     private int _rejected;
 
@@ -35,7 +33,7 @@ internal sealed class RewindRun(SimWorld world, SimClient client, Random random)
         {
             for (var steps = random.Next(2, 8); steps > 0; steps--)
             {
-                _copies.Add(await ReadAsync("meta"));
+                _copies.Add((await StoreCopy.TakeAsync(world)).Metadata);
                 await StepAsync();
             }
 
@@ -76,10 +74,10 @@ internal sealed class RewindRun(SimWorld world, SimClient client, Random random)
 
     private async Task RestoreAsync(Exception? failure)
     {
-        if (_current is not var (metadata, data))
+        if (_current is null)
         {
-            _current = (await ReadAsync("meta"), await ReadAsync("logs", "objects"));
-            await WriteMetadataAsync(_copies[random.Next(3) == 0 ? random.Next(_copies.Count) : _copies.Count - 1]);
+            _current = await StoreCopy.TakeAsync(world);
+            await _copies[random.Next(3) == 0 ? random.Next(_copies.Count) : _copies.Count - 1].RestoreAsync(world, _current.Metadata);
             await world.DelayAsync(TimeSpan.FromSeconds(10)); // The clock passes the timestamps that the copy does not know.
             return;
         }
@@ -89,52 +87,14 @@ internal sealed class RewindRun(SimWorld world, SimClient client, Random random)
             world.Violations.Add(Rule, $"expected the copy to be rejected or to work, found {failure}");
         }
 
-        var after = await ReadAsync("logs", "objects");
-        if (!after.Keys.SequenceEqual(data.Keys) || after.Any(file => !file.Value.SequenceEqual(data[file.Key])))
+        var after = await StoreCopy.TakeAsync(world);
+        if (!after.Logs.Matches(_current.Logs) || !after.Objects.Matches(_current.Objects))
         {
             world.Violations.Add(Rule, "a start that was rejected changed the data");
         }
 
         _rejected++;
-        await WriteMetadataAsync(metadata);
+        await _current.Metadata.RestoreAsync(world, after.Metadata);
         world.WhileDown = null;
-    }
-
-    private async Task<Files> ReadAsync(params string[] roots)
-    {
-        var (disk, files, folders) = (world.Mount(), new Files(StringComparer.Ordinal), new Queue<string>(roots));
-        while (folders.TryDequeue(out var folder))
-        {
-            foreach (var name in await disk.ListFilesAsync(folder, default))
-            {
-                await using var file = await disk.OpenAsync($"{folder}/{name}", DiskOpenMode.Read, default);
-                await file.ReadAtAsync(0, files[$"{folder}/{name}"] = new byte[file.Length], default);
-            }
-
-            foreach (var name in (await disk.ListFoldersAsync(folder, default)).Where(name => name != ".staging"))
-            {
-                folders.Enqueue($"{folder}/{name}");
-            }
-        }
-
-        return files;
-    }
-
-    private async Task WriteMetadataAsync(Files files)
-    {
-        var disk = world.Mount();
-        foreach (var name in await disk.ListFilesAsync("meta", default))
-        {
-            await disk.DeleteFileAsync($"meta/{name}", default);
-        }
-
-        foreach (var (path, bytes) in files)
-        {
-            await using var file = await disk.OpenAsync(path, DiskOpenMode.CreateNew, default);
-            await file.WriteAtAsync(0, bytes, default);
-            await file.FlushAsync(default);
-        }
-
-        await disk.FlushDirectoryAsync("meta", default);
     }
 }

@@ -69,7 +69,7 @@ internal sealed class LogWitness(SimWorld world, SimCluster cluster)
         }
         catch (Exception e)
         {
-            world.Violations.Add("T4 a reader is never stopped by what the log holds", $"{channel} from {from}: {e}");
+            world.ReportDamage("T4 a reader is never stopped by what the log holds", $"{channel} from {from}: {e}");
         }
     }
 }

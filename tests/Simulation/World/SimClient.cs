@@ -338,7 +338,7 @@ internal sealed class SimClient(SimWorld world, Random random, string name)
             var found = status(message);
             if (found.Code == Unexpected)
             {
-                world.Violations.Add("errors are of a known kind, and not Internal or Corrupted", $"{name}: {rpc}: {found.Reason}");
+                world.ReportDamage("errors are of a known kind, and not Internal or Corrupted", $"{name}: {rpc}: {found.Reason}");
             }
 
             if (found.Code == 0)

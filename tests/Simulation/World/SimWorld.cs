@@ -41,7 +41,7 @@ internal sealed class SimWorld
         (Seed, Random, Options, Scheduler) = (seed, new Random(seed ^ 0x5EED), options ?? new SimOptions(), new SimScheduler(seed));
         Director = new SimProcess(Scheduler, "director", TimeSpan.Zero);
         Violations = new Violations(Scheduler.ToString);
-        Log = new SimLog(Scheduler) { ChannelFailed = text => Violations.Add("a log that nobody damages is read whole", text) };
+        Log = new SimLog(Scheduler) { ChannelFailed = text => ReportDamage("a log that nobody damages is read whole", text) };
         Violations.OnFound = text => Log.Add("VIOLATION " + text);
         Scheduler.Dump = () => string.Join('\n', Log.Lines.TakeLast(30));
         (Leadership, Levels) = (new LeadershipChecker(Violations), new Levels(Options.For(Roles.All, ""), Violations));
@@ -133,6 +133,17 @@ internal sealed class SimWorld
 
     /// <summary>Runs between two lives. If the start failed, it receives the exception and judges it.</summary>
     public Func<Exception?, Task>? WhileDown { get; set; }
+
+    /// <summary>Whether the story has damaged stored data, so that errors which say so are correct.</summary>
+    public bool IsDamaged { get; set; }
+
+    public void ReportDamage(string invariant, string seen)
+    {
+        if (!IsDamaged)
+        {
+            Violations.Add(invariant, seen);
+        }
+    }
 
     public List<SimNode> NodesOf(Roles role) => Nodes.FindAll(n => n.Role.HasFlag(role));
 

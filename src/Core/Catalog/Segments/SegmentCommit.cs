@@ -23,6 +23,8 @@ namespace MiniMilvus.Core.Catalog;
 [JsonDerivedType(typeof(DiscardDeletes), "discardDeletes")]
 [JsonDerivedType(typeof(MergeDeletes), "mergeDeletes")]
 [JsonDerivedType(typeof(ReportReplica), "reportReplica")]
+[JsonDerivedType(typeof(ReportJob), "reportJob")]
+[JsonDerivedType(typeof(ReportErasure), "reportErasure")]
 public abstract record SegmentCommit(VChannel Channel, Term Term);
 
 /// <summary>By the StreamingNode, before CreateSegment enters the log. <see cref="SegmentCommit.Term"/> is the channel's.</summary>
@@ -33,7 +35,12 @@ public sealed record RegisterGrowing(VChannel Channel, Term Term, SegmentId Segm
 /// By the DataNode: the manifest is durable; growing becomes flushed, or new files take the place of damaged ones. A segment with no rows
 /// becomes Dropped.
 /// </summary>
-public sealed record CommitFlush(VChannel Channel, Term Term, SegmentRecord Segment) : SegmentCommit(Channel, Term);
+public sealed record CommitFlush(VChannel Channel, Term Term, SegmentRecord Segment) : SegmentCommit(Channel, Term)
+{
+    /// <summary>Whether the files were damaged and have been read whole since. A late copy of their first commit proves nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRestored { get; init; }
+}
 
 /// <summary>By the DataNode: the file is durable; it is a new one, or takes the place of a damaged one that has its record's id.</summary>
 public sealed record CommitDeletes(VChannel Channel, Term Term, DeleteFileRecord File) : SegmentCommit(Channel, Term);
@@ -109,3 +116,18 @@ public sealed record MergeDeletes(
 /// By a query node: how it has come on with a shard that is assigned to it. Needs no term: a node that has lost the shard changes nothing.
 /// </summary>
 public sealed record ReportReplica(VChannel Channel, Term Term, long NodeId, ReplicaState State) : SegmentCommit(Channel, Term);
+
+/// <summary>By the DataNode: a kind of job is failing for this shard or, without an error, no longer is.</summary>
+public sealed record ReportJob(VChannel Channel, Term Term, string Job, string? Error) : SegmentCommit(Channel, Term)
+{
+    /// <summary>These failures hold the checkpoint back, so they end when it advances.</summary>
+    public const string Flush = "flush", Replay = "log replay";
+
+    public const string Compaction = "compaction", IndexBuild = "index build", GarbageCollection = "garbage collection";
+
+    /// <summary>Fails if the log no longer has the contents of a damaged file.</summary>
+    public const string Rebuild = "rebuild";
+}
+
+/// <summary>By the DataNode: advances <see cref="ChannelCheckpoint.ErasedUntil"/>.</summary>
+public sealed record ReportErasure(VChannel Channel, Term Term, Time.Timestamp Until) : SegmentCommit(Channel, Term);

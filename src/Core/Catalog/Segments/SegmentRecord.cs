@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using MiniMilvus.Core.Errors;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
 
 namespace MiniMilvus.Core.Catalog;
@@ -72,4 +74,18 @@ public sealed record SegmentRecord
     /// <summary>Rows committed after this timestamp do not belong to the segment, even if its inherited files contain them (F1).</summary>
     [JsonIgnore]
     public Timestamp RowsUntil => Inherited?.Until ?? Timestamp.Max;
+
+    /// <summary>Whether an insert into this segment follows its flush, as after a bad restore. No file then has its rows.</summary>
+    internal bool EndsBefore(LogMessage insert) =>
+        State is SegmentState.Flushed or SegmentState.Compacted && insert.Position > End && insert.CommitTick > MaxTick;
+
+    /// <summary>A consumer calls this before it skips an insert (S1, S5).</summary>
+    internal void RequireContains(LogMessage insert)
+    {
+        if (EndsBefore(insert))
+        {
+            throw MiniMilvusException.Corrupted($"segment {Id} of {Channel} was flushed at {End}, but the log has more of its rows at "
+                + $"{insert.Position}; save the collection with `minimilvus backup`, drop it, and run `minimilvus restore`");
+        }
+    }
 }

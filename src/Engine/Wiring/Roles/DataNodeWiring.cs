@@ -1,5 +1,10 @@
+using System.Collections.Concurrent;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Query;
 using MiniMilvus.DataNode;
+using MiniMilvus.Engine.Links;
 using MiniMilvus.Host;
 using MiniMilvus.Storage.Disk;
 using MiniMilvus.Transport;
@@ -13,6 +18,7 @@ internal static class DataNodeWiring
     public static DataNodeRole Start(Node node, CoordinatorWiring coordinator, QueryNodeWiring? queryNode)
     {
         var (process, options) = (node.Process, node.Options);
+        var remotes = new ConcurrentDictionary<string, RemoteQueryNode>();
         var role = new DataNodeRole(
             logReader: process.Hooks.DataLog(node.DataReads),
             coordinator: coordinator.Client,
@@ -33,11 +39,38 @@ internal static class DataNodeWiring
                 WritesColdIndexes = options.StorageType == StorageType.Remote,
                 Compaction = options.DataCoord,
                 Retention = options.Common,
-            });
+            })
+        {
+            FindServed = FindServedAsync,
+        };
         process.Runner.Start("data node", process.Owned.Add(role).RunAsync);
         return role;
 
+        RemoteQueryNode RemoteAt(string address) => remotes.GetOrAdd(address, _ => new(process.ConnectToNode(address)));
+
         IGrowingGraphs GraphsAt(string address) =>
-            address == node.SessionAddress && queryNode is not null ? queryNode.Role : new RemoteQueryNode(process.ConnectToNode(address));
+            address == node.SessionAddress && queryNode is not null ? queryNode.Role : RemoteAt(address);
+
+        async Task<HashSet<SegmentId>> FindServedAsync(CollectionRecord collection, CancellationToken ct)
+        {
+            var (view, served) = (node.Catalog.Current, new HashSet<SegmentId>());
+            var addresses = collection.Channels.SelectMany(c => view.ReplicasOf(c)).Select(r => view.Sessions[r.NodeId].Address).Distinct();
+            foreach (var address in process.IsAlone ? [node.SessionAddress] : addresses)
+            {
+                using var timeout = new CancellationTokenSource(LinkMonitor.ProbeTimeout, node.Time);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+                IQueryNode peer = address == node.SessionAddress && queryNode is not null ? queryNode.Role : RemoteAt(address);
+                try
+                {
+                    served.UnionWith((await peer.GetLoadStatusAsync(collection.Id, either.Token)).Segments.Select(s => s.Id));
+                }
+                catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+                {
+                    throw MiniMilvusException.Unavailable($"query node {address} did not list its segments in time");
+                }
+            }
+
+            return served;
+        }
     }
 }

@@ -23,9 +23,11 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
     private volatile bool _isClosing;
     private volatile Exception? _lastError;
 
+    private bool IsFull => _lastError is MiniMilvusException { Reason: ErrorReason.DiskFull };
+
     public void RequireRoom(bool isGrowth)
     {
-        if (_isStalled)
+        if (_isStalled || IsFull)
         {
             throw NotCommitted();
         }
@@ -45,7 +47,11 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
     public async Task SettledAsync(CancellationToken ct)
     {
         var settled = _allSettled;
-        await OnContextAsync(settled).WithinAsync(s_waitMax, time, ct);
+        for (var waited = TimeSpan.Zero; waited < s_waitMax && !settled.IsCompleted && !IsFull; waited += s_waitMax / 10)
+        {
+            await OnContextAsync(settled).WithinAsync(s_waitMax / 10, time, ct); // In steps, to notice a full bucket.
+        }
+
         if (!settled.IsCompletedSuccessfully)
         {
             ct.ThrowIfCancellationRequested();
@@ -180,6 +186,6 @@ internal sealed class BucketCommit(BucketJournal journal, BucketOwner owner, Las
     private MiniMilvusException Fenced(long number) =>
         MiniMilvusException.Fenced($"another process has taken over the metadata in the bucket ({journal.Objects.KeyOf(number)})");
 
-    private MiniMilvusException NotCommitted() => MiniMilvusException.Unavailable(
+    private MiniMilvusException NotCommitted() => MiniMilvusException.Unavailable(IsFull ? ErrorReason.DiskFull : ErrorReason.NotReady,
         $"the bucket has not confirmed a metadata write, which may still be applied: {_lastError?.Message ?? "no answer"}", _lastError);
 }

@@ -78,7 +78,7 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
     {
         using var turn = await _catchingUp.EnterAsync(ct);
         var (began, failed) = (time.GetTimestamp(), (string?)null);
-        while (await Objects.ListAsync(after: Number, ct) is [.., var (number, _)])
+        while (await (Number == 0 ? Objects.ListNewestAsync(ct) : Objects.ListAsync(after: Number, ct)) is [.., var (number, _)])
         {
             try
             {
@@ -118,8 +118,9 @@ internal sealed class BucketJournal(IObjectStore objects, string prefix, TimePro
         Apply([new Stored(next, JournalObject.ChecksumOf(bytes))]);
         return true;
 
-        // The first timeout is short, so that one stalled request does not cost the owner its lease.
-        TimeSpan NextTimeout() => TimeSpan.FromSeconds(Math.Min(2 * ++attempt, 10) + (bytes.Length / UploadBytesPerSecondMin));
+        // The first timeout is short, so that one stalled request does not cost the owner its lease. Later ones suit slower links.
+        TimeSpan NextTimeout() =>
+            TimeSpan.FromSeconds(Math.Min(2 * ++attempt, 10) + (attempt * (bytes.Length / UploadBytesPerSecondMin)));
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Text;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Objects;
 
@@ -9,7 +10,18 @@ namespace MiniMilvus.Storage.Meta;
 internal sealed class JournalObjects(IObjectStore objects, string prefix, TimeProvider time)
 {
     private const int Digits = 12;
+
+    /// <summary>
+    /// A versioned bucket keeps a marker for each deleted object, which a listing must pass over. The object <c>start</c> therefore holds
+    /// a number up to which cleanup is complete. It is rewritten after this many deletions, and may be missing or outdated.
+    /// </summary>
+    private const int StartInterval = 512;
+
     private readonly RetryingObjectStore _retrying = RetryingObjectStore.ForReaders(objects, time);
+
+    private long _start;
+
+    private string StartKey => prefix + "start";
 
     public string KeyOf(long number) => prefix + number.ToString($"D{Digits}", CultureInfo.InvariantCulture);
 
@@ -28,6 +40,27 @@ internal sealed class JournalObjects(IObjectStore objects, string prefix, TimePr
         {
             return null;
         }
+    }
+
+    /// <summary>Lists at least the newest object, if there is one.</summary>
+    public async Task<List<(long Number, ObjectInfo Info)>> ListNewestAsync(CancellationToken ct)
+    {
+        try
+        {
+            var text = await _retrying.GetAsync(StartKey, ct);
+            if (long.TryParse(text.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var start)
+                && await ListAsync(start, ct) is [_, ..] found)
+            {
+                _start = start;
+                return found;
+            }
+        }
+        catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound)
+        {
+            // The journal is new, or an earlier release wrote it.
+        }
+
+        return await ListAsync(after: 0, ct);
     }
 
     public async Task<List<(long Number, ObjectInfo Info)>> ListAsync(long after, CancellationToken ct)
@@ -71,12 +104,19 @@ internal sealed class JournalObjects(IObjectStore objects, string prefix, TimePr
     /// <summary>Deletes the oldest objects first. Fences stay forever, because their frozen owners may resume at any time.</summary>
     public async Task DeleteBelowAsync(long end, CancellationToken ct)
     {
-        foreach (var (number, info) in await ListAsync(after: 0, ct))
+        foreach (var (number, info) in await ListAsync(_start, ct))
         {
             if (number < end && info.Bytes != JournalObject.FenceBytes)
             {
                 await _retrying.DeleteAsync(info.Key, ct);
             }
+        }
+
+        if (end > _start + StartInterval)
+        {
+            var text = Encoding.ASCII.GetBytes((end - 1).ToString(CultureInfo.InvariantCulture));
+            await objects.PutAsync(StartKey, new ReadOnlySequence<byte>(text), PutCondition.Always, ct);
+            _start = end - 1;
         }
     }
 }

@@ -1,0 +1,104 @@
+using MiniMilvus.Simulation.Model;
+using MiniMilvus.Simulation.World;
+
+namespace MiniMilvus.Simulation.Workload;
+
+/// <summary>
+/// Copies a folder (odd seeds) or a bucket after each step of a workload. Logs, metadata and files of different moments are then combined
+/// and given to a <see cref="RestoredServer"/>. A bucket also returns to an earlier moment while its server runs.
+/// </summary>
+internal sealed class RestoreRun(SimWorld world, Random random)
+{
+    private const int Steps = 24, Restores = 16;
+
+    private readonly SimClient _client = new(world, random, "writer");
+    private readonly CollectionModel _model = new(RestoredServer.Collection, 2, world.Violations);
+    private readonly List<Moment> _moments = [];
+    private readonly HashSet<long> _live = [], _deleted = [];
+    private Moment? _rolledBack;
+    private long _next;
+
+    public static SeedReport Run(int seed)
+    {
+        var options = SimOptions.Of(seed, seed % 2 == 1 ? Deployment.Folder : Deployment.Bucket) with { StepsClock = false };
+        // With the usual tiny log segments, nearly every older log would lack a whole file, which is easy to notice.
+        var log = seed % 3 == 0 ? options.Woodpecker : options.Woodpecker with { SegmentBytesMax = 1 << 20, SegmentBlocksMax = 1000 };
+        var world = new SimWorld(seed, options with { Woodpecker = log, LostAppendReplies = 0 });
+        var run = new RestoreRun(world, new Random(seed));
+        var report = world.Play(run.StoryAsync);
+        var restores = run.Combine().Select((moment, number) => RestoredServer.Run(new((seed * 100) + number, world.Options), moment));
+        return restores.Prepend(report).FirstOrDefault(r => r.Violations.Count > 0) ?? report;
+    }
+
+    private IEnumerable<Moment> Combine()
+    {
+        for (var i = 0; i < Restores; i++)
+        {
+            var first = random.Next(Steps - 4);
+            var (log, meta, files) = (Pick(), Pick(), Pick());
+            yield return new($"logs of {log.Name}, metadata of {meta.Name}, files of {files.Name}",
+                new([.. log.Stored.Logs, .. meta.Stored.Metadata, .. files.Stored.Objects]),
+                [.. log.Live.Except(meta.Deleted)], log.Deleted);
+
+            Moment Pick() => _moments[first + (random.Next(2) * (1 + (i % 4)))];
+        }
+
+        if (_rolledBack is not null)
+        {
+            yield return _rolledBack;
+        }
+    }
+
+    private async Task StoryAsync()
+    {
+        await SeedRun.CreateAsync(_client, _model);
+        for (var step = 0; step < Steps; step++)
+        {
+            await (random.Next(8) switch
+            {
+                0 or 1 => _client.FlushAsync(_model),
+                2 => _client.CompactAsync(_model),
+                3 when _live.Count > 0 => DeleteAsync(),
+                _ => InsertAsync(_live),
+            });
+            await world.DelayAsync(TimeSpan.FromMilliseconds(random.Next(1000)));
+            _moments.Add(new($"step {step}", await StoreCopy.TakeAsync(world), [.. _live], [.. _deleted]));
+        }
+
+        await (world.Options.Deployment == Deployment.Bucket ? RollBackAsync() : Task.CompletedTask);
+    }
+
+    private async Task RollBackAsync()
+    {
+        var earlier = _moments[^random.Next(1, 6)];
+        var live = earlier.Live.ToHashSet();
+        await InsertAsync(_live);
+        (world.IsDamaged, world.WhileDown) = (true, _ => new TaskCompletionSource().Task);
+        await earlier.Stored.RestoreAsync(world, await StoreCopy.TakeAsync(world));
+        for (var i = 0; i < 3; i++)
+        {
+            await Task.WhenAny(InsertAsync(live), world.Front.Process.Died);
+        }
+
+        _rolledBack = new($"rolled back to {earlier.Name}", await StoreCopy.TakeAsync(world), live, earlier.Deleted) { MustServe = true };
+    }
+
+    private async Task InsertAsync(HashSet<long> acknowledged)
+    {
+        var keys = Enumerable.Range(0, random.Next(4, 30)).Select(_ => _next++).ToList();
+        acknowledged.UnionWith((await _client.WriteAsync(_model, "insert", [.. keys.Select(key => (key, (long?)key))])).IsOk ? keys : []);
+    }
+
+    private async Task DeleteAsync()
+    {
+        var keys = _live.OrderBy(_ => random.Next()).Take(5).ToList();
+        _live.ExceptWith(keys);
+        _deleted.UnionWith((await _client.WriteAsync(_model, "delete", [.. keys.Select(key => (key, (long?)null))])).IsOk ? keys : []);
+    }
+}
+
+/// <summary>Stored data, and the keys that a server on it must and must not return.</summary>
+internal sealed record Moment(string Name, StoreCopy Stored, HashSet<long> Live, HashSet<long> Deleted)
+{
+    public bool MustServe { get; init; }
+}
