@@ -361,6 +361,11 @@ public sealed class StreamingNodeRole(
             throw MiniMilvusException.Corrupted(
                 $"the metadata is older than the log, which has segment {last}; stop the server and run `minimilvus repair metadata`");
         }
+
+        if (recovery.FindLostDdl(catalog.Current).Any())
+        {
+            recovery.ApplyLostDdl(await catalog.RefreshAsync(ct));
+        }
     }
 
     /// <returns>The channel's current assignment, or null if this node is stopping.</returns>

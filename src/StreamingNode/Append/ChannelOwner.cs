@@ -109,7 +109,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
             var owner = new ChannelOwner(assignment, options, writer, tail, recovery, objects, memory, time);
             var ticks = new TimeTickStage(channel, assignment.Term, coordinator, recovery.LastTick);
             var isFullyTruncated = recovery.LastTick == Timestamp.Zero && writer.Confirmed != LogPosition.Beginning;
-            await owner.BeginTermAsync(ticks, recovery.OpenTransaction, ct);
+            await owner.BeginTermAsync(ticks, recovery, ct);
             if (isFullyTruncated)
             {
                 // No earlier appends were replayed, so their retries cannot be deduplicated.
@@ -224,12 +224,17 @@ internal sealed class ChannelOwner : IAsyncDisposable
     }
 
     /// <summary>Starts the term: rolls back any transaction left open by an earlier term and writes the first tick (T2, S10).</summary>
-    private async Task BeginTermAsync(TimeTickStage ticks, LogMessage? openTransaction, CancellationToken ct)
+    private async Task BeginTermAsync(TimeTickStage ticks, ChannelRecovery recovery, CancellationToken ct)
     {
-        var grant = await ticks.BeginGroupAsync(count: 2, ct);
-        if (openTransaction is not null)
+        var grant = await ticks.BeginGroupAsync(count: 2 + recovery.LostDdl.Count, ct);
+        if (recovery.OpenTransaction is { } openTransaction)
         {
             await WriteAsync(new RollbackTransactionBody(), openTransaction.Channel, grant.Next(), openTransaction.TimeTick, ct);
+        }
+
+        foreach (var (shard, body) in recovery.LostDdl)
+        {
+            await WriteAsync(body, shard, grant.Next(), transaction: Timestamp.Zero, ct);
         }
 
         await WriteAsync(new TimeTickBody(), channel: null, grant.Next(), transaction: Timestamp.Zero, ct);

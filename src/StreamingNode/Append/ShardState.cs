@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.StreamingNode.Append;
 
@@ -54,6 +56,27 @@ internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
         foreach (var growing in Growing.Values)
         {
             growing.Keys.Delete(sampled ??= KeySample.SampleHashes(keys));
+        }
+    }
+
+    /// <summary>The messages that bring this state up to the collection's record.</summary>
+    public IEnumerable<MessageBody> FindLostDdl(CollectionRecord record, CatalogSnapshot catalog)
+    {
+        foreach (var (partition, growing) in Growing)
+        {
+            if (record.Partitions.All(p => p.Id != partition))
+            {
+                yield return new DropPartitionBody(Collection, partition);
+            }
+            else if (catalog.FindSegment(Collection, growing.Id)?.SchemaVersion < record.Schema.Version)
+            {
+                yield return new FlushBody(Collection, growing.Id);
+            }
+        }
+
+        if (SchemaVersion < record.Schema.Version)
+        {
+            yield return new SchemaChangeBody(Collection, record.Schema);
         }
     }
 

@@ -93,6 +93,26 @@ internal sealed class ChannelRecovery(
         }
     }
 
+    /// <summary>The DDL that the owner must write before its first tick. The shards already reflect it.</summary>
+    public List<(VChannel Shard, MessageBody Body)> LostDdl { get; private set; } = [];
+
+    /// <summary>Finds DDL that the catalog has completed but a restored or repaired log lacks (D2).</summary>
+    /// <param name="catalog">The result is certain only if this was read after the fence.</param>
+    public IEnumerable<(VChannel Shard, MessageBody Body)> FindLostDdl(CatalogSnapshot catalog) =>
+        from collection in catalog.Collections.Values
+        where collection.State == DdlState.Created
+        from shard in collection.Channels
+        where shard.PChannel == channel
+        from body in _shards.GetValueOrDefault(shard)?.FindLostDdl(collection, catalog)
+            ?? [new CreateCollectionBody(collection.Id, collection.Schema)]
+        select (shard, body);
+
+    public void ApplyLostDdl(CatalogSnapshot catalog)
+    {
+        LostDdl = [.. FindLostDdl(catalog)];
+        LostDdl.ForEach(lost => Apply(new() { Term = default, TimeTick = LastTick, Channel = lost.Shard, Body = lost.Body }));
+    }
+
     /// <returns>False, with nothing changed, if the log does not contain the checkpoint's last entry.</returns>
     private async Task<bool> TryReplayFromAsync(
         RecoveryCheckpoint checkpoint, IWoodpecker woodpecker, LogPosition until, CancellationToken ct)

@@ -34,6 +34,31 @@ public sealed class FolderCopyTests
         await AssertKeepsNewRowAsync(site, "1 2 3");
     }
 
+    [Fact]
+    public async Task Log_from_before_a_partition_drop_and_a_new_field_undoes_neither()
+    {
+        await using var site = new Site { IsHurried = false };
+        var (collectionName, partitionName, vector) = ("c", "p", new[] { 1, 0 });
+        await site.StartAsync();
+        await site.CreateAsync("c");
+        await site.PostAsync("partitions/create", new { collectionName, partitionName });
+        await site.InsertAsync("c", 1);
+        await site.PostAsync("entities/insert", new { collectionName, partitionName, data = new[] { new { id = 7, vector } } });
+        await site.PostAsync("partitions/release", new { collectionName, partitionNames = new[] { partitionName } });
+
+        await LoseAsync(site, "partitions/drop", new { collectionName, partitionName });
+        Assert.Equal("1", await site.KeysAsync("c"));
+
+        var schema = new { fieldName = "x", dataType = "Int64", nullable = true };
+        await LoseAsync(site, "collections/fields/add", new { collectionName, schema });
+        await site.PostAsync("entities/insert", new { collectionName, data = new[] { new { id = 2, x = 5, vector } } });
+        await site.FlushAsync("c");
+        await site.StopAsync();
+        await site.StartAsync();
+        var found = await site.AskAsync("entities/query", new { collectionName, filter = "x == 5", consistencyLevel = "Strong" });
+        Assert.Contains("\"id\":2", found, StringComparison.Ordinal);
+    }
+
     [ConditionalTheory<Linux>]
     [InlineData("*.wal", true), InlineData("*.wal", false), InlineData("journal-*", true), InlineData("journal-*", false)]
     public async Task Server_exits_instead_of_writing_to_files_that_were_restored_under_it(string pattern, bool inPlace)
@@ -83,6 +108,17 @@ public sealed class FolderCopyTests
 
         var item = Assert.Single(items.Split('\n'), line => line.Contains("\"Identity\"", StringComparison.Ordinal));
         Assert.Contains("seed.json", item, StringComparison.Ordinal);
+    }
+
+    /// <summary>Sends a request, and restarts on the log from before it.</summary>
+    private static async Task LoseAsync(Site site, string route, object request)
+    {
+        var logs = Directory.GetFiles(site.Data, "*.wal", SearchOption.AllDirectories).ToDictionary(file => file, File.ReadAllBytes);
+        await site.PostAsync(route, request);
+        await site.StopAsync();
+        logs.ToList().ForEach(file => File.WriteAllBytes(file.Key, file.Value));
+        await site.ExpectAsync(0, "", "repair", "log", "--accept-data-loss");
+        await site.StartAsync();
     }
 
     private static async Task<Site> CopyAsync(params string[] copiedFirst)
