@@ -188,15 +188,20 @@ public sealed class StreamingNodeRole(
     }
 
     /// <summary>The logs and shards whose writes this node rejects.</summary>
-    internal IEnumerable<(string Subject, string Reason, string Advice)> Rejections =>
+    internal IEnumerable<FaultReport> Rejections =>
     [
         .. catalog.Current.Assignments.Keys.Where(_service.IsCorrupt)
-            .Select(c => (c.Name, "the log is damaged", AppendService.RepairAdvice)),
+            .Select(c => FaultReport.OfWrites(c.Name, "the log is damaged", AppendService.RepairAdvice)),
+        .. from failed in _backoff.Errors
+           where catalog.Current.AssignmentOf(failed.Key)?.NodeId == _node
+           let advice = "check its storage; if all replicas are damaged, see `minimilvus repair log --cut`"
+           select FaultReport.OfWrites(failed.Key.Name, "the log cannot be opened", advice) with { Error = failed.Value },
         .. from owner in _service.Owners
            let reason = owner.Throttle.Overload
            where reason is not null
-           select (owner.Assignment.Channel.Name, reason, "wait for flushes, or raise the limit"),
-        .. _service.Owners.SelectMany(o => o.Throttle.Blocked).Select(c => (c.Name, "the shard cannot flush", "see its failing job")),
+           select FaultReport.OfWrites(owner.Assignment.Channel.Name, reason, "wait for flushes, or raise the limit"),
+        .. _service.Owners.SelectMany(o => o.Throttle.Blocked)
+            .Select(c => FaultReport.OfWrites(c.Name, "the shard cannot flush", "see its failing job")),
     ];
 
     private RecoveryStore? Checkpoints =>
@@ -295,6 +300,7 @@ public sealed class StreamingNodeRole(
 
             _service.Add(owner);
             hasOpened = true;
+            _backoff.Errors.TryRemove(assignment.Channel, out _);
             _rebalancer?.ResetBackoff();
             var shards = catalog.Current.Collections.Values.SelectMany(c => c.Channels).Count(c => c.PChannel == assignment.Channel);
             Log.ChannelOpened(logger, assignment.Channel, assignment.Term, owner.Confirmed, shards);
@@ -342,6 +348,7 @@ public sealed class StreamingNodeRole(
             if (isLocalFailure)
             {
                 _rebalancer?.SuspendTakeovers();
+                _backoff.Errors[assignment.Channel] = e.Message;
             }
 
             if (await ReportFailureAsync(assignment, delay, ct) is { } newest && newest.NodeId != _node && isLocalFailure)

@@ -24,16 +24,16 @@ internal sealed record ProcessFaults(long Timeline, FaultReport[] Faults)
     {
         if (node.Stores.Bucket is { IsFull: true })
         {
-            yield return new(FaultReport.RejectedWrites, "bucket", "writes are rejected: the bucket is full", FullBucketAdvice);
+            yield return FaultReport.OfWrites("bucket", "the bucket is full", FullBucketAdvice);
         }
         else if (host.StreamingNode is not null && node.Data.Log is WoodpeckerEngine { Backend.Headroom.Rejection: not null })
         {
-            yield return new(FaultReport.RejectedWrites, "disk", "writes are rejected: the disk is full", "free space, or drop data");
+            yield return FaultReport.OfWrites("disk", "the disk is full", "free space, or drop data");
         }
 
-        foreach (var (subject, reason, advice) in host.StreamingNode?.Rejections ?? [])
+        foreach (var fault in host.StreamingNode?.Rejections ?? [])
         {
-            yield return new(FaultReport.RejectedWrites, subject, $"writes are rejected: {reason}", advice);
+            yield return fault;
         }
 
         foreach (var shard in host.QueryNode?.Role.FailingShards ?? [])

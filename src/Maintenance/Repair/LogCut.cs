@@ -1,4 +1,5 @@
 using MiniMilvus.Core;
+using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Maintenance.Verifying;
 using MiniMilvus.Storage.Catalog;
@@ -22,16 +23,23 @@ internal static class LogCut
         {
             var log = await source.Logs.InspectAsync(each, ct);
             var (end, tick, damage) = (log.TruncatedUntil ?? default, Timestamp.Zero, default(string));
-            await foreach (var (message, _, problem) in new LogReplay(source.Logs, log).ReadAsync(end, LogPosition.Max, ct))
+            try
             {
-                if ((damage = problem) is not null)
+                await foreach (var (message, _, problem) in new LogReplay(source.Logs, log).ReadAsync(end, LogPosition.Max, ct))
                 {
-                    break;
-                }
+                    if ((damage = problem) is not null)
+                    {
+                        break;
+                    }
 
-                // The last message of a transaction is followed by its Commit, which the replay does not deliver.
-                (end, tick) = message is null ? (end, tick)
-                    : (message.Transaction == Timestamp.Zero ? message.Position.Next : Next(message.Position.Next), message.CommitTick);
+                    // The last message of a transaction is followed by its Commit, which the replay does not deliver.
+                    (end, tick) = message is null ? (end, tick)
+                        : (message.Transaction == Timestamp.Zero ? message.Position.Next : Next(message.Position.Next), message.CommitTick);
+                }
+            }
+            catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
+            {
+                damage = e.Message; // A log store serves no part of a damaged replica.
             }
 
             // The newest is ended first, so that the damage still shows after an interruption.

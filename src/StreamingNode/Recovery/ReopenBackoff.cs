@@ -13,6 +13,9 @@ internal sealed class ReopenBackoff
     public static readonly TimeSpan Longest = TimeSpan.FromSeconds(5);
     private readonly ConcurrentDictionary<PChannel, TimeSpan> _nextDelay = new();
 
+    /// <summary>The error of each channel that has not opened since it failed.</summary>
+    public ConcurrentDictionary<PChannel, string> Errors { get; } = new();
+
     /// <summary>Returns how long to wait after a failure before reopening the channel.</summary>
     /// <param name="termDuration">
     /// How long the failed term lasted. A long duration resets the backoff: an attempt that was slow to fail, for example while waiting for

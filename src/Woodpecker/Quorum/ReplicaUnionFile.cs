@@ -62,7 +62,7 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
 
     private async ValueTask<int?> ReadAtAsync(long offset, Memory<byte> buffer, StoreCall call, CancellationToken ct)
     {
-        var emptyReplies = 0;
+        var (emptyReplies, damaged) = (0, 0);
         var rotation = Enumerable.Range(_preferred, set.Stores.Length).Select(i => i % set.Stores.Length);
         foreach (var replica in rotation.OrderBy(i => IsUnresponsive(set.Stores[i])).ToList())
         {
@@ -85,6 +85,11 @@ internal sealed class ReplicaUnionFile(ReplicaSet set, ReplicaId id, StoreHealth
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Unavailable or ErrorKind.Corrupted)
             {
+                if (e.Kind == ErrorKind.Corrupted && ++damaged == set.Stores.Length)
+                {
+                    throw;
+                }
+
                 continue; // A failure is not evidence of absence.
             }
 

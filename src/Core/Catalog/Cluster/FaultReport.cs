@@ -11,4 +11,7 @@ public sealed record FaultReport(string Kind, string Subject, string Text, strin
     public string? Collection { get; init; }
 
     public string? Error { get; init; }
+
+    public static FaultReport OfWrites(string subject, string reason, string advice) =>
+        new(RejectedWrites, subject, $"writes are rejected: {reason}", advice);
 }
