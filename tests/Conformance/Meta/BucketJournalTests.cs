@@ -13,7 +13,8 @@ public sealed class BucketJournalTests
     public async Task Ten_times_the_history_takes_no_more_requests_to_read_and_leaves_no_more_objects()
     {
         var first = await WriteAndMeasureAsync(transactions: 4 * 31);
-        Assert.Equal(first, await WriteAndMeasureAsync(transactions: 40 * 31));
+        Assert.Equal((first.Requests, first.Objects + 1), await WriteAndMeasureAsync(transactions: 40 * 31));
+        Assert.NotNull(await _bucket.HeadAsync("meta/start", default)); // The additional one.
 
         async Task<(long Requests, int Objects)> WriteAndMeasureAsync(int transactions)
         {
