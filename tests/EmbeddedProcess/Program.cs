@@ -75,7 +75,7 @@ static async Task<int> WriteAsync(EmbeddedMilvus db, int rows)
 static bool BecomesIdle() => Enumerable.Range(0, 40).Any(_ =>
 {
     var before = ThreadPool.CompletedWorkItemCount;
-    Thread.Sleep(1500);
+    Thread.Sleep(1500); // An awaited delay would itself count as work of the pool.
     return ThreadPool.CompletedWorkItemCount == before;
 });
 
