@@ -59,8 +59,11 @@ public sealed class BucketFaultTests
         await using var bucket = (await FakeS3.StartAsync()).As(S3Profile.Generic);
         bucket.IsVersioned = true;
         await using var site = await StartAsync(bucket);
-        for (var i = 0; bucket.Requests.Count(r => r.Method == "DELETE") < 1200; i++)
+
+        // Listings pass over the journal's deletions since `start` was written, so the load ends right after such a write.
+        for (var i = 0; bucket.Requests.Count(r => r is { Method: "PUT", Key: "files/meta/start" }) < 2; i++)
         {
+            Assert.True(i < 2000, "the journal's start object was not written twice");
             await site.PostAsync(i % 2 == 0 ? "aliases/create" : "aliases/drop", new { collectionName = "c", aliasName = "a" });
         }
 
@@ -68,7 +71,8 @@ public sealed class BucketFaultTests
         bucket.MarkersScanned = 0;
         await site.StartAsync();
 
-        Assert.InRange(bucket.MarkersScanned, 0, 1100);
+        // Two listings pass over the last 256 to 265 progress marks. Listing all marks would cost 1,000, and the whole journal 2,000.
+        Assert.InRange(bucket.MarkersScanned, 0, 800);
         Assert.Equal("1", await site.KeysAsync("c"));
         await site.ExpectAsync(0, "the bucket is versioned", "doctor");
     }
