@@ -194,7 +194,7 @@ public sealed class StreamingNodeRole(
             .Select(c => FaultReport.OfWrites(c.Name, "the log is damaged", AppendService.RepairAdvice)),
         .. from failed in _backoff.Errors
            where catalog.Current.AssignmentOf(failed.Key)?.NodeId == _node
-           let advice = "check its storage; if all replicas are damaged, see `minimilvus repair log --cut`"
+           let advice = "check its storage; if most replicas are damaged, see `minimilvus repair log --cut`"
            select FaultReport.OfWrites(failed.Key.Name, "the log cannot be opened", advice) with { Error = failed.Value },
         .. from owner in _service.Owners
            let reason = owner.Throttle.Overload
@@ -290,7 +290,7 @@ public sealed class StreamingNodeRole(
 
             await using var owner = await ChannelOwner.OpenAsync(
                 assignment, woodpecker, coordinator, catalog.Current.Collections.Values, options, memory, time, stations,
-                _rebalancer?.TakePreparedRecovery(assignment.Channel), Checkpoints, Objects, state => ReconcileAsync(state, ct), ct);
+                _rebalancer?.TakePreparedRecovery(assignment.Channel), Checkpoints, Objects, meta, state => ReconcileAsync(state, ct), ct);
             owner.Throttle.CannotFlush = shard => catalog.Current.CheckpointOf(shard)?.FailureOf(ReportJob.Flush) is not null;
             if (catalog.Current.SlowestSubscriptionOf(assignment.Channel, time.GetUtcNow()) is not null)
             {

@@ -8,6 +8,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode.Append;
 using MiniMilvus.StreamingNode.Recovery;
@@ -30,6 +31,7 @@ internal sealed class OwnerWorld : IAsyncDisposable
     public static readonly PartitionId Partition = new(8);
     public static readonly VChannel Channel = VChannel.Of(PChannel, Collection, 0);
     private readonly List<ChannelOwner> _owners = [];
+    private readonly MemoryMetaStore _meta = new(TimeProvider.System);
 
     public ScriptedLog Log { get; } = new();
 
@@ -54,7 +56,7 @@ internal sealed class OwnerWorld : IAsyncDisposable
     {
         Coordinator.Newest = new Term(term);
         var owner = await ChannelOwner.OpenAsync(new ChannelAssignment(PChannel, new Term(term), 1, ""), Log, Coordinator, [], Options,
-            Memory, Time, NoStations.Instance, prepared, Checkpoints, Objects, reconcile: null, default);
+            Memory, Time, NoStations.Instance, prepared, Checkpoints, Objects, _meta, reconcile: null, default);
         _owners.Add(owner);
         if (withCollection)
         {
@@ -103,6 +105,8 @@ internal sealed class OwnerWorld : IAsyncDisposable
         {
             await owner.DisposeAsync();
         }
+
+        _meta.Dispose();
     }
 
     private sealed class Fixed(ChannelAssignment assignment, IStreamingHandler handler) : IAssignmentResolver

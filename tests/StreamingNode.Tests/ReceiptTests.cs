@@ -156,6 +156,24 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         Assert.Null((await AppendAsync(Key(3))).Earlier);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Retry_is_not_applied_again_after_a_restore_of_older_files(int filesKept)
+    {
+        await AppendAsync(Key(1));
+        await TruncateAsync();
+        await AppendAsync(Key(2));
+        await TruncateAsync();
+        foreach (var file in await _objects.ListAsync(s_prefix, default).Skip(filesKept).ToListAsync())
+        {
+            await _objects.DeleteAsync(file.Key, default);
+        }
+
+        await FailOverAsync();
+        await AssertRejectedAsync(ErrorReason.NotRetained, Key(2));
+    }
+
     [Fact]
     public async Task Lookup_writes_nothing()
     {

@@ -8,6 +8,7 @@ using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode.Recovery;
 using MiniMilvus.StreamingNode.Tail;
@@ -39,12 +40,12 @@ internal sealed class ChannelOwner : IAsyncDisposable
     private Task _running = Task.CompletedTask;
 
     private ChannelOwner(ChannelAssignment assignment, StreamingNodeOptions options, ILogWriter writer, TailBuffer tail,
-        ChannelRecovery state, IObjectStore? objects, MemoryBudget memory, TimeProvider time)
+        ChannelRecovery state, IObjectStore? objects, IMetaStore meta, MemoryBudget memory, TimeProvider time)
     {
         (_assignment, _options, _writer, Tail) = (assignment, options, writer, tail);
         (Backlog, _recent, _receipts) = (state.Backlog, state.Recent, state.Receipts);
         ReplayedFrom = state.FirstTick;
-        _archive = objects is null ? null : new ReceiptArchive(assignment.Channel, _receipts, objects, time) { LogEnd = state.LastTick };
+        _archive = objects is null ? null : new ReceiptArchive(assignment.Channel, _receipts, objects, meta, time) { LogEnd = state.LastTick };
         _throttle = new BacklogThrottle(assignment.Channel, Backlog, memory, options, time);
         _requests = Channel.CreateBounded<SequencerRequest>(new BoundedChannelOptions(options.QueueRequestsMax) { SingleReader = true });
         _unacked = Channel.CreateBounded<UnackedItem>(
@@ -78,7 +79,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     public static async Task<ChannelOwner> OpenAsync(
         ChannelAssignment assignment, IWoodpecker woodpecker, ICoordinator coordinator, IEnumerable<CollectionRecord> collections,
         StreamingNodeOptions options, MemoryBudget memory, TimeProvider time, IStationSink stations, ChannelRecovery? prepared,
-        RecoveryStore? checkpoints, IObjectStore? objects, Func<ChannelRecovery, Task>? reconcile, CancellationToken ct)
+        RecoveryStore? checkpoints, IObjectStore? objects, IMetaStore meta, Func<ChannelRecovery, Task>? reconcile, CancellationToken ct)
     {
         var channel = assignment.Channel;
         var writer = await woodpecker.OpenWriterAsync(channel.Name, assignment.Term, ct);
@@ -106,7 +107,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
 
             await (reconcile?.Invoke(recovery) ?? Task.CompletedTask);
             Emit(Station.LogReplayed);
-            var owner = new ChannelOwner(assignment, options, writer, tail, recovery, objects, memory, time);
+            var owner = new ChannelOwner(assignment, options, writer, tail, recovery, objects, meta, memory, time);
             var ticks = new TimeTickStage(channel, assignment.Term, coordinator, recovery.LastTick);
             var isFullyTruncated = recovery.LastTick == Timestamp.Zero && writer.Confirmed != LogPosition.Beginning;
             await owner.BeginTermAsync(ticks, recovery, ct);

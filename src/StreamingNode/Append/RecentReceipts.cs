@@ -120,7 +120,7 @@ internal sealed class RecentReceipts(PChannel channel, StreamingNodeOptions opti
         if (!key.Receipt.IsGenerated && _lostUntil >= now.Minus(options.IdempotencyWindow))
         {
             throw OutcomeUnknown(
-                $"the saved idempotency keys are damaged; keys are accepted again {options.IdempotencyWindow} after the save");
+                $"the saved idempotency keys are damaged or missing; keys are accepted again {options.IdempotencyWindow} after the save");
         }
 
         if (key.IsLookup)

@@ -1,9 +1,11 @@
 using System.Buffers;
 using System.Globalization;
+using System.Text;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
 using MiniMilvus.StreamingNode.Append;
 
@@ -13,9 +15,10 @@ namespace MiniMilvus.StreamingNode.Recovery;
 /// Persists idempotency receipts in the object store (S14). They are saved before the log is truncated and before a recovery checkpoint is
 /// written, because the next owner will not replay the entries that contain them. They are loaded on first use, so a takeover does not wait
 /// for them. Each file is named after the last tick that it covers, so a delayed save by a previous owner cannot overwrite a newer file.
+/// The metadata store records that tick too, which reveals a restore of older files.
 /// </summary>
 /// <param name="receipts">Already contains the receipts that this owner replayed.</param>
-internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, IObjectStore objects, TimeProvider time)
+internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, IObjectStore objects, IMetaStore meta, TimeProvider time)
 {
     /// <summary>
     /// The previous file is kept too. Otherwise, a listing concurrent with a save could miss both the old and the new file.
@@ -32,6 +35,8 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
     /// <summary>The last tick of earlier terms, or zero. After a restore, a file may name later writes, which are lost.</summary>
     public Timestamp LogEnd { get; init; }
 
+    private string SavedKey => _prefix + "saved";
+
     /// <summary>Loads the receipts of the newest file into memory, unless they are already loaded.</summary>
     public Task LoadAsync(CancellationToken ct) => _isLoaded ? Task.CompletedTask : LoadThenRunAsync(_ => Task.CompletedTask, ct);
 
@@ -45,6 +50,7 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
 
         var name = string.Create(CultureInfo.InvariantCulture, $"{_prefix}{until.Value:D20}");
         await objects.PutAsync(name, new ReadOnlySequence<byte>(receipts.Capture(until).Encode()), PutCondition.Always, token);
+        await meta.TransactAsync([], [new MetaOperation.Put(SavedKey, Encoding.ASCII.GetBytes(name[_prefix.Length..]))], token);
         _savedUntil = until;
         foreach (var (key, _) in (await ListAsync(token)).SkipLast(FilesKept))
         {
@@ -59,13 +65,7 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
         try
         {
             using var held = await _gate.EnterAsync(linked.Token);
-            if (!_isLoaded && await ListAsync(linked.Token) is [.., var newest])
-            {
-                var file = await ReadAsync(newest.Key, newest.Until, linked.Token);
-                receipts.Restore(LogEnd == Timestamp.Zero ? file : file with { Receipts = file.Receipts.RemoveAll(r => r.Tick > LogEnd) });
-                _savedUntil = newest.Until;
-            }
-
+            await (_isLoaded ? Task.CompletedTask : RestoreAsync(linked.Token));
             _isLoaded = true;
             await action(linked.Token);
         }
@@ -74,6 +74,20 @@ internal sealed class ReceiptArchive(PChannel channel, RecentReceipts receipts, 
             var reason = timeout.IsCancellationRequested ? $"no reply within {s_timeout}" : e.Message;
             throw MiniMilvusException.Unavailable($"pchannel {channel}: cannot access the idempotency keys in {_prefix}: {reason}", e);
         }
+    }
+
+    private async Task RestoreAsync(CancellationToken ct)
+    {
+        // The record is read first, because it is written after its file.
+        var saved = new Timestamp(await meta.GetAsync(SavedKey, ct) is { } entry ? ulong.Parse(entry.Value.Span, provider: null) : 0);
+        var (key, until) = (await ListAsync(ct)).LastOrDefault();
+        var file = key is null ? new ReceiptFile(default, default, default, []) : await ReadAsync(key, until, ct);
+        receipts.Restore(file with
+        {
+            LostUntil = saved > until ? saved : file.LostUntil,
+            Receipts = LogEnd == Timestamp.Zero ? file.Receipts : file.Receipts.RemoveAll(r => r.Tick > LogEnd),
+        });
+        _savedUntil = until;
     }
 
     private async Task<ReceiptFile> ReadAsync(string key, Timestamp until, CancellationToken ct)
