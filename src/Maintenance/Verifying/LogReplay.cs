@@ -72,7 +72,10 @@ internal sealed class LogReplay(LogInspector inspector, LogInspection log)
             }
 
             expected = segment.Number + 1;
-            await foreach (var block in inspector.BlocksAsync(log, segment, payloads: true, ct))
+            // After a repair, the replicas may be unreadable beyond the recorded end.
+            var last = segment.Replicas is null ? null : segment.End?.Entry;
+            var blocks = last == 0 ? AsyncEnumerable.Empty<BlockInspection>() : inspector.BlocksAsync(log, segment, payloads: true, ct);
+            await foreach (var block in blocks)
             {
                 if (block.Verdict == BlockVerdict.Damaged)
                 {
@@ -84,9 +87,14 @@ internal sealed class LogReplay(LogInspector inspector, LogInspection log)
                 {
                     yield return entry;
                 }
+
+                if (block.First.Entry + block.EntryCount >= last)
+                {
+                    break;
+                }
             }
 
-            if (segment.End > _next)
+            if (segment.End > _next && last != 0)
             {
                 Lose($"log '{log.Name}', segment {segment.Number}: expected entries up to {segment.End}, found them up to {_next}");
             }

@@ -71,7 +71,7 @@ internal sealed class ReplicatedInspectionSource(
         }
 
         var id = new ReplicaId(log, segment);
-        var file = new ReplicaUnionFile(ReplicaSet.Parse(log, segment, request.Replicas), id, _health);
+        var file = new ReplicaUnionFile(ReplicaSet.Parse(log, segment, request.Replicas), id, _health) { IsFinal = true };
         return new(new LocalSegmentScan(new BadSectorFile(file, isRemote: true), log, segment, request with { IsFinished = false }));
     }
 
