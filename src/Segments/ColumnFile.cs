@@ -30,7 +30,7 @@ public static class ColumnFile
     }
 
     /// <summary>The same file, around the values of vectors, which are not copied and must stay unchanged as long as it is read.</summary>
-    public static ReadOnlySequence<byte> Around(Column column) => EncodedColumn.IsGathered(column)
+    public static ReadOnlySequence<byte> Around(Column column) => column is FloatVectorColumn or NarrowVectorColumn
         ? Around(column, column.Count, column.Valid, [BytesOf(column)])
         : new ReadOnlySequence<byte>(Encode(column));
 

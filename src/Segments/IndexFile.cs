@@ -31,9 +31,12 @@ public static class IndexFile
 
     /// <summary>The content as a view of the file. Throws Corrupted with the name.</summary>
     /// <param name="of">The column it is to be used with; null when it is only looked at.</param>
-    public static ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> file, long indexId, string name, IndexedColumn? of = null)
+    public static ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> file, long indexId, string name, IndexedColumn? of = null) =>
+        Decode(file, indexId, name, of, checksum: null);
+
+    private static ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> file, long indexId, string name, IndexedColumn? of, uint? checksum)
     {
-        var content = SealedFile.Open(file, Magic, FormatVersion, indexId, name);
+        var content = SealedFile.Open(file, Magic, FormatVersion, indexId, name, checksum: checksum);
         var header = file.Span;
         if (of is null || BinaryPrimitives.ReadInt32LittleEndian(header[8..]) == 1)
         {
@@ -68,7 +71,7 @@ public static class IndexFile
         var view = await store.ViewAsync(path, ct);
         try
         {
-            return (Decode(view.Bytes, indexId, path, of), view);
+            return (Decode(view.Bytes, indexId, path, of, view.Checksum), view);
         }
         catch
         {

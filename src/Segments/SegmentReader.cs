@@ -47,7 +47,7 @@ public sealed class SegmentReader
     /// </summary>
     public async ValueTask<(FloatVectorColumn Vectors, FileView View)> ViewVectorsAsync(FieldId field, CancellationToken ct)
     {
-        if (FileOf(field).Type is (DataType.SparseFloatVector or DataType.BinaryVector) and var type)
+        if (FileOf(field).Type is var type && ColumnTypes.KeptAs(type) != DataType.FloatVector)
         {
             throw MiniMilvusException.Corrupted($"{Path}: expected float vectors in field {field}, found {type}");
         }
@@ -56,17 +56,14 @@ public sealed class SegmentReader
         return (vectors is NarrowVectorColumn narrow ? narrow.ToFloats() : (FloatVectorColumn)vectors, view);
     }
 
-    /// <summary>Vectors of any type as stored, read in place. The caller disposes the view after its last use of them.</summary>
+    /// <summary>A column of any type as stored, read in place. The caller disposes the view after its last use of it.</summary>
     public async ValueTask<(Column Vectors, FileView View)> ViewColumnAsync(FieldId field, CancellationToken ct)
     {
         var file = FileOf(field);
         var view = await _store.ViewAsync(file.Path, ct);
         try
         {
-            var vectors = Decode(file, view.Bytes, view.Checksum);
-            return vectors is FloatVectorColumn or NarrowVectorColumn or SparseVectorColumn or BinaryVectorColumn
-                ? (vectors, view)
-                : throw MiniMilvusException.Corrupted($"{Path}: expected float vectors in field {field}, found {file.Type}");
+            return (Decode(file, view.Bytes, view.Checksum), view);
         }
         catch
         {
@@ -135,9 +132,7 @@ public sealed class SegmentReader
         }
 
         using var view = await _store.ViewAsync(file.Path, ct);
-        var taken = Decode(file, view.Bytes, view.Checksum).Take(rows.Span);
-        // Take leaves variable-length values pointing into the view.
-        return taken is BytesColumn ? ColumnFile.Decode(ColumnFile.Encode(taken), field, file.Path) : taken;
+        return Decode(file, view.Bytes, view.Checksum).Take(rows.Span);
     }
 
     private SegmentFile FileOf(FieldId field) => Manifest.Files.FirstOrDefault(f => f.Field == field)

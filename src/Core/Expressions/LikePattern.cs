@@ -14,6 +14,9 @@ public sealed record LikePattern
     private readonly bool[] _isLiteral;
     private readonly bool _isPrefix;
 
+    /// <summary>The UTF-8 text between the <c>%</c> signs. Null if the pattern has a <c>_</c>, or no <c>%</c>.</summary>
+    private readonly byte[][]? _pieces;
+
     public LikePattern(string text)
     {
         Text = text;
@@ -43,6 +46,11 @@ public sealed record LikePattern
 
         Prefix = new string(_characters, 0, wild);
         _isPrefix = wild == _characters.Length - 1 && _characters[wild] == Any;
+        int[] wildcards = [.. Enumerable.Range(0, _characters.Length).Where(i => !_isLiteral[i])];
+        _pieces = wildcards.Length == 0 || !wildcards.All(IsAny) ? null :
+        [
+            .. wildcards.Prepend(-1).Zip([.. wildcards, _characters.Length], (a, b) => Encoding.UTF8.GetBytes(_characters[(a + 1)..b])),
+        ];
     }
 
     /// <summary>The pattern that matches every text with this prefix.</summary>
@@ -102,6 +110,35 @@ public sealed record LikePattern
         }
 
         return pattern == _characters.Length;
+    }
+
+    /// <summary>Whether the pattern is <see cref="Prefix"/> followed by <c>%</c>.</summary>
+    internal bool IsPrefix => _isPrefix;
+
+    internal bool IsMatch(ReadOnlySpan<byte> utf8, CancellationToken ct)
+    {
+        if (_pieces is not [var first, .., var last])
+        {
+            return IsMatch(Encoding.UTF8.GetString(utf8), ct);
+        }
+
+        if (!utf8.StartsWith(first) || !utf8[first.Length..].EndsWith(last))
+        {
+            return false;
+        }
+
+        utf8 = utf8[first.Length..^last.Length];
+        foreach (var piece in _pieces.AsSpan(1..^1))
+        {
+            if (utf8.IndexOf(piece) is not (>= 0 and var at))
+            {
+                return false;
+            }
+
+            utf8 = utf8[(at + piece.Length)..];
+        }
+
+        return true;
     }
 
     public bool Equals(LikePattern? other) => other is not null && Text == other.Text;

@@ -12,11 +12,7 @@ public sealed class BinaryVectorColumn(FieldId field, ReadOnlyMemory<ReadOnlyMem
 
     public override ReadOnlyMemory<byte> Filler => default;
 
-    internal override ColumnBlock NewBlock(int rows, List<IDisposable> chunks) => new ByteVectorBlock(Field, Type, rows, chunks);
-
-    private protected override ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> value) => ByteVectorBlock.OnHeap(value);
-
-    private protected override string Text(int row) => FormattableString.Invariant($"a vector of {8 * Values.Span[row].Length} bits");
+    private protected override string Text(int row) => FormattableString.Invariant($"a vector of {8 * At(row).Length} bits");
 
     private protected override Column New(FieldId field, int width, ReadOnlyMemory<ReadOnlyMemory<byte>> values, bool[]? valid) =>
         new BinaryVectorColumn(field, values, valid);

@@ -11,7 +11,7 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
     public DataType Type { get; } = type;
 
     /// <summary>Rows, nulls included.</summary>
-    public int Count { get; } = count;
+    public int Count { get; private set; } = count;
 
     /// <summary>
     /// One flag per row, false for a null, whose value is a filler. Null if every row has a value. Flags beyond the last row are ignored.
@@ -23,6 +23,11 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
 
     /// <summary>What kind of value a filter finds here.</summary>
     public abstract FilterValueKind FilterKind { get; }
+
+    /// <summary>The storage of variable-length values. Null for other types, and for a column constructed from separate values.</summary>
+    internal PackedValues? Packed { get; private protected set => (field, Count) = (value, value!.Count); }
+
+    internal bool IsVariable => this is StringColumn or BytesColumn;
 
     public bool IsNull(int row) => Valid is not null && !Valid[row];
 
@@ -73,6 +78,15 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
 
     /// <summary>Bytes of all encoded values.</summary>
     internal abstract long ValueBytes { get; }
+
+    /// <summary>A variable-length value; text is UTF-8. It is valid only as long as the column's memory.</summary>
+    internal virtual ReadOnlyMemory<byte> BytesAt(int row) => throw new NotSupportedException($"{Type} has a fixed length");
+
+    /// <summary>The same rows, with variable-length values in <see cref="Packed"/>.</summary>
+    internal virtual Column Pack() => Packed is null && IsVariable ? Over(Field, PackedValues.Of(Count, BytesAt), Valid) : this;
+
+    /// <summary>A column of this variable-length type over other values.</summary>
+    internal abstract Column Over(FieldId field, PackedValues values, bool[]? valid);
 
     internal abstract void Encode(IBufferWriter<byte> to);
 

@@ -30,7 +30,7 @@ public sealed class JsonColumn(FieldId field, ReadOnlyMemory<ReadOnlyMemory<byte
                 continue;
             }
 
-            var json = Values.Span[row].Span;
+            var json = At(row).Span;
             if (json.IsEmpty)
             {
                 throw MiniMilvusException.Invalid(
@@ -54,7 +54,7 @@ public sealed class JsonColumn(FieldId field, ReadOnlyMemory<ReadOnlyMemory<byte
         }
     }
 
-    private protected override string Text(int row) => Encoding.UTF8.GetString(Values.Span[row].Span);
+    private protected override string Text(int row) => Encoding.UTF8.GetString(At(row).Span);
 
     private protected override Column New(FieldId field, int width, ReadOnlyMemory<ReadOnlyMemory<byte>> values, bool[]? valid) =>
         new JsonColumn(field, values, valid);

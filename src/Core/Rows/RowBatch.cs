@@ -44,7 +44,7 @@ public sealed class RowBatch
     public static PrimaryKey KeyOf(Column keys, int row) => keys switch
     {
         ScalarColumn<long> numbers => new PrimaryKey(numbers.Values.Span[row]),
-        StringColumn texts => new PrimaryKey(texts.Values.Span[row]),
+        StringColumn texts => new PrimaryKey(texts.At(row)),
         _ => throw MiniMilvusException.Internal($"a primary key column of type {keys.Type}"),
     };
 

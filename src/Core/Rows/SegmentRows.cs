@@ -17,7 +17,7 @@ internal sealed record RowBlock(RowBatch Rows, int FirstRow)
 /// messages  [a][b][c d e f g h i][j][k]
 /// blocks    [a  b][c d][e f g h][i j k _ _ _ _ _]
 /// </code>
-/// A row never moves or changes, so readers need no lock. Vectors are in native memory, which disposal frees.
+/// A row never moves or changes, so readers need no lock. Vectors, text and JSON are in native memory, which disposal frees.
 /// </summary>
 internal sealed class SegmentRows : IDisposable
 {

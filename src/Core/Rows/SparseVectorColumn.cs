@@ -16,19 +16,15 @@ public sealed class SparseVectorColumn(FieldId field, ReadOnlyMemory<ReadOnlyMem
     {
         for (var row = 0; row < Count; row++)
         {
-            if (!IsNull(row) && SparseVector.Fault(Values.Span[row].Span) is { } fault)
+            if (!IsNull(row) && SparseVector.Fault(At(row).Span) is { } fault)
             {
                 throw MiniMilvusException.Invalid($"field '{field.Name}', row {row}: {fault}");
             }
         }
     }
 
-    internal override ColumnBlock NewBlock(int rows, List<IDisposable> chunks) => new ByteVectorBlock(Field, Type, rows, chunks);
-
-    private protected override ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> value) => ByteVectorBlock.OnHeap(value);
-
     private protected override string Text(int row) =>
-        FormattableString.Invariant($"a sparse vector of {SparseVector.CountOf(Values.Span[row].Span)}");
+        FormattableString.Invariant($"a sparse vector of {SparseVector.CountOf(At(row).Span)}");
 
     private protected override Column New(FieldId field, int width, ReadOnlyMemory<ReadOnlyMemory<byte>> values, bool[]? valid) =>
         new SparseVectorColumn(field, values, valid);

@@ -11,39 +11,15 @@ namespace MiniMilvus.Core.Rows;
 public sealed class StringColumn(FieldId field, ReadOnlyMemory<string> values, bool[]? valid = null)
     : ValueColumn<string>(field, DataType.VarChar, 1, values, valid)
 {
-    public override long Bytes
-    {
-        get
-        {
-            long sum = 0;
-            foreach (var value in Values.Span)
-            {
-                sum += 24 + (2L * value.Length);
-            }
-
-            return sum;
-        }
-    }
+    public override long Bytes => ValueBytes;
 
     public override FilterValueKind FilterKind => FilterValueKind.Text;
 
-    internal override long ValueBytes
-    {
-        get
-        {
-            var sum = VariableValues.OffsetBytes(Count);
-            foreach (var value in Values.Span)
-            {
-                sum += Encoding.UTF8.GetByteCount(value);
-            }
-
-            return sum;
-        }
-    }
+    internal override long ValueBytes => Packed?.Bytes ?? (sizeof(int) + Enumerable.Range(0, Count).Sum(ValueBytesAt));
 
     public override string Filler => "";
 
-    public override FilterValue ValueAt(int row) => IsNull(row) ? FilterValue.Null : FilterValue.Of(Values.Span[row]);
+    public override FilterValue ValueAt(int row) => IsNull(row) ? FilterValue.Null : FilterValue.Of(At(row));
 
     public override void Check(CollectionSchema schema, FieldSchema field, ValueLimits limits)
     {
@@ -66,38 +42,21 @@ public sealed class StringColumn(FieldId field, ReadOnlyMemory<string> values, b
         }
     }
 
-    internal override void Encode(IBufferWriter<byte> to)
-    {
-        var texts = Values.Span;
-        var offsets = new int[texts.Length + 1];
-        for (var row = 0; row < texts.Length; row++)
-        {
-            offsets[row + 1] = offsets[row] + Encoding.UTF8.GetByteCount(texts[row]);
-        }
+    internal override string At(int row) => Packed is { } packed ? Encoding.UTF8.GetString(packed[row].Span) : base.At(row);
 
-        FixedValues.Encode<int>(offsets, to);
-        foreach (var text in texts)
-        {
-            Encoding.UTF8.GetBytes(text, to);
-        }
-    }
+    internal override ReadOnlyMemory<byte> BytesAt(int row) => Packed?[row] ?? Encoding.UTF8.GetBytes(At(row));
 
-    internal override Column Decode(FieldId field, int dim, ReadOnlyMemory<byte> values, int count, bool[]? valid)
-    {
-        var offsets = VariableValues.DecodeOffsets(field, values.Span, count);
-        var texts = new string[count];
-        var data = values.Span[(int)VariableValues.OffsetBytes(count)..];
-        for (var row = 0; row < count; row++)
-        {
-            texts[row] = Encoding.UTF8.GetString(data[offsets[row]..offsets[row + 1]]);
-        }
+    internal override Column Pack() => Packed is not null ? this : Over(
+        Field, PackedValues.Of(Count, row => Encoding.UTF8.GetByteCount(At(row)), (to, row) => Encoding.UTF8.GetBytes(At(row), to)), Valid);
 
-        return new StringColumn(field, texts, valid);
-    }
+    internal override void Encode(IBufferWriter<byte> to) => Pack().Packed!.Encode(to);
 
-    private protected override long ValueBytesAt(int row) => sizeof(int) + Encoding.UTF8.GetByteCount(Values.Span[row]);
+    internal override Column Decode(FieldId field, int dim, ReadOnlyMemory<byte> values, int count, bool[]? valid) =>
+        Over(field, PackedValues.Decode(field, values, count), valid);
 
-    private protected override string Text(int row) => $"'{Values.Span[row]}'";
+    private protected override long ValueBytesAt(int row) => sizeof(int) + (Packed?[row].Length ?? Encoding.UTF8.GetByteCount(At(row)));
+
+    private protected override string Text(int row) => $"'{At(row)}'";
 
     private protected override Column New(FieldId field, int width, ReadOnlyMemory<string> values, bool[]? valid) =>
         new StringColumn(field, values, valid);

@@ -12,7 +12,11 @@ namespace MiniMilvus.Core.Rows;
 public abstract class ValueColumn<T>(FieldId field, DataType type, int width, ReadOnlyMemory<T> values, bool[]? valid)
     : Column(field, type, values.Length / width, valid)
 {
-    public ReadOnlyMemory<T> Values { get; } = values;
+    private readonly ReadOnlyMemory<T> _values = values;
+    private T[]? _unpacked;
+
+    /// <summary>For stored text and other variable-length values, the first use decodes every row and keeps the result.</summary>
+    public ReadOnlyMemory<T> Values => Packed is null ? _values : _unpacked ??= [.. Enumerable.Range(0, Count).Select(At)];
 
     /// <summary>What stands in the place of a null.</summary>
     public abstract T Filler { get; }
@@ -25,6 +29,12 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
 
     public override Column Take(ReadOnlySpan<int> rows)
     {
+        if (Packed is { } packed)
+        {
+            var taken = rows.ToArray();
+            return Over(Field, PackedValues.Of(taken.Length, i => packed[taken[i]]), TakeValid(rows));
+        }
+
         var from = Values.Span;
         var to = new T[rows.Length * Width];
         if (Width == 1)
@@ -89,6 +99,12 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
 
     internal override Column Concat(IReadOnlyList<Column> parts, int count, bool[]? valid)
     {
+        if (Packed is not null)
+        {
+            var all = parts.Select(part => part.Pack()).SelectMany(part => Enumerable.Range(0, part.Count).Select(part.BytesAt)).ToArray();
+            return Over(Field, PackedValues.Of(count, row => all[row]), valid);
+        }
+
         var (joined, at) = (GC.AllocateUninitializedArray<T>(checked(count * Width)), 0);
         foreach (var part in parts)
         {
@@ -101,12 +117,19 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
     }
 
     internal override ColumnBlock NewBlock(int rows, List<IDisposable> chunks) =>
-        new Block(Field, Type, Width, Allocate(rows * Width, chunks));
+        IsVariable ? new PackedBlock(Field, Type, rows, chunks) : new Block(Field, Type, Width, Allocate(rows * Width, chunks));
+
+    internal override Column Over(FieldId field, PackedValues values, bool[]? valid)
+    {
+        var column = (ValueColumn<T>)New(field, 1, default, valid);
+        column.Packed = values;
+        return column;
+    }
+
+    /// <summary>The value of a row in a column of width 1. No other row is decoded.</summary>
+    internal virtual T At(int row) => _values.Span[row];
 
     private protected virtual Memory<T> Allocate(int length, List<IDisposable> chunks) => new T[length];
-
-    /// <summary>Copies values so that they no longer reference the message that they were decoded from.</summary>
-    private protected virtual void Copy(ReadOnlySpan<T> from, Span<T> to) => LongCopy.Copy(from, to);
 
     /// <summary>Copies a value if it references native or mapped memory, because a result outlives its segments (Q4).</summary>
     private protected virtual T Detach(T value) => value;
@@ -144,7 +167,7 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
         public override Column Write(int at, Column from, int fromRow, int count)
         {
             var source = (ValueColumn<T>)from;
-            source.Copy(source.Values.Span.Slice(fromRow * width, count * width), values.Span[(at * width)..]);
+            source.Values.Span.Slice(fromRow * width, count * width).CopyTo(values.Span[(at * width)..]);
             return source.New(Field, width, values[..((at + count) * width)], WriteValid(at, from, fromRow, count));
         }
     }
@@ -171,14 +194,14 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
                 return;
             }
 
-            var values = ((ValueColumn<T>)from).Values.Span;
+            var source = (ValueColumn<T>)from;
             if (_width == 1)
             {
-                _values[row] = _type.Detach(values[fromRow]);
+                _values[row] = _type.Detach(source.At(fromRow));
             }
             else
             {
-                values.Slice(fromRow * _width, _width).CopyTo(_values.AsSpan(row * _width));
+                source.Values.Span.Slice(fromRow * _width, _width).CopyTo(_values.AsSpan(row * _width));
             }
         }
     }

@@ -3,7 +3,7 @@ using MiniMilvus.Segments;
 
 namespace MiniMilvus.DataNode.Compaction;
 
-/// <summary>Merges one field of a compaction's inputs. Vectors are referenced in place; other values are copied.</summary>
+/// <summary>Merges one field of a compaction's inputs. Numbers are copied; other values are referenced in place.</summary>
 internal static class ColumnMerge
 {
     /// <param name="parts">The field's column in each input.</param>

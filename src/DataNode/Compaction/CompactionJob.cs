@@ -44,7 +44,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         var intent = CreateIntent(plan, new SegmentId(id), files);
         await lease.CommitAsync(new BeginCompaction(plan.Channel, lease.Term, intent), ct);
         await gate.WaitAsync(ct);
-        // This overestimates the memory use if the vectors are memory-mapped.
+        // This overestimates the memory use if the files are memory-mapped.
         using var reservation = memory.Charge(plan.Inputs.Sum(s => s.Bytes));
         var selection = await RowSelection.CreateAsync(objects, compute, plan.Inputs, files, ct, expiry, importedUntil: importedUntil);
         var expired = plan.Inputs.Aggregate(expiry.Until, (last, s) => Timestamp.Later(last, s.ExpiredUntil));
@@ -165,7 +165,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
             && (manifest.Files.Length == outputLayout.Files.Length || manifest.SchemaVersion < outputLayout.SchemaVersion);
     }
 
-    /// <summary>Encodes one output column. Vectors are uploaded directly from the views of the input files.</summary>
+    /// <summary>Encodes one output column. Its values are uploaded directly from the views of the input files.</summary>
     /// <param name="views">The open file views. Those of the previous column are disposed, and this column's are added.</param>
     private async ValueTask<EncodedColumn> MergeColumnAsync(
         RowSelection selection, FieldId field, int[]? order, List<FileView> views, CancellationToken ct)
@@ -197,13 +197,8 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
             return input.Keys;
         }
 
-        if (ColumnTypes.KeptAs(input.Reader.Manifest.Files.First(f => f.Field == field).Type) != DataType.FloatVector)
-        {
-            return await input.Reader.ReadColumnAsync(field, ct);
-        }
-
-        var (vectors, view) = await input.Reader.ViewColumnAsync(field, ct);
+        var (column, view) = await input.Reader.ViewColumnAsync(field, ct);
         views.Add(view);
-        return vectors;
+        return column;
     }
 }

@@ -43,9 +43,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
         try
         {
             var reader = await SegmentReader.OpenAsync(objects, segment.ManifestPath, ct);
-            (Column column, IDisposable? view) = missing.Field.IsVector
-                ? await reader.ViewColumnAsync(index.Field, ct)
-                : (await reader.ReadColumnAsync(index.Field, ct), default(IDisposable));
+            var (column, view) = await reader.ViewColumnAsync(index.Field, ct);
             // Disposing is safe even after cancellation: a compute job or a put returns only once it has stopped using the view.
             using var columnOwner = view;
             var (built, cold) = await BuildFilesAsync(reader, column, missing, ct);
@@ -59,7 +57,7 @@ internal sealed class IndexBuildJob(CatalogView catalog, IObjectStore objects, I
             var path = ObjectPaths.IndexFile(segment.Collection, segment.Partition, segment.Id, index.Id, attempt);
             await objects.PutAsync(path, file, PutCondition.Always, ct);
             owner?.Dispose(); // Before a query node maps the file.
-            view?.Dispose();
+            view.Dispose();
             var record = new SegmentIndexRecord(index.Id, index.Field, path, file.Length);
             if (!cold.File.IsEmpty)
             {

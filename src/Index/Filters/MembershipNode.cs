@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 
@@ -32,7 +33,11 @@ internal sealed class ConstantSet
 
     public bool Contains(long value) => _integers.Contains(value);
 
-    public bool Contains(string value) => _texts.Contains(value);
+    public bool Contains(ReadOnlySpan<byte> utf8)
+    {
+        Span<char> text = utf8.Length <= 256 ? stackalloc char[utf8.Length] : new char[utf8.Length];
+        return _texts.GetAlternateLookup<ReadOnlySpan<char>>().Contains(text[..Encoding.UTF8.GetChars(utf8, text)]);
+    }
 
     public bool Contains(in FilterValue value) => value.Kind switch
     {
@@ -85,18 +90,17 @@ internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool is
     }
 }
 
-/// <summary>Evaluates a comparison, IN or LIKE on a VarChar column.</summary>
-internal sealed class TextNode(Core.FieldId field, Func<string, CancellationToken, bool> test, bool isNegated) : PredicateNode
+/// <summary>Evaluates a comparison, IN or LIKE on the UTF-8 bytes of a VarChar column.</summary>
+internal sealed class TextNode(Core.FieldId field, Func<ReadOnlySpan<byte>, CancellationToken, bool> test, bool isNegated) : PredicateNode
 {
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
         into.Clear();
         if (batch.Find(field) is not StringColumn column) return;
-        ReadOnlySpan<string> values = column.Values.Span[..batch.Rows];
-        for (int row = 0; row < values.Length; row++)
+        for (int row = 0; row < batch.Rows; row++)
         {
             batch.Stop.ThrowIfCancellationRequested();
-            if (!column.IsNull(row) && test(values[row], batch.Stop) != isNegated) into[row >> 6] |= 1UL << row;
+            if (!column.IsNull(row) && test(column.BytesAt(row).Span, batch.Stop) != isNegated) into[row >> 6] |= 1UL << row;
         }
     }
 }

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using System.Text;
 using MiniMilvus.Core.Expressions;
-using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 
 namespace MiniMilvus.Index.Filters;
@@ -69,17 +69,17 @@ internal static class PredicateCompiler
         _ => null,
     };
 
-    private static Func<string, CancellationToken, bool> TextComparison(CompareOperator op, FilterValue value)
+    private static Func<ReadOnlySpan<byte>, CancellationToken, bool> TextComparison(CompareOperator op, FilterValue value)
     {
-        string text = value.Text;
+        byte[] text = Encoding.UTF8.GetBytes(value.Text);
         return op switch
         {
-            CompareOperator.Equal => (rowText, _) => rowText == text,
-            CompareOperator.NotEqual => (rowText, _) => rowText != text,
-            CompareOperator.Less => (rowText, _) => Utf8Order.Compare(rowText, text) < 0,
-            CompareOperator.LessOrEqual => (rowText, _) => Utf8Order.Compare(rowText, text) <= 0,
-            CompareOperator.Greater => (rowText, _) => Utf8Order.Compare(rowText, text) > 0,
-            _ => (rowText, _) => Utf8Order.Compare(rowText, text) >= 0,
+            CompareOperator.Equal => (rowText, _) => rowText.SequenceEqual(text),
+            CompareOperator.NotEqual => (rowText, _) => !rowText.SequenceEqual(text),
+            CompareOperator.Less => (rowText, _) => rowText.SequenceCompareTo(text) < 0,
+            CompareOperator.LessOrEqual => (rowText, _) => rowText.SequenceCompareTo(text) <= 0,
+            CompareOperator.Greater => (rowText, _) => rowText.SequenceCompareTo(text) > 0,
+            _ => (rowText, _) => rowText.SequenceCompareTo(text) >= 0,
         };
     }
 

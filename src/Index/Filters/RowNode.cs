@@ -109,7 +109,7 @@ internal sealed class ContainsNode(JsonOperand operand, ContainsMode mode, Immut
         return row =>
         {
             if (column.IsNull(row)) return null;
-            if (!path.TryReadArray(column.Values.Span[row].Span, elements, _hasArrays)) return false;
+            if (!path.TryReadArray(column.At(row).Span, elements, _hasArrays)) return false;
             if (mode == ContainsMode.Any) return elements.Exists(e => _set.Contains(e));
             if ((long)values.Length * elements.Count <= ComparisonsMax)
                 return values.All(v => elements.Exists(e => FilterValue.AreEqual(e, v)));

@@ -64,7 +64,7 @@ internal abstract class RowOperand
         public override FilterValue At(int row)
         {
             if (column.IsNull(row)) return FilterValue.Null;
-            FilterValue value = path.Read(column.Values.Span[row].Span, withArrays);
+            FilterValue value = path.Read(column.At(row).Span, withArrays);
             return value.Kind == FilterValueKind.None ? missingValue : value;
         }
     }
@@ -75,7 +75,7 @@ internal abstract class RowOperand
 
         public override FilterValue At(int row) =>
             column.IsNull(row) ? FilterValue.Null
-            : path.TryReadArray(column.Values.Span[row].Span, _elements) ? FilterValue.Of((long)_elements.Count) : FilterValue.Of(0L);
+            : path.TryReadArray(column.At(row).Span, _elements) ? FilterValue.Of((long)_elements.Count) : FilterValue.Of(0L);
     }
 
     private sealed class StringToDoubleValue(RowOperand json) : RowOperand

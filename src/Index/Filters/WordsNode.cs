@@ -36,7 +36,6 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
     {
         into.Clear();
         if (batch.Find(field) is not StringColumn column) return;
-        ReadOnlySpan<string> texts = column.Values.Span[..batch.Rows];
         int indexedRows = 0;
         BitSet? hits = batch.Words?.RowsOf(field, query);
         if (hits is not null && batch.Picked.IsEmpty)
@@ -46,17 +45,17 @@ internal sealed class WordsNode(FieldId field, TextQuery query, bool isNegated) 
             {
                 // The index stores no token positions, so a query that depends on token order is rechecked against the text.
                 if (query.HasOrder) batch.Stop.ThrowIfCancellationRequested();
-                if (!query.HasOrder || (!column.IsNull(row) && query.IsMatch(texts[row]))) into[row >> 6] |= 1UL << row;
+                if (!query.HasOrder || (!column.IsNull(row) && query.IsMatch(column.At(row)))) into[row >> 6] |= 1UL << row;
             }
         }
 
-        for (int row = indexedRows; row < texts.Length; row++)
+        for (int row = indexedRows; row < batch.Rows; row++)
         {
             batch.Stop.ThrowIfCancellationRequested();
             if (column.IsNull(row)) continue;
             bool? isIndexHit = batch.Picked.IsEmpty ? null : IsIndexHit(hits, batch.NumberOf(row));
             if (isIndexHit == false) continue;
-            if ((isIndexHit == true && !query.HasOrder) || query.IsMatch(texts[row])) into[row >> 6] |= 1UL << row;
+            if ((isIndexHit == true && !query.HasOrder) || query.IsMatch(column.At(row))) into[row >> 6] |= 1UL << row;
         }
 
         ApplyNegationAndNulls(into, batch.Rows, isNegated, column.Valid);

@@ -16,7 +16,7 @@ public sealed class TextTerms(TextAnalyzer analyzer, TokenNumbers tokens)
         if (texts.IsNull(row)) return [];
         _seen.Clear();
         _terms.Clear();
-        foreach (string token in analyzer.IndexTerms(texts.Values.Span[row]))
+        foreach (string token in analyzer.IndexTerms(texts.At(row)))
         {
             uint term = tokens.Add(token);
             if (_seen.Add(term)) _terms.Add(new SparseElement(term, 1));

@@ -29,7 +29,7 @@ internal sealed record ShardWrite(VChannel Channel, ImmutableArray<MessageBody> 
 
 /// <summary>
 /// Station 3: routes each row to a shard by the hash of its primary key, and splits the rows into messages of bounded size. If there is one
-/// shard and the rows fit in one message, they are not copied.
+/// shard and the rows fit in one message, their vectors are not copied.
 /// </summary>
 internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
 {
@@ -89,7 +89,7 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
             if (shards[shard].Count > 0)
             {
                 var messages = Chunks(batch, shards[shard]).Select(
-                    chunk => (MessageBody)new DeleteBody(collection.Id, partition, keys.Take(chunk.Span))
+                    chunk => (MessageBody)new DeleteBody(collection.Id, partition, keys.Take(chunk.Span).Pack())
                     {
                         MatchedAt = matchedAt, IfUnchangedSince = ifUnchangedSince,
                     });
@@ -103,7 +103,8 @@ internal sealed class RowRouter(ProxyOptions options, VectorNarrower narrower)
     public static int ShardOf(PrimaryKey key, int shards) => (int)(key.StableHash() % (uint)shards);
 
     private static InsertBody Message(CollectionRecord collection, PartitionId partition, RowBatch rows) =>
-        new(collection.Id, partition, SegmentId.None, collection.Schema.Version, rows);
+        new(collection.Id, partition, SegmentId.None, collection.Schema.Version,
+            new RowBatch(rows.PrimaryKeyColumn.Field, [.. rows.Columns.Select(column => column.Pack())]));
 
     private static List<int>[] RowsOfShards(RowBatch rows, int shards)
     {

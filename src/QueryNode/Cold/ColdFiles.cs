@@ -55,7 +55,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     {
         var record = files.Record;
         var columns = SegmentStore.ColumnsOf(reader.Manifest, wanted);
-        var (heap, mappable) = (store.HeapBytes(columns, reader.Manifest.Rows), columns.Where(SegmentStore.IsMappable).Sum(f => f.Bytes));
+        var (heap, mappable) = (SegmentStore.HeapBytes(columns, reader.Manifest.Rows), columns.Where(SegmentStore.IsMappable).Sum(f => f.Bytes));
         if (heap + (mappable > store.MappedBytesMax ? mappable : 0) is var needed && needed > options.SealedBytesMax)
         {
             throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,

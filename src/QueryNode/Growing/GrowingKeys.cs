@@ -1,14 +1,15 @@
-using System.Collections.Concurrent;
 using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.QueryNode.Growing;
 
-/// <summary>The primary key index of a growing segment. Each key has a linked list of its rows, newest first.</summary>
+/// <summary>
+/// The primary key index of a growing segment. Each key has a linked list of its rows, newest first. String keys are indexed by their hash,
+/// so the caller must compare them.
+/// </summary>
 internal sealed class GrowingKeys
 {
     public const int None = -1;
     private readonly NumberRows _newestByNumber = new();
-    private readonly ConcurrentDictionary<string, int> _newestByText = new(concurrencyLevel: 1, capacity: 64, StringComparer.Ordinal);
     private int[] _previous = new int[256];
 
     /// <summary>Rows must be added in order, before they are published.</summary>
@@ -22,29 +23,16 @@ internal sealed class GrowingKeys
         }
 
         _previous[row] = Newest(key); // Set first, because concurrent readers follow this link.
-        if (key.Text is { } text)
-        {
-            _newestByText[text] = row;
-        }
-        else
-        {
-            _newestByNumber.Replace(key.Number, row);
-        }
+        _newestByNumber.Replace(NumberOf(key), row);
     }
 
     /// <summary>The newest row of a key, or <see cref="None"/>.</summary>
-    public int Newest(PrimaryKey key)
-    {
-        if (key.Text is not { } text)
-        {
-            return _newestByNumber.Find(key.Number);
-        }
-
-        var row = _newestByText.GetValueOrDefault(text, None);
-        Volatile.ReadBarrier(); // Otherwise, on Arm, PreviousRow() could read a stale array that is too short.
-        return row;
-    }
+    public int Newest(PrimaryKey key) => _newestByNumber.Find(NumberOf(key));
 
     /// <summary>The previous row with the same key.</summary>
     public int PreviousRow(int row) => Volatile.Read(ref _previous)[row];
+
+    // The runtime's hash is randomized, so clients cannot choose keys that collide.
+    private static long NumberOf(PrimaryKey key) =>
+        key.Text is { } text ? ((long)key.StableHash() << 32) | (uint)text.GetHashCode(StringComparison.Ordinal) : key.Number;
 }

@@ -248,7 +248,7 @@ internal sealed class GrowingSegment : Segment
         var published = Rows; // Keys are indexed before their rows are published.
         for (var row = _keys.Newest(key); row != GrowingKeys.None; row = _keys.PreviousRow(row))
         {
-            if (row >= published || TickOf(row) >= insertedBefore)
+            if (row >= published || TickOf(row) >= insertedBefore || (key.Text is not null && KeyOf(row) != key))
             {
                 continue;
             }

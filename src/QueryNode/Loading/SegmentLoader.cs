@@ -47,7 +47,7 @@ internal sealed class SegmentLoader(
                 // segment is loaded even if its indexes do not fit, and searches then scan it.
                 residency.Indexes.UnionWith(record.Indexes.Where(i => !store.IsLocal && !skipped.Contains(i.Field)));
                 var files = columns.Select(f => new NeededFile(f.Path, f.Bytes, SegmentStore.IsMappable(f)));
-                var heap = store.HeapBytes(columns, reader.Manifest.Rows);
+                var heap = SegmentStore.HeapBytes(columns, reader.Manifest.Rows);
                 await FetchAsync(residency, heap, [.. files, .. residency.Indexes.SelectMany(FilesOf)], isPrewarm, ct);
                 var source = SourceOf(residency) == store.Objects ? reader : await SegmentStore.OpenAsync(store.Origin, record, ct);
                 residency.Segment = await store.LoadColumnsAsync(record, source, columns, mappedBytesMin: 0, residency, ct);

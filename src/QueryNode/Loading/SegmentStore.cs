@@ -23,6 +23,9 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     /// <summary>The estimated memory per row for the key index and the delete mask.</summary>
     private const int IndexBytesPerRow = 16;
 
+    /// <summary>Smaller scalar columns are read to the heap, because a process may have only about 65,000 mappings.</summary>
+    private const int MappedScalarBytesMin = 64 << 10;
+
     public IObjectStore Objects => objects;
 
     public CachingObjectStore? Cache { get; } = objects as CachingObjectStore;
@@ -38,25 +41,17 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
 
     public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
 
-    /// <summary>Whether the column is used in place instead of being decoded to the heap.</summary>
-    public static bool IsMappable(SegmentFile file) =>
-        ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector or DataType.BinaryVector;
+    /// <summary>Whether the column is used in place instead of being read to the heap.</summary>
+    public static bool IsMappable(SegmentFile file) => file.Bytes >= MappedScalarBytesMin
+        || ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector or DataType.BinaryVector;
 
     /// <summary>The files of the keys, the ticks and the wanted fields.</summary>
     public static List<SegmentFile> ColumnsOf(SegmentManifest manifest, Func<FieldId, bool> wanted) =>
         [.. manifest.Files.Where(f => f.Field == manifest.PrimaryKey || f.Field == FieldId.Timestamp || wanted(f.Field))];
 
-    /// <summary>
-    /// Estimates the heap memory of these columns, excluding the mappable files. With a local store, a decoded column counts as its file.
-    /// </summary>
-    public long HeapBytes(IEnumerable<SegmentFile> files, long rows) => (IsLocal ? 0 : IndexBytesPerRow * rows) + files.Sum(
-        f => f.Type switch
-        {
-            DataType.SparseFloatVector or DataType.BinaryVector => 16 * rows, // One slice of the file per row.
-            DataType.VarChar when !IsLocal => (2 * f.Bytes) + (24 * rows), // UTF-16 characters, and one string object per row.
-            DataType.Json when !IsLocal => f.Bytes + (16 * rows),
-            _ => IsMappable(f) ? 0 : f.Bytes,
-        });
+    /// <summary>Estimates the heap memory of these columns, excluding the mappable files.</summary>
+    public static long HeapBytes(IEnumerable<SegmentFile> files, long rows) =>
+        (IndexBytesPerRow * rows) + files.Sum(f => IsMappable(f) ? 0 : f.Bytes);
 
     /// <summary>Runs a read, and repeats it from the bucket if the cached files fail verification.</summary>
     public async Task<T> ReadOrRefetchAsync<T>(SegmentRecord record, Func<Task<T>> read)
@@ -126,7 +121,7 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     }
 
     /// <summary>Loads columns as a segment without deletes or indexes. The caller releases it.</summary>
-    /// <param name="mappedBytesMin">Smaller vector files are read to the heap.</param>
+    /// <param name="mappedBytesMin">Smaller files are read to the heap.</param>
     /// <param name="reservation">The segment's reservation. It is disposed with the segment, or if the load fails.</param>
     public async Task<SealedSegment> LoadColumnsAsync(
         SegmentRecord record, SegmentReader reader, List<SegmentFile> files, int mappedBytesMin, IDisposable reservation,
@@ -135,12 +130,11 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
         var (views, key) = (new ConcurrentQueue<FileView>(), reader.Manifest.PrimaryKey);
         try
         {
-            var readingTicks = reader.ReadTicksAsync(ct).AsTask();
-            var columns = Task.WhenAll(files.Where(f => f.Field != FieldId.Timestamp).Select(ReadColumnAsync));
-            await Task.WhenAll(readingTicks, columns);
-            var ticks = await readingTicks;
+            var columns = await Task.WhenAll(files.Select(ReadColumnAsync));
+            var ticks = (Array.Find(columns, c => c.Field == FieldId.Timestamp) as ScalarColumn<long>)?.Values
+                ?? throw MiniMilvusException.Corrupted($"{reader.Path}: no tick column of type Int64");
             var rows = files.Exists(f => f.Field == key)
-                ? new RowBatch(key, [.. await columns])
+                ? new RowBatch(key, [.. columns.Where(c => c.Field != FieldId.Timestamp)])
                 : throw MiniMilvusException.Corrupted($"{reader.Path}: no column of the primary key {key}");
             // The constructor sorts the keys.
             return await pool.RunAsync(
@@ -161,9 +155,9 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
                 return await reader.ReadColumnAsync(file.Field, ct);
             }
 
-            var (vectors, view) = await reader.ViewColumnAsync(file.Field, ct);
+            var (column, view) = await reader.ViewColumnAsync(file.Field, ct);
             views.Enqueue(view);
-            return vectors;
+            return column;
         }
     }
 

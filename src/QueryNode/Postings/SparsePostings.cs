@@ -40,7 +40,7 @@ internal sealed class SparsePostings(FieldId indexedField)
         using var builder = new PostingBlockBuilder(first, hasSums: true);
         foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
-            builder.Add(column is BytesColumn vectors ? SparseVector.Elements(vectors.Values.Span[row].Span) : []);
+            builder.Add(column is BytesColumn vectors ? SparseVector.Elements(vectors.At(row).Span) : []);
         }
 
         return new SparseBlock(PackedPostings.Of(builder.Build()));

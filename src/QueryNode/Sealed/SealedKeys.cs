@@ -1,3 +1,4 @@
+using System.Text;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Rows;
 
@@ -47,16 +48,17 @@ internal sealed class SealedKeys
 
                 break;
             case StringColumn texts:
-                var values = texts.Values;
+                _column = texts.Pack();
+                var values = _column.Packed!;
                 Array.Sort(_order, (a, b) =>
                 {
-                    var byKey = Utf8Order.Compare(values.Span[a], values.Span[b]);
+                    var byKey = values[a].Span.SequenceCompareTo(values[b].Span);
                     return byKey != 0 ? byKey : byAge.Compare(a, b);
                 });
                 _filter = new KeyFilter(texts.Count);
-                foreach (var text in values.Span)
+                for (var row = 0; row < texts.Count; row++)
                 {
-                    _filter.Add(new PrimaryKey(text));
+                    _filter.Add(new PrimaryKey(texts.At(row)));
                 }
 
                 break;
@@ -88,9 +90,15 @@ internal sealed class SealedKeys
     public long Searches => Interlocked.Read(ref _searches);
 
     /// <summary>The range of <see cref="Order"/> that holds a key's rows.</summary>
-    public (int First, int End) Find(PrimaryKey key)
+    public (int First, int End) Find(PrimaryKey primaryKey)
     {
-        if (!MayHave(key))
+        if (_order.Length == 0 || _filter?.MayHave(primaryKey) == false)
+        {
+            return (0, 0);
+        }
+
+        var key = new Key(primaryKey.Number, primaryKey.Text is { } text ? Encoding.UTF8.GetBytes(text) : []);
+        if (Compare(0, key) > 0 || Compare(_order.Length - 1, key) < 0)
         {
             return (0, 0);
         }
@@ -100,10 +108,7 @@ internal sealed class SealedKeys
         return first == _order.Length || Compare(first, key) != 0 ? (first, first) : (first, FirstAtOrAbove(key, first, skipEqual: true));
     }
 
-    private bool MayHave(PrimaryKey key) =>
-        _order.Length > 0 && Compare(0, key) <= 0 && Compare(_order.Length - 1, key) >= 0 && _filter?.MayHave(key) != false;
-
-    private int FirstAtOrAbove(PrimaryKey key, int low, bool skipEqual)
+    private int FirstAtOrAbove(Key key, int low, bool skipEqual)
     {
         for (var high = _order.Length; low < high;)
         {
@@ -115,10 +120,10 @@ internal sealed class SealedKeys
         return low;
     }
 
-    private int Compare(int position, PrimaryKey key) =>
+    private int Compare(int position, Key key) =>
         _numbers.Length > 0
             ? _numbers[position].CompareTo(key.Number)
-            : Utf8Order.Compare(((StringColumn)_column).Values.Span[_order[position]], key.Text ?? "");
+            : _column.BytesAt(_order[position]).Span.SequenceCompareTo(key.Utf8);
 
     // Orders the rows of each key oldest first, because Array.Sort is not stable.
     private void SortTies(IComparer<int> byAge)
@@ -139,4 +144,6 @@ internal sealed class SealedKeys
             first = end;
         }
     }
+
+    private readonly record struct Key(long Number, byte[] Utf8);
 }

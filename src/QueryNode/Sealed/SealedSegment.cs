@@ -15,7 +15,7 @@ using MiniMilvus.Storage.Disk;
 namespace MiniMilvus.QueryNode.Sealed;
 
 /// <summary>
-/// A flushed segment in memory: its columns, the commit tick of each row, and indexes that may be added later. Vectors and indexes may be
+/// A flushed segment in memory: its columns, the commit tick of each row, and indexes that may be added later. Columns and indexes may be
 /// mapped files, which are unmapped once no shard, read, fork or interim index references them (Q4).
 /// </summary>
 internal sealed class SealedSegment : Segment
@@ -36,7 +36,7 @@ internal sealed class SealedSegment : Segment
     private readonly ReferenceCount _references;
 
     /// <summary>
-    /// Counts the users of the vector files: this segment and, after <see cref="ShareRowsWithInterim"/>, its growing form. The count is
+    /// Counts the users of the column files: this segment and, after <see cref="ShareRowsWithInterim"/>, its growing form. The count is
     /// separate because a read or an indexing step may still use the growing form after this segment is freed.
     /// </summary>
     private readonly ReferenceCount _viewReferences;
@@ -44,7 +44,7 @@ internal sealed class SealedSegment : Segment
     /// <summary>The segment whose memory this one borrows, or null if it has its own.</summary>
     private readonly SealedSegment? _lender;
 
-    /// <param name="views">The files of the vectors. The segment takes ownership of them.</param>
+    /// <param name="views">The files of the columns. The segment takes ownership of them.</param>
     /// <param name="reservation">The space reserved for the segment. It is disposed when the last reference is released.</param>
     public SealedSegment(SegmentId id, PartitionId partition, RowBatch rows, ReadOnlyMemory<long> ticks,
         IReadOnlyList<FileView>? views = null, IDisposable? reservation = null)
@@ -66,7 +66,7 @@ internal sealed class SealedSegment : Segment
 
         _keys = new SealedKeys(rows.PrimaryKeyColumn, _isTickOrdered ? default(ReadOnlyMemory<long>?) : ticks);
         DataBytes = rows.Bytes + (8L * ticks.Length) + _keys.Bytes;
-        MemoryBytes = DataBytes - _views.Where(v => v.IsMapped).Sum(v => (long)v.Bytes.Length);
+        MemoryBytes = Math.Max(_keys.Bytes, DataBytes - _views.Where(v => v.IsMapped).Sum(v => (long)v.Bytes.Length));
     }
 
     /// <summary>Borrows the memory of a loaded segment with the same files, usually for a fork. It has its own deletes.</summary>
@@ -134,25 +134,19 @@ internal sealed class SealedSegment : Segment
     /// <summary>Whether the growing form has the same rows in the same order, so that its graphs are valid here.</summary>
     public bool HasRowsOf(GrowingSegment growing)
     {
-        if (growing.Rows != Rows)
+        if (growing.Rows != Rows || growing.TryPin() is not { } pin)
         {
             return false;
         }
 
-        foreach (var run in growing.Runs(Rows))
+        try
         {
-            var keys = run.Columns.First(c => c.Field == _rows.PrimaryKeyColumn.Field);
-            for (var i = 0; i < run.Rows; i++)
-            {
-                var tick = growing.TickOf(run.FirstRow + i);
-                if (TickOf(run.FirstRow + i) != tick || KeyOf(run.FirstRow + i) != RowBatch.KeyOf(keys, i))
-                {
-                    return false;
-                }
-            }
+            return Enumerable.Range(0, Rows).All(row => TickOf(row) == growing.TickOf(row) && KeyOf(row) == growing.KeyOf(row));
         }
-
-        return true;
+        finally
+        {
+            pin.Release();
+        }
     }
 
     /// <summary>Takes over the delete mask of the growing form, which has the same rows, before publication.</summary>

@@ -110,7 +110,7 @@ internal sealed class ByteVectorSearch
             {
                 if (column is not null)
                 {
-                    yield return (row, column.Values.Span[row - run.FirstRow]);
+                    yield return (row, column.At(row - run.FirstRow));
                 }
             }
         }
@@ -119,7 +119,7 @@ internal sealed class ByteVectorSearch
     private ReadOnlySpan<byte> VectorAt(Segment segment, int row)
     {
         var run = segment.RunOf(row);
-        return run.Find(_request.VectorField) is BytesColumn column ? column.Values.Span[row - run.FirstRow].Span : default;
+        return run.Find(_request.VectorField) is BytesColumn column ? column.At(row - run.FirstRow).Span : default;
     }
 
     /// <returns>NaN if the row is not a hit: an empty list, or a sparse vector without a common term.</returns>
