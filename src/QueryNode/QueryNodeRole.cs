@@ -297,6 +297,11 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
 
             if (view.Horizon == Timestamp.Zero)
             {
+                foreach (var shard in view.FilterKeys.Length > 0 ? shards : [])
+                {
+                    shard.OnFiltered(view.FilterKeys);
+                }
+
                 foreach (var segment in view.Segments)
                 {
                     _parts.Postings.Offer(segment); // Indexing may have skipped it under memory pressure.

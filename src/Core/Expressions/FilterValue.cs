@@ -50,6 +50,9 @@ public readonly record struct FilterValue
         value >= long.MinValue && value <= long.MaxValue ? Of((long)value)
         : new(FilterValueKind.Float, BitConverter.DoubleToInt64Bits((double)value), double.IsFinite((double)value) ? value : null);
 
+    /// <summary>Restores a value other than text from its kind and its <see cref="Int"/>.</summary>
+    internal static FilterValue OfBits(FilterValueKind kind, long bits) => new(kind, bits, null);
+
     /// <summary>An ISO literal, during parsing.</summary>
     internal static FilterValue OfTimestamp(long microseconds) => new(FilterValueKind.Timestamp, microseconds, null);
 
@@ -96,7 +99,7 @@ public readonly record struct FilterValue
     }
 
     /// <summary>Exact, also between an integer beyond 2^53 and a double; null when one of them is not a number (NaN).</summary>
-    private static int? OrderOfNumbers(in FilterValue a, in FilterValue b) => (a.Kind, b.Kind) switch
+    internal static int? OrderOfNumbers(in FilterValue a, in FilterValue b) => (a.Kind, b.Kind) switch
     {
         (FilterValueKind.Int, FilterValueKind.Int) => a._bits.CompareTo(b._bits),
         _ when a._reference is BigInteger wide => OrderOfWide(wide, b),

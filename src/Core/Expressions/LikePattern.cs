@@ -14,7 +14,7 @@ public sealed record LikePattern
     private readonly bool[] _isLiteral;
     private readonly bool _isPrefix;
 
-    /// <summary>The UTF-8 text between the <c>%</c> signs. Null if the pattern has a <c>_</c>, or no <c>%</c>.</summary>
+    /// <summary>The UTF-8 text between the <c>%</c> signs. Null if the pattern has a <c>_</c> or a surrogate, or no <c>%</c>.</summary>
     private readonly byte[][]? _pieces;
 
     public LikePattern(string text)
@@ -47,7 +47,7 @@ public sealed record LikePattern
         Prefix = new string(_characters, 0, wild);
         _isPrefix = wild == _characters.Length - 1 && _characters[wild] == Any;
         int[] wildcards = [.. Enumerable.Range(0, _characters.Length).Where(i => !_isLiteral[i])];
-        _pieces = wildcards.Length == 0 || !wildcards.All(IsAny) ? null :
+        _pieces = wildcards.Length == 0 || !wildcards.All(IsAny) || text.Any(char.IsSurrogate) ? null :
         [
             .. wildcards.Prepend(-1).Zip([.. wildcards, _characters.Length], (a, b) => Encoding.UTF8.GetBytes(_characters[(a + 1)..b])),
         ];

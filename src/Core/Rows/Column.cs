@@ -25,7 +25,7 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
     public abstract FilterValueKind FilterKind { get; }
 
     /// <summary>The storage of variable-length values. Null for other types, and for a column constructed from separate values.</summary>
-    internal PackedValues? Packed { get; private protected set => (field, Count) = (value, value!.Count); }
+    internal PackedValues? Packed { get; private set; }
 
     internal bool IsVariable => this is StringColumn or BytesColumn;
 
@@ -92,6 +92,8 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
 
     /// <summary>A column of this type over encoded values. Throws Corrupted when they are none.</summary>
     internal abstract Column Decode(FieldId field, int dim, ReadOnlyMemory<byte> values, int count, bool[]? valid);
+
+    private protected void SetPacked(PackedValues values) => (Packed, Count) = (values, values.Count);
 
     private protected abstract long ValueBytesAt(int row);
 

@@ -122,7 +122,7 @@ public abstract class ValueColumn<T>(FieldId field, DataType type, int width, Re
     internal override Column Over(FieldId field, PackedValues values, bool[]? valid)
     {
         var column = (ValueColumn<T>)New(field, 1, default, valid);
-        column.Packed = values;
+        column.SetPacked(values);
         return column;
     }
 

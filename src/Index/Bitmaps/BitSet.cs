@@ -135,10 +135,12 @@ public sealed class BitSet
     public int Count(int first, int count)
     {
         CheckRange(first, count);
-        int total = 0;
-        for (int word = first >> 6, end = first + count; count > 0 && word << 6 < end; word++)
-            total += BitOperations.PopCount(WordWithin(word, first, end));
-        return total;
+        if (count == 0) return 0;
+        int end = first + count, firstWord = first >> 6, lastWord = (end - 1) >> 6;
+        int total = BitOperations.PopCount(WordWithin(firstWord, first, end));
+        if (firstWord == lastWord) return total;
+        foreach (ulong word in _words.AsSpan((firstWord + 1)..lastWord)) total += BitOperations.PopCount(word);
+        return total + BitOperations.PopCount(WordWithin(lastWord, first, end));
     }
 
     /// <summary>The first set row at or after <paramref name="row"/>, or −1.</summary>
@@ -159,6 +161,18 @@ public sealed class BitSet
 
     /// <summary>Enumerates the set rows in ascending order without allocating.</summary>
     public Enumerator GetEnumerator() => new(_words);
+
+    /// <summary>Intersects the rows first..first+count−1 with the first <paramref name="count"/> of the given bits.</summary>
+    internal void AndAt(int first, int count, ReadOnlySpan<ulong> bits)
+    {
+        int shift = first & 63;
+        for (int i = 0, word = first >> 6; i << 6 < count; i++, word++)
+        {
+            ulong cleared = ~bits[i] & (ulong.MaxValue >> Math.Max(0, 64 - count + (i << 6)));
+            _words[word] &= ~(cleared << shift);
+            if (shift > 0 && word + 1 < _words.Length) _words[word + 1] &= ~(cleared >> (64 - shift));
+        }
+    }
 
     /// <summary>Returns word number <paramref name="index"/>, keeping only the bits of rows first..end−1.</summary>
     internal ulong WordWithin(int index, int first, int end) => _words[index] & RangeMask(index, first, end);

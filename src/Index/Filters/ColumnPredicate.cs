@@ -17,11 +17,22 @@ namespace MiniMilvus.Index.Filters;
 /// </summary>
 public sealed class ColumnPredicate
 {
+    /// <summary>The most fields and JSON paths that are indexed on first use, for a filter or a shard.</summary>
+    internal const int KeysMax = 32;
+
     private readonly FilterExpression _filter;
     private readonly PredicateNode _root;
 
     private ColumnPredicate(FilterExpression filter) =>
         (_filter, _root) = (filter, PredicateCompiler.Compile(filter, isNegated: false));
+
+    internal PredicateNode Root => _root;
+
+    /// <summary>The fields and JSON paths whose scalar indexes the filter can use.</summary>
+    internal IndexedValue[] Keys => field ??= [.. KeysOf(_root).Distinct().Take(KeysMax)];
+
+    private static IEnumerable<IndexedValue> KeysOf(PredicateNode node) =>
+        node is AndOrNode both ? both.Parts.SelectMany(KeysOf) : node is IndexedNode leaf ? [leaf.Key] : [];
 
     /// <summary>Compiles a validated filter. Columns are looked up by field id; a missing one reads as null or the default value.</summary>
     public static ColumnPredicate Compile(FilterExpression filter) => new(filter);
@@ -87,6 +98,9 @@ internal readonly struct ColumnBatch(ImmutableArray<Column> columns, int rows, C
     public int Rows { get; } = rows;
 
     public ulong Seed { get; init; }
+
+    /// <summary>If set, its values replace the rows of the one field or path that the condition reads.</summary>
+    public ValueDictionary? Dictionary { get; init; }
 
     /// <summary>The batch's offset in the segment.</summary>
     public int FirstRow { get; init; }

@@ -13,6 +13,8 @@ internal sealed class DefaultValueNode(FieldSchema field, PredicateNode inner) :
     // Whether the default value satisfies the condition. Computed on first use, because that needs the request's cancellation token.
     private StrongBox<bool>? _defaultMatches;
 
+    public override bool IsRowWise => inner.IsRowWise;
+
     public static PredicateNode Wrap(FieldSchema field, PredicateNode inner) =>
         field.DefaultValueJson is null ? inner : new DefaultValueNode(field, inner);
 

@@ -93,6 +93,8 @@ internal sealed class IntegerInNode(Core.FieldId field, ConstantSet set, bool is
 /// <summary>Evaluates a comparison, IN or LIKE on the UTF-8 bytes of a VarChar column.</summary>
 internal sealed class TextNode(Core.FieldId field, Func<ReadOnlySpan<byte>, CancellationToken, bool> test, bool isNegated) : PredicateNode
 {
+    public override bool IsRowWise => true;
+
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
         into.Clear();

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using MiniMilvus.Core.Expressions;
@@ -12,7 +11,10 @@ namespace MiniMilvus.Index.Filters;
 /// </summary>
 internal static class PredicateCompiler
 {
-    public static PredicateNode Compile(FilterExpression filter, bool isNegated) => filter switch
+    public static PredicateNode Compile(FilterExpression filter, bool isNegated) =>
+        IndexedNode.Wrap(filter, CompileScan(filter, isNegated), isNegated);
+
+    private static PredicateNode CompileScan(FilterExpression filter, bool isNegated) => filter switch
     {
         ConstantFilter f => new ConstantNode(f.Value != isNegated),
         SampleFilter f => new SampleNode(f.Share),
@@ -37,8 +39,8 @@ internal static class PredicateCompiler
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional geometry package.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    [SuppressMessage("Performance", "CA1859", Justification = "The caller must not refer to SpatialNode.")]
-    private static PredicateNode CompileSpatial(SpatialFilter filter, bool isNegated) => new SpatialNode(filter, isNegated);
+    private static PredicateNode CompileSpatial(SpatialFilter filter, bool isNegated) =>
+        IndexedNode.Prefiltered(new SpatialNode(filter, isNegated), filter.Operand, isNegated ? null : SpatialNode.KeyRanges(filter));
 
     private static PredicateNode CompileComparison(CompareFilter filter, bool isNegated)
     {
@@ -64,7 +66,8 @@ internal static class PredicateCompiler
         // An integer constant that a double cannot represent exactly is compared row by row instead.
         DataType.Double when value.IsNumber && FilterValue.AreEqual(value, FilterValue.Of(value.Number)) =>
             new ScalarCompareNode<double>(field.Id, op, value.Number, isNegated),
-        DataType.VarChar or DataType.String when value.Kind == FilterValueKind.Text =>
+        // An escape can spell half of a surrogate pair, which UTF-8 cannot represent.
+        DataType.VarChar or DataType.String when value.Kind == FilterValueKind.Text && !value.Text.Any(char.IsSurrogate) =>
             new TextNode(field.Id, TextComparison(op, value), isNegated),
         _ => null,
     };
@@ -110,7 +113,7 @@ internal static class PredicateCompiler
         };
     }
 
-    private static FilterValue ToFieldPrecision(FieldSchema field, FilterValue value) =>
+    public static FilterValue ToFieldPrecision(FieldSchema field, FilterValue value) =>
         field.Type == DataType.Float ? RowOperand.RoundToFloat32(value) : value;
 
     /// <summary>Returns the operator that gives the same result when the operands are swapped.</summary>

@@ -11,6 +11,9 @@ namespace MiniMilvus.Index.Filters;
 /// </summary>
 internal abstract class PredicateNode
 {
+    /// <summary>Whether each row is decoded and tested separately, which costs many times as much as a columnar comparison.</summary>
+    public virtual bool IsRowWise => false;
+
     public abstract void Evaluate(in ColumnBatch batch, Span<ulong> into);
 
     protected static void SetAll(Span<ulong> into, int rows)
@@ -54,6 +57,12 @@ internal sealed class ConstantNode(bool value) : PredicateNode
 /// <summary>Combines conditions with AND or OR. AND skips the remaining conditions once no row matches.</summary>
 internal sealed class AndOrNode(ImmutableArray<PredicateNode> parts, bool isAnd) : PredicateNode
 {
+    public ImmutableArray<PredicateNode> Parts => parts;
+
+    public bool IsAnd => isAnd;
+
+    public override bool IsRowWise => parts.Any(part => part.IsRowWise);
+
     public override void Evaluate(in ColumnBatch batch, Span<ulong> into)
     {
         parts[0].Evaluate(batch, into);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
+using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
 
@@ -10,6 +11,15 @@ namespace MiniMilvus.Index.Filters;
 /// </summary>
 internal abstract class RowNode(bool isNegated) : PredicateNode
 {
+    public override bool IsRowWise => true;
+
+    /// <summary>Returns whether the value of a code matches. The condition must read only the dictionary's field or path.</summary>
+    public Func<int, bool> Bind(ValueDictionary values, CancellationToken stop)
+    {
+        Func<int, bool?> test = Bind(new ColumnBatch([], values.Count, stop) { Dictionary = values });
+        return code => test(code) == !isNegated;
+    }
+
     /// <summary>Returns a function that evaluates the condition on one row of the batch. A null result means SQL's UNKNOWN.</summary>
     protected abstract Func<int, bool?> Bind(in ColumnBatch batch);
 

@@ -1,6 +1,7 @@
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.Index.Filters;
 
@@ -15,6 +16,7 @@ internal abstract class RowOperand
         FilterOperand operand, in ColumnBatch batch, bool isFloat32 = false, bool withArrays = false) => operand switch
     {
         ConstantOperand o => new ConstantValue(isFloat32 ? RoundToFloat32(o.Value) : o.Value),
+        FieldOperand or JsonOperand when batch.Dictionary is { } values => new DictionaryValue(values),
         FieldOperand o => BindField(o.Field, batch.Find(o.Field.Id)),
         JsonOperand o => batch.Find(o.Field.Id) is JsonColumn c
             ? new JsonValue(c, new JsonPath(o.Path), o.Field.IsArray ? FilterValue.Undefined : FilterValue.Missing, withArrays)
@@ -42,6 +44,11 @@ internal abstract class RowOperand
     private sealed class ConstantValue(FilterValue value) : RowOperand
     {
         public override FilterValue At(int row) => value;
+    }
+
+    private sealed class DictionaryValue(ValueDictionary values) : RowOperand
+    {
+        public override FilterValue At(int row) => values[row];
     }
 
     private sealed class ColumnValue(Column column) : RowOperand

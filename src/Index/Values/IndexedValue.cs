@@ -32,28 +32,25 @@ public sealed class IndexedValue(FieldSchema indexedField, ImmutableArray<JsonSt
 
     private ImmutableArray<JsonStep> Path => path;
 
-    /// <summary>Indexes a row under its value, or under each element of an array.</summary>
+    /// <summary>Returns the value that a filter finds in a row or, for a geometry, its index key.</summary>
     /// <param name="column">Null if the rows predate the field.</param>
-    /// <param name="elements">A scratch buffer.</param>
-    internal void Add(Column? column, int row, ValueBlockBuilder to, List<FilterValue> elements)
+    /// <param name="elements">Receives the elements if the value is an array.</param>
+    internal FilterValue Read(Column? column, int row, List<FilterValue> elements)
     {
+        elements.Clear();
         if (column is null || column.IsNull(row))
         {
             // A row that predates the field has the default value.
-            if (indexedField.DefaultValueJson is not null)
-                to.Add(KeyOf((_default ??= ColumnTypes.Of(indexedField).NewDefault(indexedField, 1)).ValueAt(0)));
+            return indexedField.DefaultValueJson is null || indexedField.Type == DataType.Json
+                ? FilterValue.Null
+                : KeyOf((_default ??= ColumnTypes.Of(indexedField).NewDefault(indexedField, 1)).ValueAt(0));
         }
-        else if (column is JsonColumn documents)
-        {
-            _path ??= new JsonPath(path);
-            ReadOnlySpan<byte> document = documents.Values.Span[row].Span;
-            if (_path.TryReadArray(document, elements)) elements.ForEach(to.Add);
-            else to.Add(_path.Read(document));
-        }
-        else
-        {
-            to.Add(KeyOf(column.ValueAt(row)));
-        }
+
+        if (column is not JsonColumn) return KeyOf(column.ValueAt(row));
+        ReadOnlySpan<byte> document = column.BytesAt(row).Span;
+        FilterValue value = (_path ??= new JsonPath(path)).Read(document);
+        if (value.Kind == FilterValueKind.Other && !_path.TryReadArray(document, elements)) elements.Clear();
+        return value.Kind != FilterValueKind.None ? value : indexedField.IsArray ? FilterValue.Undefined : FilterValue.Missing;
     }
 
     private FilterValue KeyOf(FilterValue value) =>

@@ -1,27 +1,31 @@
-using MiniMilvus.Core.Rows;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+using MiniMilvus.Core.Expressions;
 
 namespace MiniMilvus.Index.Values;
 
 /// <summary>
-/// An immutable scalar index of up to <see cref="RowsMax"/> consecutive rows. Rows are grouped by sorted value, numbers and strings
-/// separately, so a range lookup is two binary searches. Nulls are not indexed.
-/// <code>
-/// values  3     7   9
-/// rows    1 4 │ 0 │ 2 3     7..9 → rows 0 2 3
-/// </code>
+/// An immutable scalar index of up to <see cref="RowsMax"/> consecutive rows: a field or JSON path as a dictionary-encoded column. A narrow
+/// condition reads the rows of its values from the dictionary, and a wide one compares the 16-bit code of every row.
 /// </summary>
 public sealed class ValueBlock
 {
     public const int RowsMax = 1 << 16;
 
-    private readonly SortedRows<double> _numbers;
-    private readonly SortedRows<string> _texts;
-    private readonly long _textBytes;
+    /// <summary>Comparing this many codes takes as long as setting the bit of one listed row.</summary>
+    private const int CodesPerListedRow = 16;
 
-    internal ValueBlock(int firstRow, int rows, SortedRows<double> numbers, SortedRows<string> texts)
+    private readonly ushort[] _codes;
+
+    internal ValueBlock(int firstRow, int rows, ValueDictionary.Builder values, ValueDictionary.Builder elements)
     {
-        (FirstRow, Rows, _numbers, _texts) = (firstRow, rows, numbers, texts);
-        foreach (string text in texts.Values) _textBytes += 24 + (2L * text.Length);
+        (FirstRow, Rows, Values, Elements, Count) = (firstRow, rows, values.Build(), elements.Build(), values.Pairs + elements.Pairs);
+        _codes = new ushort[(rows + 63) & ~63];
+        for (int code = 0; code < Values.Count; code++)
+        {
+            foreach (ushort row in Values.RowsOf(code..(code + 1))) _codes[row] = (ushort)code;
+        }
     }
 
     /// <summary>The row number of the block's first row in the segment.</summary>
@@ -32,25 +36,57 @@ public sealed class ValueBlock
     public int End => FirstRow + Rows;
 
     /// <summary>The number of (value, row) pairs. A row that holds an array contributes one pair per element.</summary>
-    public int Count => _numbers.Count + _texts.Count;
+    public int Count { get; }
 
-    public long Bytes => _numbers.Bytes + _texts.Bytes + _textBytes + 200;
+    public long Bytes => Values.Bytes + Elements.Bytes + (2L * _codes.Length) + 600;
 
-    /// <summary>The rows with a value in the range, relative to <see cref="FirstRow"/>.</summary>
+    /// <summary>One value for every row, as a filter sees it. That includes nulls, missing keys and objects.</summary>
+    internal ValueDictionary Values { get; }
+
+    /// <summary>The elements of the rows that hold arrays.</summary>
+    internal ValueDictionary Elements { get; }
+
+    /// <summary>The rows with a value or an element in the range, relative to <see cref="FirstRow"/>.</summary>
     public ReadOnlyMemory<ushort> Find(ValueRange range)
     {
-        if (!range.IsText) return _numbers.Between(v => v < range.Low, v => v > range.High);
-        return _texts.Between(
-            v => range.LowText is { } low && Utf8Order.Compare(v, low) < 0,
-            v => range.HighText is { } high && Utf8Order.Compare(v, high) > 0
-                && !(range.IsPrefix && v.StartsWith(high, StringComparison.Ordinal)));
+        var rows = new List<ushort>();
+        foreach (ValueDictionary values in (ValueDictionary[])[Values, Elements])
+        {
+            rows.AddRange(values.RowsOf(range.IsText ? values.CodesOf(range) : NumbersLike(FilterValue.Of(0L), values)));
+            rows.AddRange(range.IsText ? [] : values.RowsOf(NumbersLike(FilterValue.Of(true), values)));
+        }
+
+        return rows.ToArray();
+
+        Range NumbersLike(FilterValue like, ValueDictionary values) =>
+            values.CodesOf(like, v => ValueRange.NumberOf(v) < range.Low, v => ValueRange.NumberOf(v) > range.High);
     }
 
-    internal void AddTo(ValueBlockBuilder builder, int firstRow)
+    /// <summary>Sets the bits of the rows with these codes of <see cref="Values"/>. Bits past the last row may be set too.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    internal void Mark(Range codes, Span<ulong> bits)
     {
-        for (int rank = 0; rank < _numbers.Values.Length; rank++)
-            foreach (ushort row in _numbers.RowsOf(rank)) builder.Add(_numbers.Values[rank], firstRow + row);
-        for (int rank = 0; rank < _texts.Values.Length; rank++)
-            foreach (ushort row in _texts.RowsOf(rank)) builder.Add(_texts.Values[rank], firstRow + row);
+        if (Values.RowsOf(codes) is var rows && rows.Length * CodesPerListedRow < Rows)
+        {
+            Mark(rows, bits);
+            return;
+        }
+
+        var first = Vector128.Create((ushort)codes.Start.Value);
+        var spread = Vector128.Create((ushort)(codes.End.Value - 1 - codes.Start.Value));
+        ReadOnlySpan<Vector128<ushort>> all = MemoryMarshal.Cast<ushort, Vector128<ushort>>(_codes);
+        Span<ushort> masks = MemoryMarshal.Cast<ulong, ushort>(bits);
+        for (int i = 0; i < masks.Length; i++)
+        {
+            // A code below the range wraps around to a large difference.
+            Vector128<short> low = Vector128.LessThanOrEqual(all[2 * i] - first, spread).AsInt16();
+            Vector128<short> high = Vector128.LessThanOrEqual(all[(2 * i) + 1] - first, spread).AsInt16();
+            masks[i] |= (ushort)Vector128.NarrowWithSaturation(low, high).ExtractMostSignificantBits();
+        }
+    }
+
+    internal static void Mark(ReadOnlySpan<ushort> rows, Span<ulong> bits)
+    {
+        foreach (ushort row in rows) bits[row >> 6] |= 1UL << row;
     }
 }

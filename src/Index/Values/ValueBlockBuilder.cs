@@ -9,20 +9,27 @@ public sealed class ValueBlockBuilder(int firstRow)
     /// <summary>A block is full at this many values. The row limit alone is not enough, because every array element adds a value.</summary>
     public const int ValuesMax = 1 << 20;
 
-    private readonly Dictionary<double, int> _numbers = [];
-    private readonly Dictionary<string, int> _texts = new(StringComparer.Ordinal);
-    private readonly List<(int Id, ushort Row)> _numberEntries = [], _textEntries = [];
-    private readonly List<FilterValue> _elements = [];
+    /// <summary>Bounds the strings that a builder keeps on the heap.</summary>
+    private const int CharactersMax = 4 << 20;
+
+    private readonly ValueDictionary.Builder _values = new(), _elements = new();
+    private readonly List<FilterValue> _rowElements = [];
 
     public int Rows { get; private set; }
 
-    public bool IsFull => Rows == ValueBlock.RowsMax || _numberEntries.Count + _textEntries.Count >= ValuesMax;
+    public bool IsFull => Rows == ValueBlock.RowsMax || _values.Pairs + _elements.Pairs >= ValuesMax
+        || _values.Characters + _elements.Characters >= CharactersMax;
 
     /// <summary>Appends a row of the column.</summary>
     /// <param name="column">Null if the rows predate the field.</param>
     public void Add(IndexedValue indexed, Column? column, int row)
     {
-        indexed.Add(column, row, this, _elements);
+        _values.Add(indexed.Read(column, row, _rowElements), Rows, 0);
+        foreach (FilterValue element in _rowElements)
+        {
+            if (FilterValue.AreEqual(element, element)) _elements.Add(element, Rows, 0); // Objects and nulls equal no constant.
+        }
+
         Rows++;
     }
 
@@ -31,29 +38,10 @@ public sealed class ValueBlockBuilder(int firstRow)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(block.FirstRow, firstRow + Rows);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Rows, ValueBlock.RowsMax - Rows);
-        block.AddTo(this, Rows);
+        _values.Add(block.Values, Rows);
+        _elements.Add(block.Elements, Rows);
         Rows += block.Rows;
     }
 
-    public ValueBlock Build() => new(firstRow, Rows,
-        new SortedRows<double>(_numbers, _numberEntries, static (a, b) => a.CompareTo(b)),
-        new SortedRows<string>(_texts, _textEntries, Utf8Order.Compare));
-
-    /// <summary>Adds a value of the current row. Objects, nulls and nested arrays are not indexed.</summary>
-    internal void Add(FilterValue value)
-    {
-        if (value.Kind == FilterValueKind.Text) Add(value.Text, Rows);
-        else if (ValueRange.NumberOf(value) is { } number) Add(number, Rows);
-    }
-
-    internal void Add(double number, int row) => Add(_numbers, _numberEntries, number + 0.0, row); // Adding 0.0 turns -0 into +0.
-
-    internal void Add(string text, int row) => Add(_texts, _textEntries, text, row);
-
-    private static void Add<T>(Dictionary<T, int> values, List<(int Id, ushort Row)> entries, T value, int row)
-        where T : notnull
-    {
-        if (!values.TryGetValue(value, out int id)) values.Add(value, id = values.Count);
-        entries.Add((id, (ushort)row));
-    }
+    public ValueBlock Build() => new(firstRow, Rows, _values, _elements);
 }

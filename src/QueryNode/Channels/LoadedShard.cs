@@ -35,7 +35,7 @@ namespace MiniMilvus.QueryNode.Channels;
 //
 // Invariants:
 //   - A snapshot has exactly one form of a segment, and the sealed form has every delete that the growing one had (Q2, Q3).
-//   - A read never takes the lock. It keeps the segments of its snapshot until it ends (Q4).
+//   - A read takes the lock only to add a scalar index. It keeps the segments of its snapshot until it ends (Q4).
 //   - Replay is idempotent: rows whose segment is already sealed on this node are skipped (S5).
 //   - The memory reserved for a message is released exactly once, with its segment or its buffered delete (Q8).
 //
@@ -56,6 +56,7 @@ internal sealed class LoadedShard(
     private readonly Dictionary<SegmentId, LogPosition> _startPositions = [];
     private IReadOnlySet<SegmentId> _awaitingRebuild = new HashSet<SegmentId>();
     private bool _hasCaughtUp;
+    private readonly ValueIndexes _valueIndexes = new(() => parts.Sealed.Postings.Used < parts.Sealed.BytesMax / 4);
 
     /// <summary>Rows before this position are in sealed segments, except those of the damaged segments in _awaitingRebuild.</summary>
     private LogPosition _flushedUntil;
@@ -82,7 +83,7 @@ internal sealed class LoadedShard(
     public LogPosition ReadsFrom { get; private set; } = LogPosition.Max;
 
     /// <summary>The fields and JSON paths that have a scalar index in every segment.</summary>
-    public ImmutableArray<IndexedValue> IndexedValues { get; private set; } = [];
+    public ImmutableArray<ValueIndex> IndexedValues { get; private set; } = [];
 
     /// <summary>The buffered deletes. The result is immutable.</summary>
     public ReadOnlyMemory<LoggedDelete> Buffered => _deletes.All;
@@ -283,17 +284,38 @@ internal sealed class LoadedShard(
         }
     }
 
-    /// <summary>Sets the fields and JSON paths that have a scalar index, in current and future segments.</summary>
-    public void IndexValues(ImmutableArray<IndexedValue> values)
+    /// <summary>Sets the fields and JSON paths that have a declared scalar index, in current and future segments.</summary>
+    public void IndexValues(ImmutableArray<IndexedValue> declared)
     {
+        lock (_valueIndexes)
+        {
+            _valueIndexes.Declared = declared;
+            SetIndexes(_valueIndexes.All);
+        }
+    }
+
+    /// <summary>Starts indexing the keys of a filter in the background, unless they are already indexed.</summary>
+    public void OnFiltered(IndexedValue[] keys)
+    {
+        lock (_valueIndexes)
+        {
+            if (_valueIndexes.Use(keys, parts.Eviction.Now))
+            {
+                SetIndexes(_valueIndexes.All);
+            }
+        }
+    }
+
+    private void SetIndexes(ImmutableArray<ValueIndex> values)
+    {
+        if (IndexedValues.SequenceEqual(values))
+        {
+            return;
+        }
+
         ShardSnapshot current;
         lock (_gate)
         {
-            if (IndexedValues.SequenceEqual(values))
-            {
-                return;
-            }
-
             IndexedValues = values;
             current = _snapshot;
             foreach (var segment in current.Segments)

@@ -38,6 +38,8 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     /// <summary>Whether indexing has stopped permanently, so that the remaining rows will always be scanned.</summary>
     public bool IsAbandoned => _isAbandoned;
 
+    protected virtual int UnindexedRowsMax => RowsMin;
+
     protected Block[] Blocks => Volatile.Read(ref _blocks);
 
     public void Abandon() => _isAbandoned = true;
@@ -45,9 +47,9 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     /// <summary>
     /// Whether a step is due: to index new rows, or to free the blocks once the segment has loaded an index file for the field.
     /// </summary>
-    public bool HasWork(Segment segment) => IsStored(segment)
+    public virtual bool HasWork(Segment segment) => IsStored(segment)
         ? Rows > 0
-        : !_isAbandoned && Volatile.Read(ref _isLocked) == 0 && segment.Rows - Rows >= (segment.IsGrowing ? RowsMin : 1);
+        : !_isAbandoned && Volatile.Read(ref _isLocked) == 0 && segment.Rows - Rows >= (segment.IsGrowing ? UnindexedRowsMax : 1);
 
     /// <summary>Indexes the next rows, unless another thread is doing so.</summary>
     public void Extend(Segment segment, CancellationToken ct)
@@ -77,7 +79,8 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
     public virtual bool IsStored(Segment segment) => false;
 
     /// <summary>Builds the block that follows the given ones. It consumes at least one row, and stops early if the block is full.</summary>
-    protected abstract Block Build(Block[] before, IEnumerable<Cell> rows);
+    /// <returns>Null to abandon the index.</returns>
+    protected abstract Block? Build(Block[] before, IEnumerable<Cell> rows);
 
     /// <summary>Builds one block from consecutive blocks, or from their rows.</summary>
     protected abstract Block Merge(Block[] blocks, IEnumerable<Cell> rows);
@@ -90,7 +93,13 @@ internal abstract class FieldIndex(FieldId indexedField, int rowsPerStep, int en
             return blocks;
         }
 
-        blocks = [.. blocks, Build(blocks, Read(segment, first, first + Math.Min(segment.Rows - first, rowsPerStep), ct))];
+        if (Build(blocks, Read(segment, first, first + Math.Min(segment.Rows - first, rowsPerStep), ct)) is not { } next)
+        {
+            Abandon();
+            return blocks;
+        }
+
+        blocks = [.. blocks, next];
         while (blocks.Length >= MergeFactor && blocks[^MergeFactor..] is var last && ShouldMerge(last))
         {
             blocks = [.. blocks[..^MergeFactor], Merge(last, Read(segment, last[0].FirstRow, EndOf(last), ct))];

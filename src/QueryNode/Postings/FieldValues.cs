@@ -1,34 +1,36 @@
-using MiniMilvus.Core.Schema;
 using MiniMilvus.Index.Values;
+using MiniMilvus.QueryNode.Segments;
 
 namespace MiniMilvus.QueryNode.Postings;
 
-/// <summary>
-/// Indexes a scalar field by value, so that a selective filter, such as one on a tenant id, reads only the matching rows.
-/// </summary>
-internal sealed class FieldValues(IndexedValue value)
-    : FieldIndex(value.Field.Id, value.Field.Type == DataType.Json ? DocumentsPerStep : ValueBlock.RowsMax, ValueBlockBuilder.ValuesMax)
+/// <summary>Indexes a scalar field or a JSON path by value, so that a filter on it reads no rows.</summary>
+internal sealed class FieldValues(ValueIndex index) : FieldIndex(index.Key.Field.Id, rowsPerStep: 16_384, ValueBlockBuilder.ValuesMax)
 {
-    /// <summary>JSON fields index fewer rows per step than other types, because documents must be parsed.</summary>
-    private const int DocumentsPerStep = 16_384;
+    /// <summary>An index that was not declared is abandoned above this size, because it would copy long texts to the heap.</summary>
+    private const int RowBytesMax = 256;
 
-    public IndexedValue Value => value;
+    public ValueIndex Index => index;
 
-    public FoundRows Find(ValueRange range)
-    {
-        var blocks = Blocks;
-        return new FoundRows(EndOf(blocks), [.. blocks.Select(b => (b.FirstRow, ((ScalarBlock)b).Values.Find(range)))]);
-    }
+    public bool IsDeclared => index.MayGrow is null;
 
-    protected override Block Build(Block[] before, IEnumerable<Cell> rows)
+    public ValueBlock[] ValueBlocks => Array.ConvertAll(Blocks, block => ((ScalarBlock)block).Values);
+
+    /// <summary>Small, because every read parses the JSON of these rows.</summary>
+    protected override int UnindexedRowsMax => 64;
+
+    public override bool HasWork(Segment segment) =>
+        base.HasWork(segment) && (index.MayGrow is null || (segment.Rows >= UnindexedRowsMax && index.MayGrow()));
+
+    protected override Block? Build(Block[] before, IEnumerable<Cell> rows)
     {
         var builder = new ValueBlockBuilder(EndOf(before));
         foreach (var (column, row) in rows.TakeWhile(_ => !builder.IsFull))
         {
-            builder.Add(value, column, row);
+            builder.Add(index.Key, column, row);
         }
 
-        return new ScalarBlock(builder.Build());
+        var block = new ScalarBlock(builder.Build());
+        return IsDeclared || block.Bytes + Bytes <= (long)RowBytesMax * block.End ? block : null;
     }
 
     protected override Block Merge(Block[] blocks, IEnumerable<Cell> rows)
@@ -38,5 +40,6 @@ internal sealed class FieldValues(IndexedValue value)
         return new ScalarBlock(builder.Build());
     }
 
-    private sealed record ScalarBlock(ValueBlock Values) : Block(Values.FirstRow, Values.Rows, Values.Count, Values.Bytes);
+    /// <summary>Four bytes count as one entry, so that the limit of a merge also bounds its strings.</summary>
+    private sealed record ScalarBlock(ValueBlock Values) : Block(Values.FirstRow, Values.Rows, (int)(Values.Bytes / 4), Values.Bytes);
 }

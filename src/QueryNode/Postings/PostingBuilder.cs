@@ -58,7 +58,8 @@ internal sealed class PostingBuilder(IComputePool pool, MemoryBudget memory, Mem
 
     /// <summary>Whether so many rows still await indexing that searches are slow.</summary>
     public bool HasBacklog(Segment segment) => ShouldIndex(segment)
-        && segment.Postings.Fields.Any(f => !f.IsAbandoned && !f.IsStored(segment) && segment.Rows - f.Rows > UnindexedRowsMax);
+        && segment.Postings.Fields.Where(f => f is not FieldValues { IsDeclared: false })
+            .Any(f => !f.IsAbandoned && !f.IsStored(segment) && segment.Rows - f.Rows > UnindexedRowsMax);
 
     /// <summary>Charges the segment's memory budget for its inverted indexes, including those taken over from its growing form.</summary>
     public void Charge(Segment segment) => segment.Postings.Charge(segment.IsGrowing ? growing : flushed.Postings);

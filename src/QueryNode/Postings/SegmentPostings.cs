@@ -31,23 +31,22 @@ internal sealed class SegmentPostings(ImmutableArray<FieldIndex> fields)
     public ImmutableArray<FieldIndex> Fields => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _fields));
 
     /// <param name="values">The fields and JSON paths that have a scalar index.</param>
-    public static SegmentPostings Of(CollectionSchema schema, params ImmutableArray<IndexedValue> values) =>
+    public static SegmentPostings Of(CollectionSchema schema, params ImmutableArray<ValueIndex> values) =>
         new([.. schema.Fields.Select(TryCreate).OfType<FieldIndex>(), .. values.Select(v => new FieldValues(v))]);
 
     /// <summary>Replaces the set of scalar indexes. Existing indexes of these values are kept, and new ones start empty.</summary>
-    public void IndexValues(ImmutableArray<IndexedValue> values)
+    public void IndexValues(ImmutableArray<ValueIndex> values)
     {
         var known = Fields.OfType<FieldValues>().ToList();
         Volatile.Write(ref _fields, [.. Fields.Except(known),
-            .. values.Select(v => known.Find(f => f.Value.Equals(v)) ?? new FieldValues(v))]);
+            .. values.Select(v => known.Find(f => f.Index == v) ?? new FieldValues(v))]);
     }
 
     /// <summary>The index of a field's sparse vectors or tokens.</summary>
     public FieldIndex? Find(FieldId field) => Fields.FirstOrDefault(f => f.Field == field && f is not FieldValues);
 
-    /// <summary>Looks up a range in a scalar index. Implements <see cref="Index.Filters.FindValues"/>.</summary>
-    public FoundRows? FindValues(IndexedValue indexed, ValueRange range) =>
-        Fields.OfType<FieldValues>().FirstOrDefault(f => f.Value.Equals(indexed))?.Find(range);
+    public FieldValues? Find(IndexedValue key) =>
+        Array.Find(Volatile.Read(ref _fields), f => f is FieldValues values && values.Index.Key.Equals(key)) as FieldValues;
 
     /// <summary>Looks up a text query in a field's token index. Implements <see cref="Index.Filters.FindWords"/>.</summary>
     public BitSet? FindWords(FieldId field, TextQuery query) => (Find(field) as FieldPostings)?.FindWords(query);

@@ -2,16 +2,55 @@ using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Filters;
 using MiniMilvus.Index.Values;
 
 namespace MiniMilvus.QueryNode.Postings;
 
+/// <param name="MayGrow">For an index that was created on first use, whether there is memory for it. Null for a declared index.</param>
+internal readonly record struct ValueIndex(IndexedValue Key, Func<bool>? MayGrow);
+
 /// <summary>
-/// Selects the fields and JSON paths to index by value: those with a scalar index, and the partition and clustering keys, which filters
-/// often use.
+/// Selects the fields and JSON paths that a shard indexes by value: those that the collection declares, and those that filters have used
+/// recently. Not thread-safe.
 /// </summary>
-internal static class ValueIndexes
+internal sealed class ValueIndexes(Func<bool> mayGrow)
 {
+    /// <summary>Only an index that is unused for this long gives way to another, so many keys cannot cause endless rebuilds.</summary>
+    public static readonly TimeSpan IdleMin = TimeSpan.FromMinutes(1);
+
+    private readonly List<(IndexedValue Key, TimeSpan UsedAt)> _used = [];
+
+    public ImmutableArray<IndexedValue> Declared { get; set; } = [];
+
+    public ImmutableArray<ValueIndex> All =>
+    [
+        .. Declared.Select(key => new ValueIndex(key, null)),
+        .. _used.Select(use => use.Key).Except(Declared).Select(key => new ValueIndex(key, mayGrow)),
+    ];
+
+    /// <summary>Records the keys of a filter, and returns whether <see cref="All"/> may have changed.</summary>
+    public bool Use(IndexedValue[] keys, TimeSpan now)
+    {
+        var hasChanged = false;
+        foreach (var key in keys)
+        {
+            if (_used.FindIndex(use => use.Key.Equals(key)) is >= 0 and var known)
+            {
+                _used[known] = (_used[known].Key, now);
+            }
+            else if (!key.Field.IsPrimaryKey && _used.Count < ColumnPredicate.KeysMax)
+            {
+                _used.Add((key, now));
+                hasChanged = true;
+            }
+        }
+
+        var isFull = _used.Count == ColumnPredicate.KeysMax || !mayGrow();
+        return (isFull && _used.RemoveAll(use => now - use.UsedAt >= IdleMin) > 0) || hasChanged;
+    }
+
+    /// <summary>The declared keys: those with a scalar index, and the partition and clustering keys.</summary>
     public static ImmutableArray<IndexedValue> Of(CollectionRecord collection)
     {
         var schema = collection.Schema;

@@ -44,7 +44,7 @@ internal sealed class SampledQuery : IDisposable
     {
         var (exact, found, distances) = (new TopHits(_request), new TopHits(_request), new float[BlockRows]);
         var uncheckedRows = BlockRows;
-        foreach (var (segment, part, first, rows) in _view.FindVisibleRows(_field, keys: null, ct).SelectMany(BlocksOf))
+        foreach (var (segment, part, first, rows) in _view.FindVisibleRows(_field, keys: null, wanted: null, ct).SelectMany(BlocksOf))
         {
             if (uncheckedRows >= BlockRows && (ct.IsCancellationRequested || isAbandoned()))
             {

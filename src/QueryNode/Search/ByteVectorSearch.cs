@@ -193,7 +193,8 @@ internal sealed class ByteVectorSearch
             var size = search._elementBytes > 0 ? search._elementBytes : vector.Length;
             for (var element = 0; element * size < vector.Length; element++)
             {
-                if (search.Score(query, vector.Slice(element * size, size)) is var score and not float.NaN && top.Wants(score))
+                if (search.Score(query, vector.Slice(element * size, size)) is var score and not float.NaN && top.Wants(score)
+                    && part.Visible.Recheck?.Invoke(row) != false)
                 {
                     top.Offer(new Hit(FoundRow.Of(part.Visible.Segment, row), score, element));
                 }

@@ -7,6 +7,7 @@ using MiniMilvus.Core.Rows;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Filters;
+using MiniMilvus.Index.Values;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Cold;
 using MiniMilvus.QueryNode.Sealed;
@@ -83,9 +84,12 @@ internal sealed class ReadView : ISegmentSource
 
     public FilterExpression? Filter { get; }
 
+    /// <inheritdoc cref="ColumnPredicate.Keys"/>
+    public IndexedValue[] FilterKeys => _predicate?.Keys ?? [];
+
     /// <summary>Whether finding the visible rows is a short job: there is no filter, or it has few rows to test.</summary>
     public bool IsShort => _predicate is null
-        || Segments.Sum(s => _predicate.CountFew(s.Postings.FindValues, s.Rows) ?? s.Rows) <= ShortJobRowsMax;
+        || Segments.Sum(s => SegmentFilter.CostOf(_predicate.Root, s, s.Rows)) <= ShortJobRowsMax;
 
     /// <summary>The read timestamps of the segments that are read earlier than <see cref="At"/>.</summary>
     private Dictionary<SegmentId, Timestamp>? CutSegments { get; init; }
@@ -179,15 +183,18 @@ internal sealed class ReadView : ISegmentSource
     }
 
     /// <summary>Evaluates the filter and the delete masks. Call it from a job.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) => FindRows(_predicate, searched: null, keys: null, ct);
+    public ImmutableArray<VisibleRows> FindVisibleRows(CancellationToken ct) =>
+        FindRows(_predicate, searched: null, keys: null, wanted: null, ct);
 
     /// <summary>The visible rows that have a vector in the field and, if keys are given, one of these keys.</summary>
-    public ImmutableArray<VisibleRows> FindVisibleRows(FieldSchema searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
-        FindRows(_predicate, searched, keys, ct);
+    /// <param name="wanted">See <see cref="VisibleRows.At"/>.</param>
+    public ImmutableArray<VisibleRows> FindVisibleRows(
+        FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, long? wanted, CancellationToken ct) =>
+        FindRows(_predicate, searched, keys, wanted, ct);
 
     /// <summary>The visible rows that have a vector in the field, regardless of the filter.</summary>
     public ImmutableArray<VisibleRows> FindLiveRows(FieldSchema searched, CancellationToken ct) =>
-        FindRows(predicate: null, searched, keys: null, ct);
+        FindRows(predicate: null, searched, keys: null, wanted: null, ct);
 
     /// <summary>The rows of the given keys that are inserted and not deleted at the segment's timestamp.</summary>
     public List<int> RowsOf(Segment segment, ImmutableArray<PrimaryKey> keys, CancellationToken ct)
@@ -211,13 +218,13 @@ internal sealed class ReadView : ISegmentSource
     }
 
     private ImmutableArray<VisibleRows> FindRows(
-        ColumnPredicate? predicate, FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, CancellationToken ct)
+        ColumnPredicate? predicate, FieldSchema? searched, ImmutableArray<PrimaryKey>? keys, long? wanted, CancellationToken ct)
     {
         var found = ImmutableArray.CreateBuilder<VisibleRows>(Segments.Length);
         foreach (var segment in Segments)
         {
             var keyRows = keys is { } some ? RowsOf(segment, some, ct) : null;
-            if (VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, ct) is { Rows: > 0 } visible)
+            if (VisibleRows.At(segment, TimestampOf(segment.Id), predicate, Expired, keyRows, wanted, ct) is { Rows: > 0 } visible)
             {
                 found.Add(searched is { IsNullable: true } ? visible.With(searched.Id) : visible);
             }

@@ -73,7 +73,7 @@ internal sealed class SearchJobs(
     private Task SearchAsync(ReadView part, HitCollector hits, ImmutableArray<PrimaryKey>? keys, CancellationToken ct) =>
         TimeSlicedWork.RunAsync(part, keys is null && part.IsShort, () =>
         {
-            var visible = part.FindVisibleRows(_field, keys, ct);
+            var visible = part.FindVisibleRows(_field, keys, (long)request.QueryCount * hits.Request.TopK, ct);
             var growing = visible.Count(v => v.Segment.IsGrowing);
             hits.Add(new SearchCost(0, visible.Sum(v => (long)v.Count), growing, visible.Length - growing));
             return request.ByteQueries.IsEmpty

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Expressions;
 using MiniMilvus.Core.Query;
@@ -15,7 +16,7 @@ namespace MiniMilvus.QueryNode.Search;
 internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, ISegmentSource segments, ReadServices node)
 {
     /// <summary>A scan collects at least this many rows before it sorts them and discards those beyond the limit.</summary>
-    private const int SortBatchRowsMin = 65_536;
+    private const int SortBatchRowsMin = 64;
 
     /// <summary>Visiting this many rows in key order takes as long as sorting one.</summary>
     private const int SortCostFactor = 16;
@@ -77,7 +78,8 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         var found = new List<FoundRow>();
         var rowsMax = Math.Max(SortBatchRowsMin, 4 * _keyLimit);
         PrimaryKey? last = null; // Once enough keys are known, no larger one is needed.
-        foreach (var visible in part.FindVisibleRows(ct))
+        byte[] lastText = [];
+        foreach (var visible in part.FindVisibleRows(searched: null, keys: null, _keyLimit, ct))
         {
             ct.ThrowIfCancellationRequested();
             if (visible.Segment is SealedSegment segment && IsKeyOrderCheaper(visible.Count, segment.Rows, _keyLimit))
@@ -87,12 +89,25 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
                 continue;
             }
 
-            for (var row = visible.Next(0); row < visible.Rows; row = visible.Next(row + 1))
+            foreach (var run in visible.Segment.Runs(visible.Rows))
             {
-                if (last is not { } upperBound || visible.Segment.KeyOf(row).CompareTo(upperBound) <= 0)
+                var keys = run.Find(view.Schema.PrimaryKey.Id)!;
+                var numbers = keys is ScalarColumn<long> column ? column.Values.Span[..run.Rows] : default;
+                if (last is { Text: null } bound && !numbers.ContainsAnyInRange(long.MinValue, bound.Number))
                 {
-                    found.Add(FoundRow.Of(visible.Segment, row));
-                    TrimIfFull();
+                    continue;
+                }
+
+                for (var row = visible.Next(run.FirstRow); row < run.FirstRow + run.Rows; row = visible.Next(row + 1))
+                {
+                    var isNeeded = last is null || (numbers.IsEmpty
+                        ? keys.BytesAt(row - run.FirstRow).Span.SequenceCompareTo(lastText) <= 0
+                        : numbers[row - run.FirstRow] <= last.Value.Number);
+                    if (isNeeded && visible.Recheck?.Invoke(row) != false)
+                    {
+                        found.Add(FoundRow.Of(visible.Segment, row));
+                        TrimIfFull();
+                    }
                 }
             }
         }
@@ -104,6 +119,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
             if (found.Count >= rowsMax)
             {
                 last = KeepSmallestKeys(found) == _keyLimit ? found[^1].Key : null;
+                lastText = Encoding.UTF8.GetBytes(last?.Text ?? "");
                 rowsMax = Math.Max(rowsMax, 2L * found.Count);
             }
         }
@@ -139,7 +155,7 @@ internal sealed class SegmentRetriever(RetrieveRequest request, ReadView view, I
         PrimaryKey? last = null;
         foreach (var row in segment.Keys.Order)
         {
-            if (!visible.Contains(row))
+            if (!visible.Contains(row) || visible.Recheck?.Invoke(row) == false)
             {
                 continue;
             }

@@ -11,8 +11,8 @@ namespace MiniMilvus.QueryNode.Search;
 
 /// <summary>
 /// Finds the candidates among dense vectors: with an index where there is one, and with a scan for the other rows. The rows are divided
-/// into slices that run in parallel, each with one heap per query. If duplicate keys, range bounds or ties mean that the heap may not
-/// contain the full top k, the slice is searched again with a larger heap.
+/// into slices that run in parallel, each with one heap per query. If duplicate keys, range bounds, a deferred filter or ties mean that
+/// the heap may not contain the full top k, the slice is searched again with a larger heap.
 /// </summary>
 internal sealed class VectorSearch(
     HitCollector hits, int dimension, ImmutableArray<VisibleRows> visible, ReadServices node, CancellationToken ct)
@@ -24,8 +24,8 @@ internal sealed class VectorSearch(
     private const int TiedRowsMax = 1024;
 
     /// <summary>
-    /// A range search discards the rows that are closer than its inner bound. Once it has discarded this many, it scans the slice instead
-    /// of retrying with a larger heap.
+    /// A search discards the rows that are closer than its inner bound or fail a deferred filter. Once it has discarded this many, it scans
+    /// the slice instead of retrying with a larger heap.
     /// </summary>
     private const int DiscardedRowsMax = 1024;
 
@@ -35,6 +35,7 @@ internal sealed class VectorSearch(
     private const int BlockRows = 64, StackResultsMax = 256;
 
     private readonly SearchRequest _request = hits.Request;
+    private readonly bool _rechecks = visible.Any(rows => rows.Recheck is not null);
     private readonly VectorSpace _space = new(hits.Request.Metric, dimension);
 
     /// <summary>Plans one work item for each combination of a row slice and a group of queries.</summary>
@@ -101,7 +102,10 @@ internal sealed class VectorSearch(
             count * slice.Sum(task => task.SteadyCost));
     }
 
-    private IndexSearch SearchFor(int k) => new(k, Math.Max(k, _request.Options.Ef > 0 ? _request.Options.Ef : node.Options.EfDefault))
+    private int Ef => _request.Options.Ef > 0 ? _request.Options.Ef : node.Options.EfDefault;
+
+    // Under a deferred filter, the hits may be the last rows of the heap, so the beam must reach well beyond it.
+    private IndexSearch SearchFor(int k) => new(k, Math.Max(_rechecks ? 3 * k : k, Ef))
     {
         Options = _request.Options.RefineK > 0 ? _request.Options : _request.Options with { RefineK = node.Options.RefineKDefault },
         Farthest = _request.Options.Radius is { } radius ? _space.DistanceOfScore(radius) : float.PositiveInfinity,
@@ -134,16 +138,17 @@ internal sealed class VectorSearch(
             return top;
         }
 
-        return _request.Options.RangeFilter is not null && nearest.Length - found >= DiscardedRowsMax
+        return (_rechecks || _request.Options.RangeFilter is not null) && nearest.Length - found >= DiscardedRowsMax
             ? ScanAll(slice, query, ref stats)
             : Offer(FindNearest(slice, query, 1, 4L * heap.K, ref stats)[0], slice, query, ref stats);
     }
 
     private void Offer(TopHits top, long segmentAndRow, float distance)
     {
-        if (top.Wants(_space.Score(distance)))
+        var (rows, row) = (visible[(int)(segmentAndRow >> 32)], (int)segmentAndRow);
+        if (top.Wants(_space.Score(distance)) && rows.Recheck?.Invoke(row) != false)
         {
-            top.Offer(new Hit(FoundRow.Of(visible[(int)(segmentAndRow >> 32)].Segment, (int)segmentAndRow), _space.Score(distance)));
+            top.Offer(new Hit(FoundRow.Of(rows.Segment, row), _space.Score(distance)));
         }
     }
 

@@ -13,6 +13,9 @@ namespace MiniMilvus.QueryNode.Search;
 /// </summary>
 internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
 {
+    /// <summary>A deferred part of the filter, which a row must also pass. The other members do not apply it.</summary>
+    public Func<int, bool>? Recheck { get; private init; }
+
     public int Count => Allowed?.Count() ?? Rows;
 
     public bool Contains(int row) => row < Rows && (Allowed is null || Allowed.Get(row));
@@ -25,8 +28,9 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
     /// <summary>Selects the rows that were inserted at or before T, are neither expired nor deleted at T, and pass the filter.</summary>
     /// <param name="expired">Rows inserted at or before this timestamp have expired. Zero means none.</param>
     /// <param name="among">If given, only these rows are considered. They must have been inserted at or before T.</param>
+    /// <param name="wanted">The number of rows that the read returns. If given, the caller must apply <see cref="Recheck"/>.</param>
     public static VisibleRows At(Segment segment, Timestamp at, ColumnPredicate? filter, Timestamp expired = default,
-        List<int>? among = null, CancellationToken ct = default)
+        List<int>? among = null, long? wanted = null, CancellationToken ct = default)
     {
         var rows = segment.RowsAt(at);
         var allowed = among is null ? segment.InsertedAt(at) : new BitSet(rows);
@@ -54,44 +58,21 @@ internal sealed record VisibleRows(Segment Segment, int Rows, BitSet? Allowed)
             }
         }
 
-        if (filter is not null)
+        allowed = segment.Deletes.Exclude(allowed, rows, at);
+        if (filter is null)
         {
-            var candidates = among is null ? filter.FindFew(segment.Postings.FindValues, rows) : allowed;
-            var passing = Filter(segment, rows, filter, candidates, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct);
-            allowed = allowed is null ? passing : passing.And(allowed);
+            return new VisibleRows(segment, rows, allowed);
         }
 
-        return new VisibleRows(segment, rows, segment.Deletes.Exclude(allowed, rows, at));
+        allowed = allowed?.Clone() ?? new BitSet(rows, true); // The delete mask shares its bitmap.
+        var recheck = new SegmentFilter(segment, seed: at.Value ^ ((ulong)segment.Id.Value << 32), ct).Apply(filter, allowed, wanted);
+        return new VisibleRows(segment, rows, allowed) { Recheck = recheck };
     }
 
     /// <summary>Excludes the rows in which the given vector field is null.</summary>
     public VisibleRows With(FieldId vectors) => Segment.PresentRows(vectors, Rows) is { } present
         ? this with { Allowed = Allowed is null ? present : Allowed.Clone().And(present) }
         : this;
-
-    private static BitSet Filter(Segment segment, int rows, ColumnPredicate filter, BitSet? candidates, ulong seed, CancellationToken ct)
-    {
-        if (candidates is not null)
-        {
-            var picked = new PickedRows(filter, candidates, seed, segment.FindWords);
-            for (var row = candidates.NextSet(0); row >= 0;)
-            {
-                var run = segment.RunOf(row);
-                picked.Test(run.Columns, run.FirstRow, run.Rows, ct);
-                row = candidates.NextSet(run.FirstRow + run.Rows);
-            }
-
-            return candidates;
-        }
-
-        var bitmap = new PredicateBitmap(filter, rows, seed, segment.FindWords);
-        foreach (var run in segment.Runs(rows))
-        {
-            bitmap.Append(run.Columns, run.Rows, ct);
-        }
-
-        return bitmap.ToBitSet();
-    }
 
     /// <summary>The bitmap of <paramref name="count"/> rows starting at <paramref name="first"/>.</summary>
     public BitSet? Slice(int first, int count)

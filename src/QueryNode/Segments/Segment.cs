@@ -8,7 +8,9 @@ using MiniMilvus.Core.Texts;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Index;
 using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Filters;
 using MiniMilvus.Index.Postings;
+using MiniMilvus.Index.Values;
 using MiniMilvus.Index.Vectors;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Postings;
@@ -44,7 +46,7 @@ internal readonly record struct RowRun(ImmutableArray<Column> Columns, int First
 /// A segment in memory as reads see it, growing or sealed: rows with ticks and a delete mask. A row is visible at T iff
 /// insert tick ≤ T &lt; delete tick. Reads never block; changes come from the shard, under its lock.
 /// </summary>
-internal abstract class Segment(SegmentId id, PartitionId partition)
+internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSource
 {
     private const int DeletesPerCancellationCheck = 4096;
     private readonly ConcurrentDictionary<FieldId, PresentRows> _present = [];
@@ -102,6 +104,14 @@ internal abstract class Segment(SegmentId id, PartitionId partition)
 
     /// <summary>Looks up a text query (<see cref="Index.Filters.FindWords"/>). The caller holds a reference to the segment.</summary>
     public BitSet? FindWords(FieldId field, TextQuery query) => StoredText(field)?.Find(query) ?? Postings.FindWords(field, query);
+
+    public ValueBlock[] BlocksOf(IndexedValue key) => Postings.Find(key)?.ValueBlocks ?? [];
+
+    public (ImmutableArray<Column> Columns, int FirstRow, int Rows) ColumnsOf(int row)
+    {
+        var run = RunOf(row);
+        return (run.Columns, run.FirstRow, run.Rows);
+    }
 
     /// <summary>Appends the vector sources and indexes that a search of the first <paramref name="rows"/> rows must read.</summary>
     public abstract void AddVectors(FieldId field, MetricType metric, int rows, List<VectorPart> to);

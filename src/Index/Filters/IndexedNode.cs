@@ -1,0 +1,160 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Values;
+
+namespace MiniMilvus.Index.Filters;
+
+/// <summary>A condition on one field or JSON path, which a <see cref="ValueBlock"/> can answer without reading the rows.</summary>
+/// <param name="scan">Evaluates the condition on rows that have no index.</param>
+internal abstract class IndexedNode(PredicateNode scan, IndexedValue key) : PredicateNode
+{
+    /// <summary>Looking up a constant costs as much as testing this many values.</summary>
+    private const int TestsPerLookup = 8;
+
+    public IndexedValue Key => key;
+
+    public override bool IsRowWise => scan.IsRowWise;
+
+    /// <summary>False if the marked rows are only candidates.</summary>
+    public virtual bool IsExact => true;
+
+    /// <summary>Returns <paramref name="scan"/> itself if no index can answer the condition.</summary>
+    public static PredicateNode Wrap(FilterExpression filter, PredicateNode scan, bool isNegated)
+    {
+        if (filter is CompareFilter { Left: ConstantOperand } mirrored)
+            filter = new CompareFilter(mirrored.Right, PredicateCompiler.Mirror(mirrored.Operator), mirrored.Left);
+
+        FilterOperand? operand = filter switch
+        {
+            CompareFilter { Right: ConstantOperand { Kind: not FilterValueKind.Array } } f => f.Left,
+            ContainsFilter { Values.IsEmpty: false } f when f.Values.All(v => v.Kind != FilterValueKind.Array) => f.Operand,
+            InFilter f => f.Operand,
+            LikeFilter f => f.Operand,
+            ExistsFilter f => f.Operand,
+            IsNullFilter { Operand: JsonOperand json } => json,
+            _ => null,
+        };
+        if (KeyOf(operand) is not { Field.WireType: not DataType.Geometry } key) return scan;
+        if (operand is not (FieldOperand or JsonOperand)) return scan is RowNode test ? new ByValue(scan, key, () => test, null) : scan;
+        return filter switch
+        {
+            CompareFilter { Right: ConstantOperand constant } f when Round(constant.Value) is var value =>
+                new ByValue(scan, key, () => new CompareRowNode(operand, f.Operator, new ConstantOperand(value), isNegated), [value]),
+            InFilter f when (key.Field.Type == DataType.Float ? [.. f.Values.Select(Round)] : f.Values) is var values =>
+                new ByValue(scan, key, () => new InRowNode(operand, new ConstantSet(values), isNegated), values),
+            LikeFilter f => new ByValue(scan, key, () => new LikeRowNode(operand, f.Pattern, isNegated), [], f.Pattern),
+            ContainsFilter f => new ByElement(scan, key, f, isNegated),
+            _ => new ByValue(scan, key, () => (RowNode)scan, []),
+        };
+
+        FilterValue Round(FilterValue value) => PredicateCompiler.ToFieldPrecision(key.Field, value);
+    }
+
+    /// <param name="ranges">The index keys outside of which no row matches, or null.</param>
+    public static PredicateNode Prefiltered(PredicateNode scan, FieldOperand operand, ValueRange[]? ranges) =>
+        ranges is null ? scan : new ByRange(scan, new IndexedValue(operand.Field, []), ranges);
+
+    public override void Evaluate(in ColumnBatch batch, Span<ulong> into) => scan.Evaluate(batch, into);
+
+    /// <summary>The cost of <see cref="Mark"/>, in rows tested.</summary>
+    public abstract long CostOf(ValueBlock block);
+
+    /// <summary>Sets the bits of the block's matching rows in an empty bitmap. Bits past the last row are undefined.</summary>
+    public abstract void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop);
+
+    private static IndexedValue? KeyOf(FilterOperand? operand) => operand switch
+    {
+        ArithmeticOperand { Right: ConstantOperand } o => KeyOf(o.Left),
+        ArithmeticOperand { Left: ConstantOperand } o => KeyOf(o.Right),
+        StringToDoubleOperand o => KeyOf(o.Operand),
+        IntervalOperand o => KeyOf(o.Operand),
+        _ => operand is null ? null : IndexedValue.Of(operand),
+    };
+
+    /// <summary>
+    /// In a sorted dictionary, the result of a comparison changes only at a constant or a new type. One value of each interval is tested,
+    /// by the same code that tests rows, so nulls, missing keys and mixed types need no rules here.
+    /// <code>
+    /// x != 7     null │ 1 2 5 │ 7 7.0 │ 8 9 │ "a" "b" │ missing
+    ///            no     yes     no      yes   yes       yes
+    /// </code>
+    /// </summary>
+    /// <param name="constants">Null if every value must be tested.</param>
+    private sealed class ByValue(
+        PredicateNode scan, IndexedValue key, Func<RowNode> compile, ImmutableArray<FilterValue>? constants, LikePattern? like = null)
+        : IndexedNode(scan, key)
+    {
+        private RowNode? _test = scan as RowNode;
+
+        public override long CostOf(ValueBlock block) => like is { IsPrefix: false }
+            ? PrefixIn(block).GetOffsetAndLength(block.Values.Count).Length
+            : Math.Min(block.Values.Count, TestsPerLookup * constants?.Length ?? int.MaxValue);
+
+        public override void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
+        {
+            Func<int, bool> matches = (_test ??= compile()).Bind(block.Values, stop);
+            int first = -1;
+            foreach (int code in IntervalStarts(block))
+            {
+                stop.ThrowIfCancellationRequested();
+                bool isMatch = code < block.Values.Count && matches(code);
+                if (!isMatch && first >= 0) block.Mark(first..code, bits);
+                first = !isMatch ? -1 : first < 0 ? code : first;
+            }
+        }
+
+        private Range PrefixIn(ValueBlock block) => block.Values.CodesOf(ValueRange.Prefix(like!.Prefix));
+
+        /// <summary>Ascending, and ending with the size of the dictionary.</summary>
+        private IEnumerable<int> IntervalStarts(ValueBlock block)
+        {
+            if (CostOf(block) == block.Values.Count) return Enumerable.Range(0, block.Values.Count + 1);
+            List<int> starts = [.. block.Values.TypeStarts, block.Values.Count];
+            foreach (Range codes in like is null ? constants!.Value.Select(block.Values.CodesOf) : [PrefixIn(block)])
+            {
+                (int first, int count) = codes.GetOffsetAndLength(block.Values.Count);
+                starts.AddRange(like is { IsPrefix: false } ? Enumerable.Range(first, count + 1) : [first, first + count]);
+            }
+
+            starts.Sort();
+            return starts;
+        }
+    }
+
+    private sealed class ByElement(PredicateNode scan, IndexedValue key, ContainsFilter filter, bool isNegated) : IndexedNode(scan, key)
+    {
+        public override long CostOf(ValueBlock block) => 2L * filter.Values.Length;
+
+        public override void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
+        {
+            Span<ulong> next = stackalloc ulong[bits.Length];
+            for (int i = 0; i < filter.Values.Length; i++)
+            {
+                stop.ThrowIfCancellationRequested();
+                bool isUnion = i == 0 || filter.Mode == ContainsMode.Any;
+                ValueBlock.Mark(block.Elements.RowsOf(block.Elements.CodesOf(filter.Values[i])), isUnion ? bits : next);
+                if (isUnion) continue;
+                TensorPrimitives.BitwiseAnd<ulong>(bits, next, bits);
+                next.Clear();
+            }
+
+            if (!isNegated) return;
+            block.Mark(block.Values.CodesOf(FilterValue.Null), bits); // A null matches neither the condition nor its negation.
+            TensorPrimitives.OnesComplement<ulong>(bits, bits);
+        }
+    }
+
+    private sealed class ByRange(PredicateNode scan, IndexedValue key, ValueRange[] ranges) : IndexedNode(scan, key)
+    {
+        public override bool IsExact => false;
+
+        public override long CostOf(ValueBlock block) => ranges.Sum(range => block.Find(range).Length);
+
+        public override void Mark(ValueBlock block, Span<ulong> bits, CancellationToken stop)
+        {
+            foreach (ValueRange range in ranges) ValueBlock.Mark(block.Find(range).Span, bits);
+        }
+    }
+}

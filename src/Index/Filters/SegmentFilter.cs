@@ -1,0 +1,176 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Texts;
+using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Values;
+
+namespace MiniMilvus.Index.Filters;
+
+/// <summary>The rows and indexes of a segment, as a filter reads them.</summary>
+internal interface IFilterSource
+{
+    /// <summary>The consecutive rows that are stored together with a row.</summary>
+    (ImmutableArray<Column> Columns, int FirstRow, int Rows) ColumnsOf(int row);
+
+    /// <summary>The scalar index of a prefix of the rows, in row order. It may be empty.</summary>
+    ValueBlock[] BlocksOf(IndexedValue key);
+
+    /// <inheritdoc cref="Filters.FindWords"/>
+    BitSet? FindWords(FieldId field, TextQuery query);
+}
+
+/// <summary>
+/// Plans and evaluates a filter on one segment. Conditions run from the cheapest to the most expensive, each on the rows that are left:
+/// <code>
+/// the condition is             it is evaluated
+/// indexed                      on the dictionary, and on the newest rows, which have no index yet
+/// not indexed, and narrow      on all remaining rows
+/// not indexed, and wide        later, only on the rows that the read is about to return
+/// </code>
+/// </summary>
+/// <param name="seed">The seed for random_sample.</param>
+internal sealed class SegmentFilter(IFilterSource segment, ulong seed, CancellationToken stop)
+{
+    /// <summary>A condition is wide if enough rows of a sample match.</summary>
+    private const int SampleRows = 64, SampleMatchesMin = 16;
+
+    /// <summary>A deferred condition costs this many tests for each row that the read wants, including the rows that fail.</summary>
+    private const int TestsPerWantedRow = 32;
+
+    /// <summary>How many rows a columnar comparison and an index handle in the time of one row-wise test.</summary>
+    private const int ColumnarSpeedup = 16, IndexSpeedup = 256;
+
+    /// <summary>Selected rows are copied before they are tested, at most this many at a time.</summary>
+    private const int PickedRowsMax = 128;
+
+    /// <summary>Estimates the cost of a condition, in rows tested.</summary>
+    public static long CostOf(PredicateNode node, IFilterSource segment, int rows) => node switch
+    {
+        AndOrNode both => both.Parts.Sum(part => CostOf(part, segment, rows)),
+        IndexedNode leaf when segment.BlocksOf(leaf.Key) is [.., var last] blocks =>
+            blocks.Sum(leaf.CostOf) + (rows / IndexSpeedup) + Math.Max(0, rows - last.End),
+        _ => rows,
+    };
+
+    /// <summary>Clears the bits of the rows that do not match.</summary>
+    /// <param name="wanted">How many rows the read returns, or null if it needs all matches.</param>
+    /// <returns>The thread-safe test of the deferred conditions, or null if there are none.</returns>
+    public Func<int, bool>? Apply(ColumnPredicate predicate, BitSet rows, long? wanted)
+    {
+        ImmutableArray<PredicateNode> deferred = [];
+        long costMax = TestsPerWantedRow * (wanted + SampleRows) ?? long.MaxValue;
+        foreach (PredicateNode part in CheapestFirst(predicate.Root is AndOrNode { IsAnd: true } all ? all.Parts : [predicate.Root], rows))
+        {
+            bool isCostly = part.IsRowWise && CostOf(part, segment, rows.Length) > costMax && rows.Count() > costMax;
+            if (isCostly && IsWide(new AndOrNode(deferred.Add(part), isAnd: true), rows)) deferred = deferred.Add(part);
+            else Narrow(part, rows);
+        }
+
+        var rest = new AndOrNode(deferred, isAnd: true);
+        return deferred.IsEmpty ? null : row => Matches(rest, row);
+    }
+
+    private ImmutableArray<PredicateNode> CheapestFirst(ImmutableArray<PredicateNode> parts, BitSet rows) => parts.Length == 1
+        ? parts
+        : [.. parts.OrderBy(part => CostOf(part, segment, rows.Length) * (part.IsRowWise ? ColumnarSpeedup : 1))];
+
+    private bool IsWide(PredicateNode node, BitSet rows)
+    {
+        // The positions are random, because values often repeat with a period.
+        var random = new Random(rows.Length);
+        return Enumerable.Range(0, SampleRows).Select(_ => rows.NextSet(random.Next(rows.Length))).Distinct()
+            .Count(row => row >= 0 && Matches(node, row)) >= SampleMatchesMin;
+    }
+
+    private bool Matches(PredicateNode node, int row)
+    {
+        var (columns, firstRow, _) = segment.ColumnsOf(row);
+        Span<ulong> bit = [0];
+        node.Evaluate(new ColumnBatch(columns, 1, stop) { Seed = seed, FirstRow = firstRow, Picked = new[] { row - firstRow } }, bit);
+        return bit[0] != 0;
+    }
+
+    private void Narrow(PredicateNode node, BitSet rows)
+    {
+        stop.ThrowIfCancellationRequested();
+        switch (node)
+        {
+            case AndOrNode { IsAnd: true } all:
+                foreach (PredicateNode part in CheapestFirst(all.Parts, rows)) Narrow(part, rows);
+                break;
+            case AndOrNode any:
+                BitSet unmatched = rows.Clone(), matched = new(rows.Length);
+                foreach (PredicateNode part in CheapestFirst(any.Parts, rows))
+                {
+                    Narrow(part, matched.Or(unmatched));
+                    unmatched.AndNot(matched);
+                    matched.Clear();
+                }
+
+                rows.AndNot(unmatched);
+                break;
+            default:
+                Scan(node, rows, node is IndexedNode leaf ? LookUp(leaf, rows) : 0, rows.Length);
+                break;
+        }
+    }
+
+    /// <returns>The first row without an index.</returns>
+    private int LookUp(IndexedNode node, BitSet rows)
+    {
+        Span<ulong> buffer = stackalloc ulong[ValueBlock.RowsMax / 64];
+        int end = 0;
+        foreach (ValueBlock block in segment.BlocksOf(node.Key))
+        {
+            if (end == rows.Length) break;
+            end = Math.Min(block.End, rows.Length);
+            bool usesIndex = node.CostOf(block) < rows.Count(block.FirstRow, end - block.FirstRow);
+            if (usesIndex)
+            {
+                Span<ulong> bits = buffer[..ColumnPredicate.WordsFor(block.Rows)];
+                bits.Clear();
+                node.Mark(block, bits, stop);
+                rows.AndAt(block.FirstRow, end - block.FirstRow, bits);
+            }
+
+            if (!usesIndex || !node.IsExact) Scan(node, rows, block.FirstRow, end);
+        }
+
+        return end;
+    }
+
+    private void Scan(PredicateNode node, BitSet rows, int row, int end)
+    {
+        KnownWords? words = null;
+        while ((row = rows.NextSet(row)) >= 0 && row < end)
+        {
+            var (columns, firstRow, count) = segment.ColumnsOf(row);
+            int runEnd = Math.Min(end, firstRow + count), candidates = rows.Count(row, runEnd - row);
+            words ??= new KnownWords(segment.FindWords);
+            if ((long)candidates * (node.IsRowWise ? 2 : ColumnarSpeedup) > runEnd - firstRow)
+            {
+                ulong[] rented = ArrayPool<ulong>.Shared.Rent(ColumnPredicate.WordsFor(runEnd - firstRow));
+                Evaluate(runEnd - firstRow, default, rented);
+                rows.AndAt(firstRow, runEnd - firstRow, rented);
+                ArrayPool<ulong>.Shared.Return(rented);
+                candidates = 0;
+            }
+
+            for (; candidates > 0; candidates -= PickedRowsMax)
+            {
+                var (picked, bits) = (new int[Math.Min(candidates, PickedRowsMax)], new ulong[PickedRowsMax / 64]);
+                for (int i = 0; i < picked.Length; i++, row++) picked[i] = (row = rows.NextSet(row)) - firstRow;
+                Evaluate(picked.Length, picked, bits);
+                for (int i = 0; i < picked.Length; i++) rows.Set(firstRow + picked[i], (bits[i >> 6] >> i & 1) != 0);
+            }
+
+            row = runEnd;
+
+            void Evaluate(int length, ReadOnlyMemory<int> picked, Span<ulong> into) => node.Evaluate(
+                new ColumnBatch(columns, length, stop) { Seed = seed, FirstRow = firstRow, Words = words, Picked = picked },
+                into[..ColumnPredicate.WordsFor(length)]);
+        }
+    }
+}
