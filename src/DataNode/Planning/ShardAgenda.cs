@@ -24,6 +24,9 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
     /// <summary>Counting reads all keys, so it waits for one trigger interval or until there is a delete for this many rows.</summary>
     private const int RowsPerDeleteMax = 32;
 
+    /// <summary>Replaces the id of a request in the flush that lets rows expire.</summary>
+    private const long ExpiryFlush = -1;
+
     public ChannelLease Lease => lease;
     public JobBackoff Backoff { get; } = new(options.RetryDelayMax, time);
     /// <summary>By manifest path, because a repair may renumber the rows.</summary>
@@ -41,7 +44,8 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
         var manifests = segments.Select(s => s.ManifestPath).ToHashSet();
         Dead.Keys.Except(manifests).ToList().ForEach(path => Dead.TryRemove(path, out _));
         Backoff.Retain((path, work) => (path.Length == 0 || manifests.Contains(path))
-            && (work == JobBackoff.Rewrite || requests.Any(r => r.Id == work) || collection.AllIndexes().Any(i => i.Id == work)));
+            && (work is JobBackoff.Rewrite or ExpiryFlush || requests.Any(r => r.Id == work)
+                || collection.AllIndexes().Any(i => i.Id == work)));
         var waits = Backoff.Remaining.ToList(); // Read first, so that a suspension that ends during planning is not missed.
         var resumed = Backoff.Ended;
 
@@ -63,6 +67,7 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
         List<Job> jobs =
         [
             .. ManualJobs(view, requests),
+            .. isAutomatic && AwaitsExpiry(view, segments) ? [new Job.FlushShard(ExpiryFlush)] : Array.Empty<Job>(),
             .. segments.Where(s => countAt[s.Id] < Timestamp.Max).GroupBy(s => Timestamp.Later(view.Now, countAt[s.Id]))
                 .Select(group => new Job.Count([.. group]) { DueAt = group.Key, Priority = -group.Min(CountedUntil) }),
             .. JobPlanner.Plan(counts, compaction.For(collection), options.DeletedBytesMin),
@@ -118,6 +123,15 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
         (view.Collection.DroppedPartitions ?? []).Where(p => p.DroppedAt <= until).Select(p => p.Id).Intersect(
             view.Catalog.SegmentsOf(view.Collection.Id).Values
                 .Where(s => s.State == SegmentState.Flushed && s.Channel == view.Channel).Select(s => s.Partition.Whole)).Any();
+
+    /// <summary>Whether a purge of expired rows would be due if the checkpoint, whose time expiry uses, were not standing still.</summary>
+    private bool AwaitsExpiry(ShardView view, List<SegmentRecord> segments)
+    {
+        var (current, share) = (view.Expiry with { Until = view.Horizon.Minus(view.Expiry.Ttl) }, options.Compaction.DeletedShare);
+        return view.Expiry != default && view.FlushedUntil.Plus(options.Compaction.TriggerInterval) < view.Horizon
+            && Backoff.Allows("", ExpiryFlush)
+            && segments.Exists(s => current.ExpiredFractionOf(s) >= share && view.Expiry.ExpiredFractionOf(s) < share);
+    }
 
     private IEnumerable<Job> ManualJobs(ShardView view, IReadOnlyList<CompactionRecord> requests)
     {
