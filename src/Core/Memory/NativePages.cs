@@ -16,7 +16,7 @@ internal sealed unsafe partial class NativePages : SafeHandle
     private const int MemCommit = 0x1000, MemReserve = 0x2000, MemDecommit = 0x4000, MemRelease = 0x8000, PageReadWrite = 4;
 
     /// <summary>Set by tests. Freed addresses become inaccessible and are never reused, so every use after free crashes.</summary>
-    private static readonly bool s_poisons = Environment.GetEnvironmentVariable("MINIMILVUS_POISON") == "1";
+    public static readonly bool Poisons = Environment.GetEnvironmentVariable("MINIMILVUS_POISON") == "1";
 
     private static long s_totalBytes;
     private readonly nuint _bytes;
@@ -27,7 +27,7 @@ internal sealed unsafe partial class NativePages : SafeHandle
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
         _bytes = (nuint)Math.Max(1, bytes);
-        IsMapped = _bytes >= MappedBytesMin || reserveOnly || s_poisons;
+        IsMapped = _bytes >= MappedBytesMin || reserveOnly || Poisons;
         handle = !IsMapped ? (nint)NativeMemory.AlignedAlloc(_bytes, CacheLineBytes)
             : OperatingSystem.IsWindows() ? VirtualAlloc(0, _bytes, reserveOnly ? MemReserve : MemReserve | MemCommit, PageReadWrite)
             : Map(0, _bytes, reserveOnly ? ProtNone : ProtReadWrite, MapPrivate | MapAnonymous, file: -1, offset: 0);
@@ -77,8 +77,8 @@ internal sealed unsafe partial class NativePages : SafeHandle
             return true;
         }
 
-        return OperatingSystem.IsWindows() ? VirtualFree(handle, 0, s_poisons ? MemDecommit : MemRelease) != 0
-            : s_poisons ? Map(handle, _bytes, ProtNone, MapPrivate | MapAnonymous | MapFixed, file: -1, offset: 0) == handle
+        return OperatingSystem.IsWindows() ? VirtualFree(handle, 0, Poisons ? MemDecommit : MemRelease) != 0
+            : Poisons ? Map(handle, _bytes, ProtNone, MapPrivate | MapAnonymous | MapFixed, file: -1, offset: 0) == handle
             : Unmap(handle, _bytes) == 0;
     }
 

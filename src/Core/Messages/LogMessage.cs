@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
 
@@ -46,4 +47,7 @@ public sealed record LogMessage
     public Timestamp CommitTick { get; init; }
 
     public MessageType Type => Body.Type;
+
+    /// <summary>Holds the rows of a replayed insert, which has one reader. That reader may release it once it has copied them.</summary>
+    internal PooledBytes? Buffer { get; init; }
 }

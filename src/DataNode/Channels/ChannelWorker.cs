@@ -206,6 +206,7 @@ internal sealed class ChannelWorker
         {
             var now = _clock.AdvanceTo(_consumedTick = message.CommitTick);
             consumer.Consume(message, _progress.Point, now);
+            message.Buffer?.Release();
             ScheduleSweep(_context.Options.CheckpointInterval, timer);
             if (_context.Budget.Used >= _context.Options.SealPressureBytes)
             {

@@ -3,6 +3,7 @@ using MiniMilvus.Core.Errors;
 using MiniMilvus.Engine;
 using MiniMilvus.Engine.Wiring;
 using MiniMilvus.Host.Http;
+using MiniMilvus.Host.Wiring;
 
 namespace MiniMilvus.Host.Cli;
 
@@ -26,6 +27,7 @@ internal static class RunVerb
         }
 
         options = logStores > 0 ? TrialStores.Fit(options) : options;
+        using var collection = IdleCollection.Start(TimeProvider.System);
         using var stores = new TrialStores(options, logStores, Console.Out);
         try
         {

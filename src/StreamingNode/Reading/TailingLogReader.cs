@@ -4,6 +4,7 @@ using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Streaming;
 using MiniMilvus.Core.Time;
@@ -65,7 +66,7 @@ public sealed class TailingLogReader(
                     failures = 0;
                     var entry = entries.Current;
                     next = entry.Position.Next;
-                    assembler.Add(MessageCodec.Decode(DetachFromBlock(entry.Bytes), entry.Position), deliverable);
+                    assembler.Add(Decode(entry), deliverable);
                     foreach (var message in deliverable)
                     {
                         Emit(channel, message);
@@ -125,8 +126,21 @@ public sealed class TailingLogReader(
     /// Copies an entry that is a small slice of a log block, so that a consumer that retains its rows does not keep the whole block in
     /// memory.
     /// </summary>
-    private static ReadOnlyMemory<byte> DetachFromBlock(ReadOnlyMemory<byte> entry) =>
-        MemoryMarshal.TryGetArray(entry, out var block) && block.Array!.Length > 2 * entry.Length ? entry.ToArray() : entry;
+    private LogMessage Decode(LogEntry entry)
+    {
+        var bytes = entry.Bytes;
+        if (MemoryMarshal.TryGetArray(bytes, out var block) && block.Array!.Length > 2 * bytes.Length)
+        {
+            var copy = PooledBytes.Rent(bytes.Length, owners: 1);
+            bytes.CopyTo(copy);
+            PooledBytes.Of(bytes)?.Release();
+            bytes = copy;
+        }
+
+        // Consumers keep the keys of deletes, and an observer of the stations may keep any message.
+        var message = MessageCodec.Decode(bytes, entry.Position);
+        return message.Body is InsertBody && !stations.IsEnabled ? message with { Buffer = PooledBytes.Of(bytes) } : message;
+    }
 
     private async ValueTask<OwnerWatch?> FindOwnerAsync(PChannel channel, CancellationToken ct)
     {

@@ -194,7 +194,7 @@ internal sealed class LocalSegmentReader(IDiskFile file, string log, long segmen
             return new(BlockReadKind.Bad, header, null, where);
         }
 
-        var payload = GC.AllocateUninitializedArray<byte>(header.PayloadBytes);
+        var payload = PooledBytes.Rent(header.PayloadBytes, owners: header.EntryCount);
         if (await _readAhead.ReadAsync(Offset + BlockHeader.Bytes, payload, ct) < payload.Length)
         {
             throw MiniMilvusException.Unavailable($"{where}: the file became shorter while it was read");
