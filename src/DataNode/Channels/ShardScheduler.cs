@@ -25,7 +25,8 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         var deletes = shard.Deletes;
         lease.LastDeletes[shard.Channel] = shard.LastDeleteAt;
         if (deletes.Count > 0
-            && (context.Time.GetElapsedTime(deletes.OldestAt, now) >= context.Options.DeleteAgeMax || HasManyDeletes(shard)))
+            && (context.Time.GetElapsedTime(deletes.OldestAt, now) >= context.Options.DeleteAgeMax || HasManyDeletes(shard)
+                || context.Memory.Pressure >= 1))
         {
             shard.DeletesDue = true;
         }

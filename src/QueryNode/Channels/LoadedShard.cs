@@ -264,13 +264,7 @@ internal sealed class LoadedShard(
             if (_snapshot.Sealed.Any(s => s.Residency == residency))
             {
                 (residency.Stored.IsRequested, residency.Stored.WasEvicted) = (false, true);
-                var bytes = residency.Heap.Bytes;
                 Publish(residency.Stored, resident: null);
-                if (parts.Store.IsLocal)
-                {
-                    residency.Stored.Evicted = parts.Sealed.Evicted.Charge(Math.Max(0, bytes - residency.Heap.Bytes));
-                }
-
                 parts.Metrics.Evictions.Add(1);
             }
         }
@@ -401,11 +395,6 @@ internal sealed class LoadedShard(
         foreach (var removed in previous.Sealed.Except(next.Sealed))
         {
             removed.Release();
-        }
-
-        foreach (var stored in previous.Cold.Except(next.Cold))
-        {
-            stored.Evicted?.Dispose();
         }
 
         parts.ResidencyChanged.Pulse();

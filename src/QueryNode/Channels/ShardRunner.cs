@@ -317,6 +317,7 @@ internal sealed class ShardRunner(
                 lastMessageTick = message.CommitTick;
             }
 
+            message.Buffer?.Release();
             from = message.ResumePosition;
             positions.Consumed(channel, from);
             shard.SafeTime.AdvanceTo(next.Reached);
@@ -338,7 +339,9 @@ internal sealed class ShardRunner(
             await Task.Delay(parts.Options.RetryDelay, time, ct);
         }
 
-        var reserved = bytes == 0 ? parts.Growing.Charge() : parts.Growing.TryReserve(bytes);
+        // Deletes may exceed the quota by an eighth, so that they do not stop the reads that find further rows to delete (Q15).
+        var usesReserve = message.Body is DeleteBody && parts.Growing.Used + bytes - parts.Growing.BytesMax <= parts.Growing.BytesMax / 8;
+        var reserved = bytes == 0 || usesReserve ? parts.Growing.Charge(bytes) : parts.Growing.TryReserve(bytes);
         if (reserved is null)
         {
             Log.GrowingFull(logger, channel, parts.Growing.Used, parts.Growing.BytesMax);

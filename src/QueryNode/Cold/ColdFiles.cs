@@ -18,7 +18,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     private const int BytesPerDelete = 64;
 
     /// <summary>
-    /// Vector files below this size are fetched with one request instead of being mapped, so they do not queue behind cache downloads.
+    /// Files below this size are fetched with one request instead of being mapped, so they do not queue behind cache downloads.
     /// </summary>
     private const int MappedBytesMin = 2 << 20;
 
@@ -55,15 +55,7 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
     {
         var record = files.Record;
         var columns = SegmentStore.ColumnsOf(reader.Manifest, wanted);
-        var (heap, mappable) = (SegmentStore.HeapBytes(columns, reader.Manifest.Rows), columns.Where(SegmentStore.IsMappable).Sum(f => f.Bytes));
-        if (heap + (mappable > store.MappedBytesMax ? mappable : 0) is var needed && needed > options.SealedBytesMax)
-        {
-            throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,
-                $"segment {record.Id} needs {needed} bytes of memory, but QueryNode:SealedBytesMax is {options.SealedBytesMax}");
-        }
-
-        // Reserve memory for the vectors too, because they are read to the heap if the cache cannot map them.
-        var reservation = await ReserveAsync(heap + mappable + (BytesPerDelete * files.Deletes.Sum(f => f.Deletes)), queue, ct);
+        var reservation = await ReserveAsync(BytesOf(record, columns) + (BytesPerDelete * files.Deletes.Sum(f => f.Deletes)), queue, ct);
         var loading = store.LoadColumnsAsync(record, reader, columns, MappedBytesMin, reservation, ct);
         try
         {
@@ -97,7 +89,19 @@ internal sealed class ColdFiles(SegmentStore store, MemoryBudget memory, QueryNo
         foreach (var file in reader.Manifest.Files)
         {
             using var reservation = await Columns.ReserveAsync(file.Bytes, ct);
-            await reader.ReadColumnAsync(file.Field, ct);
+            (await reader.ViewColumnAsync(file.Field, ct)).View.Dispose();
         }
+    }
+
+    /// <summary>
+    /// The memory for a copy of these columns, including the mappable ones, which are read to the heap if they cannot be mapped. Throws if
+    /// the copy could never fit.
+    /// </summary>
+    public long BytesOf(SegmentRecord record, IReadOnlyList<SegmentFile> columns)
+    {
+        var (heap, mappable) = (SegmentStore.HeapBytes(columns, record.Rows), columns.Where(SegmentStore.IsMappable).Sum(f => f.Bytes));
+        var needed = heap + (mappable > store.MappedBytesMax ? mappable : 0);
+        return needed <= options.SealedBytesMax ? heap + mappable : throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded,
+            $"segment {record.Id} needs {needed} bytes of memory, but QueryNode:SealedBytesMax is {options.SealedBytesMax}");
     }
 }

@@ -66,7 +66,7 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
     public bool IsIdle(Residency residency) => IsEmpty(residency)
         ? residency.Stored.UsedAt <= Now - EmptyTimeout
-        : HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && (!store.IsLocal || CanBeRestored(residency));
+        : HasExpired(residency.Since) && HasExpired(residency.Stored.UsedAt) && CanBeRestored(residency);
 
     /// <summary>
     /// Whether all rows are deleted. False for a segment that was reloaded for a read at an earlier timestamp, so that it gets the normal
@@ -90,8 +90,7 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
 
         return heap > 0 || disk > 0 ? [] : victims;
 
-        // Local segments are never evicted for space: a collection that does not fit fails to load instead of slowing the others.
-        bool IsEvictable(Residency other) => !store.IsLocal && other.IsPublished && !IsPinned(CollectionOf(other)) && (isPrewarm
+        bool IsEvictable(Residency other) => other.IsPublished && CanBeRestored(other) && !IsPinned(CollectionOf(other)) && (isPrewarm
             ? (CollectionOf(other)?.Prewarm?.At ?? default) < CollectionOf(incoming)?.Prewarm?.At
             : other.Stored.UsedAt + Hysteresis < incoming.Stored.UsedAt);
 
@@ -99,9 +98,9 @@ internal sealed class EvictionPolicy(SegmentStore store, CatalogView catalog, Qu
     }
 
     /// <summary>
-    /// Whether the segment could be reloaded unchanged after an eviction. An interim index is not persisted, and the files of a compacted
+    /// False if a local segment could not be reloaded unchanged. An interim index is not persisted, and the files of a compacted
     /// or damaged segment may no longer exist.
     /// </summary>
-    private bool CanBeRestored(Residency residency) => residency is { Segment.Interim: null, Stored.Record: var record }
-        && catalog.Current.FindSegment(record.Collection, record.Id) is { State: SegmentState.Flushed, IsDamaged: false };
+    private bool CanBeRestored(Residency residency) => !store.IsLocal || (residency is { Segment.Interim: null, Stored.Record: var record }
+        && catalog.Current.FindSegment(record.Collection, record.Id) is { State: SegmentState.Flushed, IsDamaged: false });
 }

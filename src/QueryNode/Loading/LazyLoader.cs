@@ -82,6 +82,28 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         }
     }
 
+    /// <summary>
+    /// Like <see cref="TryLoadAsync"/>, for a segment that is not published yet. A local segment that does not fit stays cold too, so that
+    /// the forms it replaces are freed (Q13) and its rows can be read (Q14). A load fails only while another node serves the shard.
+    /// </summary>
+    public async Task<SealedSegment?> TryLoadNewAsync(StoredSegment stored, CollectionRecord record, CancellationToken ct)
+    {
+        try
+        {
+            return await TryLoadAsync(stored, record, ct);
+        }
+        catch (MiniMilvusException e) when (SealedBudget.IsShortage(e) && !IsMovingHere(catalog.Current))
+        {
+            _ = parts.Cold.BytesOf(stored.Record, (await parts.Store.OpenAsync(stored.Record, ct)).Manifest.Files);
+            await parts.Cold.VerifyAsync(stored.Record, ct);
+            Log.LoadFailed(logger, e, shard.Channel, stored.Id, EvictionPolicy.Hysteresis);
+            return null;
+        }
+
+        bool IsMovingHere(CatalogSnapshot view) => shard.ReadsFrom == LogPosition.Max && parts.Options.Address.Length > 0
+            && view.ReplicasOf(shard.Channel).Any(r => r.Answers && view.Sessions[r.NodeId].Address != parts.Options.Address);
+    }
+
     // Released partitions and skipped fields apply only to buckets. With a local store, every partition and field is loaded.
     private bool IsReleased(StoredSegment stored, CollectionRecord record) =>
         !parts.Store.IsLocal && record.Partitions.Any(p => p.IsReleased && p.Id == stored.Partition);

@@ -27,12 +27,6 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
 
     public MemoryQuota Postings { get; } = memory.NewQuota();
 
-    /// <summary>
-    /// The memory that evicted local segments occupied. It is not available to new segments, because all local segments must fit in memory
-    /// after a restart.
-    /// </summary>
-    public MemoryQuota Evicted { get; } = new(long.MaxValue);
-
     public MemoryQuota Disk { get; } = new(long.MaxValue);
 
     /// <summary>
@@ -79,14 +73,14 @@ internal sealed class SealedBudget(SegmentStore store, EvictionPolicy eviction, 
                 if (!store.IsLocal || _loading.Count == 0)
                 {
                     throw MiniMilvusException.Unavailable(ErrorReason.CapacityExceeded, $"segment {residency.Stored.Id}: "
-                        + $"not enough space to load it; it needs {heap} bytes of memory, with {Used + Evicted.Used} of {BytesMax} in use");
+                        + $"not enough space to load it; it needs {heap} bytes of memory, with {Used} of {BytesMax} in use");
                 }
             }
 
             await loadFinished.WaitAsync(ct); // A local load in progress may need less than it reserved.
         }
 
-        long HeapDeficit() => heap == 0 ? 0 : Heap.Used + (residency.Stored.WasEvicted ? 0 : Evicted.Used) + heap - BytesMax;
+        long HeapDeficit() => heap == 0 ? 0 : Heap.Used + heap - BytesMax;
         long DiskDeficit() => disk == 0 ? 0 : Disk.Used + disk - (store.MappedBytesMax / 4 * 3);
     }
 

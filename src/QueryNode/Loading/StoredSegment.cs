@@ -59,9 +59,6 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
 
     public bool WasEvicted { get; set; }
 
-    /// <summary>The segment's reservation in <see cref="SealedBudget.Evicted"/> while it is cold.</summary>
-    public Reservation? Evicted { get; set; }
-
     /// <summary>Why its column or delete files could not be read.</summary>
     public MiniMilvusException? Damage { get; private set; }
 

@@ -292,7 +292,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
             var isWanted = snapshot.Segments.Any(s => s.Id == record.Id || stored.Replaced.Contains(s.Id))
                 || (parts.Store.IsLocal && !snapshot.Cold.Any(s => stored.Replaced.Contains(s.Id)));
-            if (isWanted && await parts.Store.ReadOrRefetchAsync(record, () => lazy.TryLoadAsync(stored, owner, ct)) is { } segment)
+            if (isWanted && await parts.Store.ReadOrRefetchAsync(record, () => lazy.TryLoadNewAsync(stored, owner, ct)) is { } segment)
             {
                 return segment;
             }

@@ -17,6 +17,9 @@ internal sealed record AppendRequest(
     /// to free space: the log cannot be truncated without flushes, drops and each collection's first message.
     /// </summary>
     public bool IsSubjectToBackpressure => Attempt.Key is { IsLookup: false } || Bodies.Any(b => b is InsertBody or DeleteBody);
+
+    /// <summary>Only such requests are rejected when memory is full, because deletes are the way to free it (Q15).</summary>
+    public bool AddsRows => Bodies.Any(b => b is InsertBody);
 }
 
 /// <summary>A request to publish a new tick in memory, without writing it to the log.</summary>

@@ -25,7 +25,7 @@ internal sealed class BacklogThrottle(
     /// <summary>The shards that cannot flush and have used up their share. Their part of the log no longer counts as backlog.</summary>
     public IReadOnlySet<VChannel> Blocked { get; private set; } = new HashSet<VChannel>();
 
-    /// <summary>Why all appends are rejected, or null.</summary>
+    /// <summary>Why all inserts are rejected, or null.</summary>
     public string? Overload =>
         gauge.Bytes > _watermarks.High ? "too much of the log is not flushed" : memory.Pressure >= 1 ? "memory is full" : null;
 
@@ -51,7 +51,7 @@ internal sealed class BacklogThrottle(
         return new(Task.Delay(delay, time, ct));
     }
 
-    public void ThrowIfOverloaded(VChannel shard)
+    public void ThrowIfOverloaded(VChannel shard, bool addsRows)
     {
         if (IsBlocked(shard))
         {
@@ -69,12 +69,12 @@ internal sealed class BacklogThrottle(
                 + "retry after they have been flushed (Q8)");
         }
 
-        if (memory.Pressure >= 1)
+        if (addsRows && memory.Pressure >= 1)
         {
             Interlocked.Increment(ref _rejected);
             throw MiniMilvusException.Unavailable(ErrorReason.RateLimited,
                 $"pchannel {channel}: expected free memory for new rows, found {memory.UsedBytes >> 20} MiB of {memory.BytesMax >> 20} "
-                + "MiB in use or a memory budget exhausted; retry after segments have been flushed (Q8)");
+                + "MiB in use or a memory budget exhausted; retry after segments have been flushed, or delete rows");
         }
     }
 

@@ -245,7 +245,7 @@ internal sealed class Sequencer(
 
             if (request.IsSubjectToBackpressure)
             {
-                backlog.ThrowIfOverloaded(request.Channel);
+                backlog.ThrowIfOverloaded(request.Channel, request.AddsRows);
                 // An empty append throws if the log is full. Check this before creating a segment for the rows.
                 await writer.AppendBatchAsync([], isRefusable: true, ct);
             }
