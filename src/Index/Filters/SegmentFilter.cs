@@ -126,7 +126,7 @@ internal sealed class SegmentFilter(IFilterSource segment, ulong seed, Cancellat
         {
             if (end == rows.Length) break;
             end = Math.Min(block.End, rows.Length);
-            bool usesIndex = node.CostOf(block) < rows.Count(block.FirstRow, end - block.FirstRow);
+            bool usesIndex = rows.Count(block.FirstRow, end - block.FirstRow) is > 0 and var left && node.CostOf(block) <= 2L * left;
             if (usesIndex)
             {
                 Span<ulong> bits = buffer[..ColumnPredicate.WordsFor(block.Rows)];

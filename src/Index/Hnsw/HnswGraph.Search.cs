@@ -49,8 +49,9 @@ public sealed partial class HnswGraph
                     MetricType.IP => Traverse<InnerProductMetric>(traversal, ref stats),
                     _ => Traverse<CosineMetric>(traversal, ref stats),
                 };
-                if (complete && scratch.BeamCount >= k
-                    && (search.Path == SearchPath.Walk || !NearCopies.Fill(scratch, [], query, Source, count)))
+                if (complete && scratch.BeamCount >= k && OrderedKey.Row(scratch.Beam[k - 1]) is var last
+                    && (search.Path == SearchPath.Walk || !(NearCopies.Fill(scratch, [], query, Source, count)
+                        || LongVectors.Surround(last, links.List(last, 0)[0], Source))))
                 {
                     for (int i = 0; i < k; i++)
                         results[i] = new Neighbor(OrderedKey.Row(scratch.Beam[i]), OrderedKey.Distance(scratch.Beam[i]));

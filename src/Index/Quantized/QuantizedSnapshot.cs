@@ -141,7 +141,10 @@ internal sealed unsafe class QuantizedSnapshot
         for (int rank = 0; count < sampled.Length && rank < beam.Length && beam[rank] != BeamKey.None; rank += NearCopies.Stride)
             sampled[count++] = BeamKey.Node(beam[rank]);
         if (isDone) Rerank(beam, quantized.Scale, search.Cutoff, filter, _duplicates, scratch, ref heap, ref stats);
-        return isDone && (search.Path == SearchPath.Walk || !NearCopies.Fill(sampled[..count], query, _source, Count));
+        if (!isDone || search.Path == SearchPath.Walk) return isDone;
+        ulong last = _source.Space.Metric == MetricType.IP ? beam[heap.K - 1] : BeamKey.None;
+        return !NearCopies.Fill(sampled[..count], query, _source, Count)
+            && (last == BeamKey.None || !LongVectors.Surround(BeamKey.Node(last), _records));
     }
 
     /// <summary>Scans the int8 vectors of all allowed rows, then reranks.</summary>

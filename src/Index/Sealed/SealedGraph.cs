@@ -105,7 +105,7 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
                 scratch.Prepare(count, ef, 2 * M, Math.Max(query.Length, _layout.VectorBytes / 2));
                 scratch.RequireFullReset();
                 if (Walk(query, search, allowed, limit, ef, scratch, ref stats) && scratch.BeamCount >= k
-                    && (search.Path == SearchPath.Walk || !NearCopies.Fill(scratch, new(_view.RowOf, count), query, Source, count)))
+                    && (search.Path == SearchPath.Walk || !IsTrapped(query, scratch, OrderedKey.Row(scratch.Beam[k - 1]))))
                 {
                     WriteResults(query, scratch, k, Math.Min(rerankCount, scratch.BeamCount), results, ref stats);
                     return k;
@@ -121,6 +121,10 @@ public sealed unsafe class SealedGraph : VectorIndex, IDisposable
         // The scan is also the fallback for a walk that cost too much or found fewer than k rows.
         return Scan(query, search, k, limit, allowed, results, ref stats);
     }
+
+    private bool IsTrapped(ReadOnlySpan<float> query, HnswScratch scratch, int lastHit) =>
+        NearCopies.Fill(scratch, new(_view.RowOf, Count), query, Source, Count)
+        || (*_view.Links(lastHit) is >= 0 and var nearest && LongVectors.Surround(_view.RowOf[lastHit], _view.RowOf[nearest], Source));
 
     private bool Walk(
         ReadOnlySpan<float> query, in IndexSearch search, int allowed, int limit, int ef, HnswScratch scratch, ref SearchStats stats)

@@ -39,13 +39,17 @@ internal sealed unsafe class NodeLinker<TKernels>(
     /// <param name="sorted">The candidates as beam keys, nearest first. <see cref="BeamKey.None"/> ends the list.</param>
     public void LinkFrom(int node, ReadOnlySpan<ulong> sorted)
     {
-        int fillerCount = 0;
+        int fillerCount = 0, wanted = m;
         ChosenCount = 0;
         foreach (ulong key in sorted)
         {
-            if (key == BeamKey.None || (ChosenCount == m && ChosenCount + fillerCount >= records.Slots)) break;
+            if (key == BeamKey.None || (ChosenCount == wanted && ChosenCount + fillerCount >= records.Slots)) break;
             // Continue even with enough fillers: a farther candidate may add a new direction.
-            if (ChosenCount < m && IsDiverse(BeamKey.Node(key), BeamKey.Distance(key))) Choose(BeamKey.Node(key));
+            if (ChosenCount < wanted && IsDiverse(node, BeamKey.Node(key), BeamKey.Distance(key)))
+            {
+                Choose(BeamKey.Node(key));
+                if (wanted < records.Slots - 1 && LongVectors.IsHub(_chosenMetadata[ChosenCount - 1], *records.Metadata(node))) wanted++;
+            }
             else if (fillerCount < records.Slots) _fillers[fillerCount++] = BeamKey.Node(key);
         }
 
@@ -169,7 +173,7 @@ internal sealed unsafe class NodeLinker<TKernels>(
         foreach (ulong key in _slotsByDistance)
         {
             int slot = BeamKey.Node(key);
-            if (!IsDiverse(links[slot], BeamKey.Distance(key))) continue;
+            if (!IsDiverse(target, links[slot], BeamKey.Distance(key))) continue;
             Choose(links[slot]);
             slots |= 1UL << slot;
         }
@@ -190,11 +194,13 @@ internal sealed unsafe class NodeLinker<TKernels>(
 
     /// <summary>Whether a candidate is at least as close to the list's owner as to every neighbor chosen so far.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool IsDiverse(int node, float distanceToOwner)
+    private bool IsDiverse(int owner, int node, float distanceToOwner)
     {
         for (int i = 0; i < ChosenCount; i++)
         {
-            if (DistanceToChosen(node, i) < distanceToOwner) return false;
+            // A hub is close to every row, but has too few links to lead to them.
+            if (DistanceToChosen(node, i) < distanceToOwner && !LongVectors.IsHub(_chosenMetadata[i], *records.Metadata(owner)))
+                return false;
         }
 
         return true;
