@@ -26,7 +26,7 @@ using MiniMilvus.Storage.Objects;
 //   strong [--before OTHER/minimilvus.dll]
 //   keys | watched OTHER/minimilvus.dll [rounds] | search [rows] | segments [rows] | freshness | ticks
 //   index [rows] [--dimension N] [--data real] | ivf [rows] | filters
-//   vectors [rows] [--data real] [--rounds N] [--plot FILE.svg]
+//   vectors [rows] [--data real] [--rounds N] [--plot FILE.svg] | vectors [rows] --data documents [--rounds N]
 //   embedded [rows] [--dimension N] [--data real]
 //   recover [rows …] | streaming [minutes] [--rate N] [--dimension N] | upserts [rows] | window [rows]
 //   startup [SERVER …]
@@ -67,6 +67,9 @@ try
         case "ticks": await TicksBenchmark.RunAsync(report); break;
         case "index": await IndexBenchmark.RunAsync(report, await DataAsync(report, args)); break;
         case "ivf": await IvfBenchmark.RunAsync(report, Rows(args)); break;
+        case "vectors" when Values(args, "--data") is ["documents"]:
+            await VectorServersBenchmark.RunDocumentsAsync(report, Rows(args, 40_000), Integer(args, "--rounds") ?? 3);
+            break;
         case "vectors":
             await VectorServersBenchmark.RunAsync(
                 report, Values(args, "--data"), Rows(args, 60_000),

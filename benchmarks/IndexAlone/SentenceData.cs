@@ -64,7 +64,7 @@ internal static class SentenceData
     }
 
     /// <summary>Definitions of some length, all over the dictionary; every 41st is a query, and those come last.</summary>
-    private static string[] Sentences()
+    public static string[] Sentences()
     {
         if (!Directory.Exists(Folder))
         {

@@ -10,7 +10,7 @@ namespace MiniMilvus.Benchmarks.VectorServers;
 /// A single-node Chroma server. It ignores a change of ef_search until it restarts, so a search asks for ef results, which widens the beam
 /// to ef, and keeps the first k. The cost to Chroma is the additional ids in the response.
 /// </summary>
-internal sealed class ChromaServer(PeerProcess process, HttpClient http) : IVectorServer
+internal sealed class ChromaServer(PeerProcess process, HttpClient http) : IDocumentServer
 {
     private const string Collections = "tenants/default_tenant/databases/default_database/collections";
     private string _collection = "";
@@ -22,6 +22,9 @@ internal sealed class ChromaServer(PeerProcess process, HttpClient http) : IVect
 
     public int ProcessId => process.Id;
 
+    /// <summary>Documents use one ef, which reaches the recall, because asking for more results would also return their text.</summary>
+    public IReadOnlyList<string> Plans => ["40"];
+
     public static async Task<IVectorServer> StartAsync(string program, string folder)
     {
         var port = ReservedPorts.Take();
@@ -31,17 +34,51 @@ internal sealed class ChromaServer(PeerProcess process, HttpClient http) : IVect
         return new ChromaServer(await PeerProcess.StartAsync(folder, "TERM", command, () => http.GetStringAsync("heartbeat")), http);
     }
 
-    public async Task LoadAsync(Dataset data)
+    public Task LoadAsync(Dataset data) => LoadAsync(data, null);
+
+    public Task LoadAsync(Documents documents) => LoadAsync(documents.Vectors, documents);
+
+    public async Task ReplaceAsync(Documents documents, int file)
     {
-        var hnsw = new { space = "ip", max_neighbors = IVectorServer.M, ef_construction = IVectorServer.EfConstruction, ef_search = 10 };
+        using var deleted = await PostAsync($"{_collection}/delete", Json(new { where = new { source = Documents.SourceOf(file) } }));
+        await AddAsync(documents.Vectors, documents, Documents.RowsOf(file));
+    }
+
+    public Task<Func<int, Task<(int Id, string Text)[]>>> PrepareAsync(Documents documents, DocumentFilter filter, string plan) =>
+        Task.FromResult<Func<int, Task<(int Id, string Text)[]>>>(async query =>
+        {
+            var condition = new Dictionary<string, object> { [filter.IsRange ? "$gte" : "$eq"] = filter.ConstantOf(query) };
+            using var found = await PostAsync($"{_collection}/query", Json(new
+            {
+                query_embeddings = new[] { documents.Vectors.Query(query) },
+                n_results = Documents.K,
+                include = (string[])["documents"],
+                where = filter.Key is null ? null : new Dictionary<string, object> { [filter.Key] = condition },
+            }));
+            return [.. Strings("ids").Select(id => int.Parse(id, CultureInfo.InvariantCulture)).Zip(Strings("documents"))];
+
+            IEnumerable<string> Strings(string name) => found.RootElement.GetProperty(name)[0].EnumerateArray().Select(e => e.GetString()!);
+        });
+
+    private async Task AddAsync(Dataset data, Documents? documents, int[] rows) => (await PostAsync($"{_collection}/add", Json(new
+    {
+        ids = rows.Select(row => $"{row}"),
+        embeddings = rows.Select(row => MemoryMarshal.AsBytes(data.Row(row).Span).ToArray()),
+        documents = documents is null ? null : rows.Select(row => documents.Texts[row]),
+        metadatas = documents is null ? null : rows.Select(row => documents.Metadata[row]),
+    }))).Dispose();
+
+    private async Task LoadAsync(Dataset data, Documents? documents)
+    {
+        var ef = documents is null ? 10 : 40;
+        var hnsw = new { space = "ip", max_neighbors = IVectorServer.M, ef_construction = IVectorServer.EfConstruction, ef_search = ef };
         using var created = await PostAsync(Collections, Json(new { name = "vectors", configuration = new { hnsw } }));
         _collection = $"{Collections}/{created.RootElement.GetProperty("id").GetString()}";
         // Chroma recommends the largest batches that it accepts, and indexes each on all cores before it responds.
         using var limits = JsonDocument.Parse(await http.GetStringAsync("pre-flight-checks"));
         foreach (var rows in Enumerable.Range(0, data.Rows).Chunk(limits.RootElement.GetProperty("max_batch_size").GetInt32()))
         {
-            var embeddings = rows.Select(row => MemoryMarshal.AsBytes(data.Row(row).Span).ToArray());
-            using var added = await PostAsync($"{_collection}/add", Json(new { ids = rows.Select(row => $"{row}"), embeddings }));
+            await AddAsync(data, documents, rows);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using MiniMilvus.Benchmarks.Peers;
 using MiniMilvus.Launcher;
 using Npgsql;
@@ -11,7 +12,7 @@ namespace MiniMilvus.Benchmarks.VectorServers;
 /// memory and in parallel, and the inner product for unit vectors. The table and the index fit in the shared buffers.
 /// </summary>
 internal sealed class PgvectorServer(PeerProcess process, NpgsqlDataSource source, NpgsqlConnection[] connections, string version)
-    : IVectorServer
+    : IDocumentServer
 {
     private const string Install =
         "Install it with 'micromamba create -p DIR -c conda-forge postgresql pgvector' and put DIR/bin first on the PATH.";
@@ -22,6 +23,8 @@ internal sealed class PgvectorServer(PeerProcess process, NpgsqlDataSource sourc
         $"PostgreSQL {connections[0].PostgreSqlVersion.Major}, float16; every commit is synced; prepared statements with binary vectors";
 
     public int ProcessId => process.Id;
+
+    public IReadOnlyList<string> Plans => ["20", "40", "80", "160", "320", "scan"];
 
     /// <summary>PostgreSQL does not run as root.</summary>
     private static string[] AsUser =>
@@ -71,21 +74,77 @@ internal sealed class PgvectorServer(PeerProcess process, NpgsqlDataSource sourc
         return new PgvectorServer(process, source, connections, $"{version}");
     }
 
-    public async Task LoadAsync(Dataset data)
+    public Task LoadAsync(Dataset data) => LoadAsync(data, null);
+
+    public Task LoadAsync(Documents documents) => LoadAsync(documents.Vectors, documents);
+
+    public async Task<bool> IndexMetadataAsync()
     {
-        await ExecuteAsync(
-            connections[0], $"CREATE TABLE items (id bigint PRIMARY KEY, embedding halfvec({data.Dimension}) STORAGE PLAIN)");
-        await using (var copy = await connections[0].BeginBinaryImportAsync("COPY items FROM STDIN (FORMAT BINARY)"))
+        await ExecuteAsync(connections[0], $"CREATE INDEX ON items ({ValueOf("team")}); CREATE INDEX ON items ({ValueOf("year")}); "
+            + $"CREATE INDEX ON items ({ValueOf("source")}); ANALYZE items");
+        return true;
+    }
+
+    public async Task ReplaceAsync(Documents documents, int file)
+    {
+        await ExecuteAsync(connections[0], $"DELETE FROM items WHERE {ValueOf("source")} = '{Documents.SourceOf(file)}'");
+        await CopyAsync(documents.Vectors, documents, Documents.RowsOf(file));
+    }
+
+    public async Task<Func<int, Task<(int Id, string Text)[]>>> PrepareAsync(Documents documents, DocumentFilter filter, string plan)
+    {
+        // Adding 0 hides the order from the vector index, and forbidding a sort forces that index.
+        var (connection, isScan) = (connections[1], plan == "scan");
+        await ExecuteAsync(connection, $"SET hnsw.ef_search = {(isScan ? "10" : plan)}; SET hnsw.iterative_scan = relaxed_order; "
+            + $"SET enable_sort = {isScan}; SET max_parallel_workers_per_gather = 0; SET plan_cache_mode = force_generic_plan");
+        var where = filter.Key is null ? "$2 = 0" : $"{ValueOf(filter.Key)} {(filter.IsRange ? ">=" : "=")} $2";
+        var command = new NpgsqlCommand(
+            $"SELECT id, text FROM items WHERE {where} ORDER BY (embedding <#> $1){(isScan ? " + 0" : "")} LIMIT {Documents.K}", connection)
         {
-            for (var row = 0; row < data.Rows; row++)
+            Parameters = { new() { Value = ToHalf(documents.Vectors.Query(0)) }, new() { Value = filter.ConstantOf(0) } },
+        };
+        await command.PrepareAsync();
+        return async query =>
+        {
+            (command.Parameters[0].Value, command.Parameters[1].Value) = (ToHalf(documents.Vectors.Query(query)), filter.ConstantOf(query));
+            await using var reader = await command.ExecuteReaderAsync();
+            var hits = new List<(int, string)>();
+            while (await reader.ReadAsync())
             {
-                await copy.StartRowAsync();
-                await copy.WriteAsync((long)row, NpgsqlDbType.Bigint);
-                await copy.WriteAsync(ToHalf(data.Row(row)));
+                hits.Add(((int)reader.GetInt64(0), reader.GetString(1)));
             }
 
-            await copy.CompleteAsync();
+            return [.. hits];
+        };
+    }
+
+    private static string ValueOf(string key) => key == "source" ? $"(metadata->>'{key}')" : $"((metadata->'{key}')::int)";
+
+    private async Task CopyAsync(Dataset data, Documents? documents, IEnumerable<int> rows)
+    {
+        await using var copy = await connections[0].BeginBinaryImportAsync("COPY items FROM STDIN (FORMAT BINARY)");
+        foreach (var row in rows)
+        {
+            await copy.StartRowAsync();
+            await copy.WriteAsync((long)row, NpgsqlDbType.Bigint);
+            await copy.WriteAsync(ToHalf(data.Row(row)));
+            if (documents is not null)
+            {
+                await copy.WriteAsync(JsonSerializer.Serialize(documents.Metadata[row]), NpgsqlDbType.Jsonb);
+                await copy.WriteAsync(documents.Texts[row], NpgsqlDbType.Text);
+            }
         }
+
+        await copy.CompleteAsync();
+    }
+
+    private async Task LoadAsync(Dataset data, Documents? documents)
+    {
+        // Plain storage keeps the text in its row, so returning it needs neither a TOAST lookup nor decompression.
+        var columns = documents is null ? "" : ", metadata jsonb STORAGE PLAIN, text text STORAGE PLAIN";
+        await ExecuteAsync(
+            connections[0], $"CREATE TABLE items (id bigint PRIMARY KEY, embedding halfvec({data.Dimension}) STORAGE PLAIN{columns})");
+        await CopyAsync(data, documents, Enumerable.Range(0, data.Rows));
 
         await ExecuteAsync(connections[0], "CREATE INDEX ON items USING hnsw (embedding halfvec_ip_ops) "
             + $"WITH (m = {IVectorServer.M}, ef_construction = {IVectorServer.EfConstruction})");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using MiniMilvus.Benchmarks.IndexAlone;
 using MiniMilvus.Benchmarks.Measuring;
 using MiniMilvus.Launcher;
 using ProcessTree = MiniMilvus.Experiments.ProcessTree;
@@ -35,7 +36,7 @@ internal static class VectorServersBenchmark
             await using var chromaServer = chroma is null ? null : await ChromaServer.StartAsync(chroma, folder);
             IVectorServer[] servers = [.. new[] { ours, redisServer, pgvectorServer, chromaServer }.OfType<IVectorServer>()];
 
-            await LoadAsync(report, data, servers);
+            await LoadAsync(report, data, servers, server => server.LoadAsync(data));
             var curves = await new EffortSweep(data, rounds, TimeSpan.FromSeconds(0.25)).RunAsync(servers, [10, Dataset.KMax]);
             foreach (var server in servers)
             {
@@ -53,7 +54,37 @@ internal static class VectorServersBenchmark
         }
     }
 
-    private static async Task LoadAsync(Report report, Dataset data, IVectorServer[] servers)
+    /// <summary>Compares filtered searches that return text. Redis is left out, because it is not durable here.</summary>
+    public static async Task RunDocumentsAsync(Report report, int rows, int rounds)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(rounds, 1, "--rounds");
+        var (postgres, chroma) = (await PgvectorServer.FindAsync(), BackgroundProcess.Find("chroma"));
+        report.Note(chroma is null ? "Chroma is left out: chroma is not on the PATH" : $"Chroma: {chroma}");
+        var documents = new Documents(await Dataset.OpenAsync(report, ["real"], rows), SentenceData.Sentences());
+        var folder = Directory.CreateDirectory(Bench.NewFolder("vectors")).FullName;
+        try
+        {
+            await using IVectorServer ours = new MiniMilvusServer(await ServerProcess.StartAsync(Path.Combine(folder, "minimilvus")));
+            await using var pgvectorServer = await PgvectorServer.StartAsync(postgres, folder, documents.Vectors);
+            await using var chromaServer = chroma is null ? null : await ChromaServer.StartAsync(chroma, folder);
+            IDocumentServer[] servers = [.. new[] { ours, pgvectorServer, chromaServer }.OfType<IDocumentServer>()];
+            await LoadAsync(report, documents.Vectors, servers, server => server.LoadAsync(documents));
+            using (var memory = new AnonymousMemory(ours.ProcessId))
+            {
+                var stored = (documents.Texts.Sum(text => text.Length) + (4.0 * documents.Vectors.Values.Length)) / 1e6;
+                report.Add(Measurement.AtMost("anonymous memory at rest", memory.Peak / 1e6, "MB", 200, stored, "text and vectors"));
+            }
+
+            await new DocumentSweep(report, documents, servers, rounds).RunAsync();
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    private static async Task LoadAsync<T>(Report report, Dataset data, T[] servers, Func<T, Task> load)
+        where T : IVectorServer
     {
         report.Note(data.Name);
         var loads = new List<(IVectorServer Server, ProcessTree Processes, double CpuBefore, double Seconds, double Peak)>();
@@ -62,7 +93,7 @@ internal static class VectorServersBenchmark
             report.Note($"Loading {server.Name}: {server.Configuration}");
             var processes = new ProcessTree(server.ProcessId);
             var (cpu, began, peak) = (processes.CpuSeconds, Stopwatch.GetTimestamp(), 0.0);
-            var loading = server.LoadAsync(data);
+            var loading = load(server);
             while (await Task.WhenAny(loading, Task.Delay(500)) != loading)
             {
                 peak = Math.Max(peak, processes.PeakBytes);

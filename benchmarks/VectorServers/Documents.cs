@@ -1,0 +1,105 @@
+using System.Numerics.Tensors;
+using System.Text;
+
+namespace MiniMilvus.Benchmarks.VectorServers;
+
+/// <summary>A server that stores text and JSON metadata with its vectors.</summary>
+internal interface IDocumentServer : IVectorServer
+{
+    /// <summary>Alternative ways to run a search, each named by its ef or "scan". The cheapest one with enough recall counts.</summary>
+    IReadOnlyList<string> Plans { get; }
+
+    /// <summary>Returns when searches use a vector index of all rows.</summary>
+    Task LoadAsync(Documents documents);
+
+    /// <returns>False if the server has no metadata index to declare, because it indexes automatically.</returns>
+    Task<bool> IndexMetadataAsync() => Task.FromResult(false);
+
+    /// <summary>Deletes the chunks of a file by its metadata, and inserts them again.</summary>
+    Task ReplaceAsync(Documents documents, int file);
+
+    /// <summary>Returns a function that runs one query. It is valid until the next call.</summary>
+    Task<Func<int, Task<(int Id, string Text)[]>>> PrepareAsync(Documents documents, DocumentFilter filter, string plan);
+}
+
+/// <summary>A condition on one metadata key, whose constant differs between queries.</summary>
+/// <param name="Key">Null for no filter.</param>
+/// <param name="IsRange">Whether the condition is "at least". Otherwise it is an equality.</param>
+internal sealed record DocumentFilter(string Name, string? Key, bool IsRange, Func<int, object> ConstantOf);
+
+/// <summary>Chunks of 2 KB of text, 40 to a file. A chunk starts with the sentence that its vector embeds.</summary>
+internal sealed class Documents
+{
+    public const int K = 10;
+    private const int FileChunks = 40, TextLength = 2_000, Teams = 10, FirstYear = 2000, Years = 25;
+
+    private readonly Dictionary<(DocumentFilter, int), int[]> _neighbors = [];
+
+    public Documents(Dataset vectors, string[] sentences)
+    {
+        var random = new Random(1);
+        var files = Enumerable.Range(0, (vectors.Rows / FileChunks) + 1).Select(_ => (random.Next(Teams), random.Next(Years))).ToList();
+        Vectors = vectors;
+        Texts = [.. Enumerable.Range(0, vectors.Rows).Select(TextOf)];
+        Metadata = [.. Enumerable.Range(0, vectors.Rows).Select(row => MetadataOf(row, files[row / FileChunks]))];
+        Filters =
+        [
+            new("no filter", null, IsRange: false, _ => 0),
+            new("a tenth", "team", IsRange: false, query => query % Teams),
+            new("most rows", "year", IsRange: true, query => FirstYear + 3 + (query % 5)),
+            new("one file", "source", IsRange: false, query => SourceOf(query * 7 % Files)),
+        ];
+
+        string TextOf(int row)
+        {
+            var text = new StringBuilder();
+            while (text.Length < TextLength)
+            {
+                text.Append(sentences[row++ % sentences.Length]).Append(". ");
+            }
+
+            return text.ToString();
+        }
+    }
+
+    public Dataset Vectors { get; }
+
+    public string[] Texts { get; }
+
+    public Dictionary<string, object>[] Metadata { get; }
+
+    public DocumentFilter[] Filters { get; }
+
+    public int Files => Texts.Length / FileChunks;
+
+    public static string SourceOf(int file) => $"handbook/part-{file}.md";
+
+    public static int[] RowsOf(int file) => [.. Enumerable.Range(file * FileChunks, FileChunks)];
+
+    /// <summary>Throws if a hit has the wrong text or does not pass the filter.</summary>
+    public double Recall(DocumentFilter filter, int query, (int Id, string Text)[] hits)
+    {
+        var constant = filter.ConstantOf(query);
+        if (!_neighbors.TryGetValue((filter, query), out var exact))
+        {
+            _neighbors[(filter, query)] = exact = [.. Enumerable.Range(0, Texts.Length).Where(Passes)
+                .OrderByDescending(row => TensorPrimitives.Dot(Vectors.Row(row).Span, Vectors.Query(query).Span)).Take(K)];
+        }
+
+        return hits.Length <= K && hits.All(hit => Passes(hit.Id) && hit.Text == Texts[hit.Id])
+            ? exact.Length == 0 ? 1 : exact.Intersect(hits.Select(hit => hit.Id)).Count() / (double)exact.Length
+            : throw new InvalidDataException($"{filter.Name}, query {query}: a hit does not match its row or the filter");
+
+        bool Passes(int row) => filter.Key is not { } key
+            || (filter.IsRange ? (int)Metadata[row][key] >= (int)constant : Metadata[row][key].Equals(constant));
+    }
+
+    private static Dictionary<string, object> MetadataOf(int row, (int Team, int Year) file) => new()
+    {
+        ["source"] = SourceOf(row / FileChunks),
+        ["chunk"] = row % FileChunks,
+        ["language"] = "en",
+        ["team"] = file.Team,
+        ["year"] = FirstYear + file.Year,
+    };
+}
