@@ -139,4 +139,26 @@ public sealed partial class CompactionTests
     }
 
     private static long[] Keys(int first, int count) => [.. Enumerable.Range(first, count).Select(k => (long)k)];
+
+    [Fact]
+    public async Task Expired_rows_are_purged_without_further_writes()
+    {
+        await using var world = Compacting(Eager);
+        var shard = await world.CreateCollectionAsync(10);
+        var record = (await world.View.RefreshAsync(default)).FindCollection(Collection)!;
+        record = record with { Properties = record.Properties.Add(TimeToLive.Property, "60") };
+        await world.Coordinator.PutAsync(CatalogKeys.Collection(Collection), CatalogCodec.Encode(record));
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        world.OnSeal = (_, _) => new ValueTask(Task.FromResult(asked.TrySetResult()));
+        await using var node = world.Start();
+        var segment = await world.CreateSegmentAsync(shard);
+        world.Log.Append(shard, World.Insert(shard, segment, 1, 2));
+        await world.ManualFlushAsync(shard, segment);
+
+        world.Log.Pass(TimeSpan.FromSeconds(75));
+        await asked.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        await world.ManualFlushAsync(shard);
+
+        Assert.Empty(Flushed(await world.UntilAsync(s => s.FindSegment(Collection, segment)?.State == SegmentState.Compacted)));
+    }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using MiniMilvus.Core.Schema;
+using MiniMilvus.Index.Bitmaps;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.Index.Quantized;
 using MiniMilvus.Index.Quantized.Building;
@@ -33,6 +34,15 @@ public sealed class HardDataTests
         await AssertRecallAsync(Data.Flat(MetricType.IP, dimension, rows), data.Next, m);
     }
 
+    [Theory, InlineData(8, 16), InlineData(100, 16), InlineData(100, 48)]
+    public async Task Excluded_long_vectors_do_not_hide_the_others(int count, int m)
+    {
+        var (data, allowed) = (new Embeddings(64), new BitSet(Rows));
+        allowed.SetRange(count, Rows - count);
+        float[] rows = Embeddings.Many(Rows, row => [.. data.Next().Select(value => row < count ? 20 * value : value)]);
+        await AssertRecallAsync(Data.Flat(MetricType.IP, 64, rows), data.Next, m, allowed);
+    }
+
     [Fact]
     public async Task One_wide_dimension_does_not_hide_the_others()
     {
@@ -64,7 +74,7 @@ public sealed class HardDataTests
     }
 
     /// <summary>Checks the graph while it grows, after a restart and as a file, with the fallback that a query node uses.</summary>
-    private static async Task AssertRecallAsync(ContiguousVectors source, Func<float[]> nextQuery, int m = 16)
+    private static async Task AssertRecallAsync(ContiguousVectors source, Func<float[]> nextQuery, int m = 16, BitSet? allowed = null)
     {
         var options = new HnswOptions { M = m, EfConstruction = 100 };
         GrowingIndex growing = GrowingIndex.Create(source, options);
@@ -85,12 +95,12 @@ public sealed class HardDataTests
             for (int q = 0; q < Queries; q++)
             {
                 float[] query = nextQuery();
-                Assert.Equal(K, graph.Search(query, new IndexSearch(K, 64), new HnswScratchPool(1), found, ref stats));
-                float kth = ExactScan.Search(source, query, K)[^1].Distance;
+                Assert.Equal(K, graph.Search(query, new IndexSearch(K, 64) { Allowed = allowed }, new HnswScratchPool(1), found, ref stats));
+                float kth = ExactScan.Search(source, query, K, allowed)[^1].Distance;
                 hits += found.Count(neighbor => neighbor.Distance <= kth);
             }
 
-            Assert.InRange((double)hits / (Queries * K), 0.95, 1);
+            Assert.InRange((double)hits / (Queries * K), allowed is null ? 0.95 : 0.98, 1);
         });
     }
 }

@@ -30,18 +30,18 @@ public sealed class ValueIndexTests
         var insert = new InsertBody(World.Collection, World.Partition, new SegmentId(2), 1, World.Rows([.. keys.Select(k => k + Rows)]));
         shard.Apply(log.Append(s_channel, 20, insert), parts.Growing.Charge());
         var filter = ColumnPredicate.Compile(FilterExpression.Parse("age == 42 and color == 'red'", World.Schema)!);
-        Assert.All(shard.Snapshot.Segments, s => Assert.Null(filter.FindFew(s.Postings.FindValues, s.Rows)));
+        Assert.All(shard.Snapshot.Segments, s => Assert.Empty(s.BlocksOf(filter.Keys[0])));
 
         shard.IndexValues(ValueIndexes.Of(Collection(("age", null))));
         foreach (var segment in shard.Snapshot.Segments)
         {
             Assert.Single(segment.Postings.Fields).Extend(segment, default);
-            Assert.Equal(Rows / 100, filter.FindFew(segment.Postings.FindValues, segment.Rows)!.Count());
+            Assert.Equal(Rows, Assert.Single(segment.BlocksOf(filter.Keys[0])).Rows);
             Assert.Equal(Rows / 100, VisibleRows.At(segment, new Timestamp(99), filter).Count);
         }
 
         shard.IndexValues(ValueIndexes.Of(Collection(("age", null), ("$meta", "color")))); // What was there stays.
-        Assert.Equal(2 * Rows / 100, shard.Snapshot.Segments.Sum(s => filter.FindFew(s.Postings.FindValues, s.Rows)!.Count()));
+        Assert.All(shard.Snapshot.Segments, s => Assert.Single(s.BlocksOf(filter.Keys[0])));
         Assert.InRange(parts.Growing.Used, 2 * Rows, 5 * Rows);
         shard.IndexValues([]);
         Assert.All(shard.Snapshot.Segments, s => Assert.Empty(s.Postings.Fields));

@@ -46,6 +46,11 @@ public sealed class SeedTests(ITestOutputHelper output)
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Coordinator_failovers_keep_every_invariant() => Run("coordinators", 1);
 
+    /// <summary>Q13, Q14, Q15.</summary>
+    [Fact]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Full_memory_is_no_dead_end() => Run("memory", 2);
+
     /// <summary>D6, D7.</summary>
     [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]

@@ -35,6 +35,7 @@ internal static class Documents
     [
         ("vector", VectorSearch),
         ("filtered", Search("vector", PlaceholderType.FloatVector, QueryVector, "id >= 3000")),
+        ("metadata", Search("vector", PlaceholderType.FloatVector, QueryVector, "meta['source'] like 'manual/page-12%'")),
         ("text", Search("words", PlaceholderType.VarChar, "word100 word200 word300"u8)),
     ];
 

@@ -14,6 +14,9 @@ internal sealed record Row(int Serial, long Key, int Segment, int Second, Dictio
 {
     public int? Age => Serial % 10 == 9 ? null : Serial * 7 % 100;
     public string Color => Serial % 3 == 0 ? "red" : "blue";
+    /// <summary>The JSON of a dynamic key of mixed types, or null if the key is missing.</summary>
+    public string? Tag => new[] { "1", "1.0", "2", "\"1\"", "true", "[1,2]", "null", null, "0.5" }[Serial % 9];
+
     public string Text => Serial % 4 == 0 ? "quick fox" : "lazy dog";
 }
 
@@ -108,7 +111,8 @@ internal static class Dataset
             DataType.Int32 => new ScalarColumn<int>(field, schema.Type, Each(r => r.Age ?? 0), valid),
             DataType.VarChar => new StringColumn(field, Each(r => r.Text)),
             DataType.Json =>
-                new JsonColumn(field, Each<ReadOnlyMemory<byte>>(r => Encoding.UTF8.GetBytes($$"""{"color":"{{r.Color}}"}"""))),
+                new JsonColumn(field, Each<ReadOnlyMemory<byte>>(r => Encoding.UTF8.GetBytes(
+                    $$"""{"color":"{{r.Color}}"{{(r.Tag is null ? "" : $",\"tag\":{r.Tag}")}}}"""))),
             DataType.SparseFloatVector => new SparseVectorColumn(field, Each(Bytes), valid),
             DataType.BinaryVector => new BinaryVectorColumn(field, Each(Bytes), valid),
             _ => new FloatVectorColumn(

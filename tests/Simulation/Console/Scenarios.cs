@@ -30,6 +30,7 @@ internal static class Scenarios
         ["rewind"] = new(RewindRun.Run),
         ["restores"] = new(RestoreRun.Run, From(2, RestoredServer.Served, RestoredServer.Rejected, RestoredServer.Repaired)),
         ["damage"] = new(DamageRun.Run, From(6, DamageRun.Reported)),
+        ["memory"] = new(MemoryRun.Run, _ => [Happened.ColdRead, Happened.Compacted]),
         ["consistency"] = new(ConsistencyRun.Run),
         ["updates"] = new(PartialUpsertRun.Run),
     };

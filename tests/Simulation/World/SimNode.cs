@@ -117,6 +117,7 @@ internal sealed class SimNode(SimWorld world, Roles role, int number, SimMachine
             try
             {
                 var memory = new MemoryBudget(SimOptions.MemoryBytes);
+                memory.Watch(() => world.IsMemoryFull ? 1 : 0);
                 await ServeAsync(new RoleHost(options, platform, showsNames: true, memory, traces: null) { Hooks = hooks }, stop);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)

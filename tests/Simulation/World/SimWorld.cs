@@ -137,6 +137,9 @@ internal sealed class SimWorld
     /// <summary>Whether the story has damaged stored data, so that errors which say so are correct.</summary>
     public bool IsDamaged { get; set; }
 
+    /// <summary>Whether every process finds its memory full, whatever it frees.</summary>
+    public bool IsMemoryFull { get; set; }
+
     public void ReportDamage(string invariant, string seen)
     {
         if (!IsDamaged)

@@ -1,0 +1,141 @@
+using System.Collections.Immutable;
+using System.Text;
+using MiniMilvus.Core;
+using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Core.Schema;
+using MiniMilvus.Core.Texts;
+using MiniMilvus.Index.Bitmaps;
+using MiniMilvus.Index.Filters;
+using MiniMilvus.Index.Values;
+
+namespace MiniMilvus.Index.Tests.Filters;
+
+/// <summary>Every plan must select the same rows as a scan, which other tests compare with an interpreter.</summary>
+public sealed class SegmentFilterTests
+{
+    private static readonly CollectionSchema s_schema = ColumnPredicateTests.Schema;
+
+    private static readonly string[] s_values =
+    [
+        "0", "-0.0", "1", "1.0", "2.5", "9007199254740992", "9007199254740993", "9007199254740992.0", "1e300", "true", "false", "\"\"",
+        "\"1\"", "\"a\"", "\"ab\"", "\"\uFFFD\"", "\"\U0001F600\"", "[]", "[1]", "[1.0, \"a\", true]", "[[1], 0]",
+    ];
+
+    [Fact]
+    public void Random_filters_select_the_rows_of_a_scan()
+    {
+        var random = new Random(3);
+        for (int round = 0; round < 1000; round++)
+        {
+            AssertSame(ColumnPredicateTests.Condition(random, round % 3), s_schema, ColumnPredicateTests.Columns(random, 300), random);
+            if (round % 4 > 0) continue;
+            RandomFilter.Row[] rows = [.. Enumerable.Range(0, 100).Select(_ => RandomFilter.RandomRow(random, hasNulls: true))];
+            AssertSame(RandomFilter.Next(random, round % 3).Text, RandomFilter.Schema, RandomFilter.Columns(rows), random);
+        }
+    }
+
+    [Fact]
+    public void Mixed_types_nulls_and_missing_keys_keep_their_meaning()
+    {
+        var random = new Random(4);
+        string[] all = [.. s_values.Append("null").Append("{}").Select(value => $$"""{"x":{{value}}}"""), "{}"];
+        var columns = Documents(400, row => all[random.Next(all.Length)], hasNulls: true);
+        foreach (string value in s_values)
+        {
+            string[] filters = value[0] is '[' or 't' or 'f' ? [] : [$"x < {value}", $"{value} <= x", $"x > {value}", $"x in [{value}]"];
+            foreach (string filter in (string[])[.. filters, $"x == {value}", $"x != {value}", $"json_contains(x, {value})"])
+                AssertSame(filter, s_schema, columns, random);
+        }
+
+        foreach (string filter in (string[])["x / 2 == 0", "x like 'a%'", "x like 'a_'", "grade == 3", "mark > 'a'", "late < 1"])
+            AssertSame(filter, s_schema, columns, random);
+    }
+
+    [Theory]
+    [InlineData("x == 7", 1)]
+    [InlineData("x >= 500 and not (y == 3)", 4050)]
+    [InlineData("x % 1000 == 0 or json_contains_any(tags, ['t1', 't2'])", 105)]
+    [InlineData("name like 'file-49%' and exists y", 111)]
+    public void Indexed_filter_reads_no_row(string filter, int expected)
+    {
+        var (source, rows) = (new Source(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
+        Assert.Null(new SegmentFilter(source, 0, default).Apply(Compile(filter, s_schema), rows, wanted: null));
+        Assert.Equal((expected, 0), (rows.Count(), source.Reads));
+    }
+
+    [Theory]
+    [InlineData("x > y", true, 4990)]
+    [InlineData("x == y", false, 10)]
+    [InlineData("x > y and y == 3", false, 499)]
+    public void Only_a_wide_filter_without_an_index_is_deferred(string filter, bool isDeferred, int expected)
+    {
+        var (source, rows) = (new Source(Numbered(), blockRows: 2500, indexedRows: 5000), new BitSet(5000, true));
+        Func<int, bool>? recheck = new SegmentFilter(source, 0, default).Apply(Compile(filter, s_schema), rows, wanted: 10);
+        Assert.Equal(isDeferred, recheck is not null);
+        Assert.Equal(expected, Enumerable.Range(0, 5000).Count(row => rows[row] && recheck?.Invoke(row) != false));
+    }
+
+    private static ImmutableArray<Column> Numbered() =>
+        Documents(5000, row => $$"""{"x":{{row}},"y":{{row % 10}},"tags":["t{{row % 100}}"],"name":"file-{{row}}"}""", hasNulls: false);
+
+    private static ImmutableArray<Column> Documents(int rows, Func<int, string> json, bool hasNulls) =>
+    [
+        new JsonColumn(
+            new FieldId(107), Enumerable.Range(0, rows).Select(row => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(json(row))).ToArray(),
+            hasNulls ? [.. Enumerable.Range(0, rows).Select(row => row % 11 > 0)] : null),
+    ];
+
+    private static ColumnPredicate Compile(string text, CollectionSchema schema) =>
+        ColumnPredicate.Compile(FilterExpression.ParseWritten(text, schema)!);
+
+    private static void AssertSame(string filter, CollectionSchema schema, ImmutableArray<Column> columns, Random random)
+    {
+        var source = new Source(columns, random.Next(20, 200), columns[0].Count - random.Next(30));
+        foreach (string text in (string[])[filter, $"not ({filter})"])
+        {
+            // The index may cover rows that the read does not see, and the reverse.
+            var (rows, density) = (new BitSet(columns[0].Count - random.Next(30)), random.Next(3) == 0 ? 0.2 : 0.95);
+            for (int row = 0; row < rows.Length; row++) rows[row] = random.NextDouble() < density;
+            int[] expected = [.. FilterPropertyTests.Matching(text, columns, schema).Where(row => row < rows.Length && rows[row])];
+            new SegmentFilter(source, 0, default).Apply(Compile(text, schema), rows, wanted: null);
+            Assert.True(expected.SequenceEqual(Enumerable.Range(0, rows.Length).Where(rows.Get)), text);
+        }
+    }
+
+    /// <summary>Neither the runs of rows nor the index blocks are aligned to the words of a bitmap.</summary>
+    private sealed class Source(ImmutableArray<Column> columns, int blockRows, int indexedRows) : IFilterSource
+    {
+        private const int RunRows = 170;
+
+        private readonly Dictionary<IndexedValue, ValueBlock[]> _indexes = [];
+        private readonly ImmutableArray<Column>[] _runs = [.. Enumerable.Range(0, columns[0].Count).Chunk(RunRows)
+            .Select(rows => columns.Select(column => column.Take(rows).Pack()).ToImmutableArray())];
+
+        public int Reads { get; private set; }
+
+        public (ImmutableArray<Column> Columns, int FirstRow, int Rows) ColumnsOf(int row)
+        {
+            Reads++;
+            return (_runs[row / RunRows], row / RunRows * RunRows, _runs[row / RunRows][0].Count);
+        }
+
+        public ValueBlock[] BlocksOf(IndexedValue key) => _indexes.GetValueOrDefault(key)
+            ?? (_indexes[key] = [.. Enumerable.Range(0, indexedRows).Chunk(blockRows).Select(rows => Merged(key, rows))]);
+
+        public BitSet? FindWords(FieldId field, TextQuery query) => null;
+
+        private ValueBlock Merged(IndexedValue key, int[] rows)
+        {
+            var (merged, column) = (new ValueBlockBuilder(rows[0]), columns.FirstOrDefault(c => c.Field == key.Field.Id));
+            foreach (int[] part in rows.Chunk(70))
+            {
+                var builder = new ValueBlockBuilder(part[0]);
+                Array.ForEach(part, row => builder.Add(key, column, row));
+                merged.Add(builder.Build());
+            }
+
+            return merged.Build();
+        }
+    }
+}

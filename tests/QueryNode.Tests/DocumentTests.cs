@@ -1,0 +1,86 @@
+using System.Numerics.Tensors;
+using MiniMilvus.Core.Expressions;
+using MiniMilvus.Core.Rows;
+using MiniMilvus.Index.Filters;
+using MiniMilvus.Index.Values;
+using MiniMilvus.QueryNode.Postings;
+
+namespace MiniMilvus.QueryNode.Tests;
+
+/// <summary>Filters on metadata that has no declared index.</summary>
+public sealed class DocumentTests
+{
+    private static readonly long[] s_keys = [.. Enumerable.Range(0, 8000).Select(key => (long)key)];
+
+    [Theory]
+    [InlineData("version > 0", false)]
+    [InlineData("version > 0", true)]
+    [InlineData("version + id > id", false)]
+    [InlineData("version + id > id", true)]
+    public async Task Filter_that_excludes_the_neighborhood_of_the_query_keeps_the_recall(string filter, bool isSealed)
+    {
+        // The version is 1 in one half of the space, and a condition on two fields has no index.
+        var middle = s_keys.Select(key => World.VectorOf(key)[0]).Average();
+        var passing = Array.FindAll(s_keys, key => World.VectorOf(key)[0] > middle);
+        ReadOnlyMemory<byte>[] documents = ["""{"version":0}"""u8.ToArray(), """{"version":1}"""u8.ToArray()];
+        var metadata = new JsonColumn(World.Meta, Array.ConvertAll(s_keys, key => documents[passing.Contains(key) ? 1 : 0]));
+        await using var world = await World.ReadyAsync();
+        world.Insert(10, new RowBatch(World.Id, World.Rows(s_keys).Columns.SetItem(3, metadata)));
+        if (isSealed)
+        {
+            await world.IndexAsync(await world.FlushAsync(1));
+            await world.Journal.WaitAsync(6003);
+        }
+
+        var (found, vectors) = (0, passing.ToDictionary(key => key, key => World.VectorOf(key)));
+        for (var i = 0; i < 30; i++)
+        {
+            var query = World.VectorOf(10_000 + i);
+            query[0] = middle - (0.2f * (i - 5));
+            var hits = World.Keys((await world.SearchAsync(10, query, filter: filter)).Keys);
+            Assert.Equal(10, hits.Count(vectors.ContainsKey));
+            found += passing.OrderBy(key => TensorPrimitives.Distance(query, vectors[key])).Take(10).Intersect(hits).Count();
+        }
+
+        Assert.InRange(found / 300.0, 0.98, 1);
+        Assert.Equal(passing[3..8], await world.KeysAsync(10, filter, query => query with { Offset = 3, Limit = 5 }));
+        Assert.Equal(passing.Length, (await world.RetrieveAsync(10, filter, query => query with { CountOnly = true })).Count);
+    }
+
+    [Fact]
+    public void New_keys_replace_only_indexes_that_are_idle()
+    {
+        var indexes = new ValueIndexes(mayGrow: () => true);
+        IndexedValue[] keys = [.. Enumerable.Range(0, 100).Select(i => KeyOf($"key{i}"))];
+        Assert.False(indexes.Use([KeyOf("id")], TimeSpan.Zero));
+        Assert.True(indexes.Use(keys, TimeSpan.Zero));
+        Assert.False(indexes.Use([keys[0], keys[99]], ValueIndexes.IdleMin / 2));
+        Assert.Equal(keys[..ColumnPredicate.KeysMax], indexes.All.Select(index => index.Key));
+
+        indexes.Use([keys[99]], ValueIndexes.IdleMin);
+        indexes.Use([keys[99]], ValueIndexes.IdleMin);
+        Assert.Equal([keys[0], keys[99]], indexes.All.Select(index => index.Key));
+    }
+
+    [Theory]
+    [InlineData(10, true, 1)]
+    [InlineData(10, false, 0)]
+    [InlineData(2000, true, 0)]
+    public void Index_on_first_use_needs_memory_and_short_values(int length, bool hasMemory, int blocks)
+    {
+        var texts = Array.ConvertAll(s_keys[..100], ReadOnlyMemory<byte> (key) =>
+            System.Text.Encoding.UTF8.GetBytes($$"""{"text":"{{key}}{{new string('x', length)}}"}"""));
+        var rows = new RowBatch(World.Id, World.Rows(s_keys[..100]).Columns.SetItem(3, new JsonColumn(World.Meta, texts)));
+        var segment = BareShard.PartsOf(new()).Resident(rows, new long[100]);
+        var index = new FieldValues(new(KeyOf("text"), () => hasMemory));
+        while (index.HasWork(segment))
+        {
+            index.Extend(segment, default);
+        }
+
+        Assert.Equal(blocks, index.ValueBlocks.Length);
+    }
+
+    private static IndexedValue KeyOf(string name) =>
+        ColumnPredicate.Compile(FilterExpression.Parse($"{name} == 1", World.Schema)!).Keys[0];
+}
