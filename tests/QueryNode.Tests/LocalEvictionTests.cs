@@ -108,19 +108,25 @@ public sealed class LocalEvictionTests
     }
 
     [Fact]
-    public async Task Evicted_segment_keeps_its_share_of_the_limit_until_it_is_released()
+    public async Task Segment_that_does_not_fit_is_read_from_its_files_after_a_handoff_and_a_restart()
     {
-        await using var world = await LoadedAsync();
-        var record = world.Catalog.Current.SegmentsOf(World.Collection).Values.Single();
-        var parts = BareShard.PartsOf(new QueryNodeOptions { SealedBytesMax = world.Node.SealedBytes * 5 / 4 }, world, world.Files);
-        var (shard, segment) = (BareShard.Of(record.Channel, parts), await parts.LoadAsync(record));
-        shard.Publish(segment);
-        shard.Evict(segment.Residency!);
+        await using var world = await World.ReadyAsync(options: new QueryNodeOptions { SealedBytesMax = 100_000 });
+        for (var segment = 1; segment <= 3; segment++)
+        {
+            world.Insert((ulong)(10 * segment), [.. Enumerable.Range(1000 * segment, 1000).Select(key => (long)key)], segment: segment);
+            await world.FlushAsync(segment);
+            await world.Journal.WaitAsync(6003, segment);
+        }
 
-        Assert.Equal((0, false), (parts.Sealed.Used, segment.Residency!.IsPublished));
-        Assert.Equal(ErrorReason.CapacityExceeded, (await Assert.ThrowsAsync<MiniMilvusException>(() => parts.LoadAsync(record))).Reason);
-        shard.Release(record.Id);
-        (await parts.LoadAsync(record)).Release();
+        Assert.Equal(1500, (await world.KeysAsync(30, "color == 'red'")).Count);
+        Assert.Equal(0, world.Node.GrowingBytes); // Q13
+        Assert.Contains(StatusOf(world).Segments, segment => segment.Bytes == 0);
+
+        using var restarted = world.NewNode();
+        _ = world.RunNode(restarted);
+        world.Tick(40);
+        await world.Journal.WaitAsync(6001);
+        Assert.Equal(1500, (await world.KeysAsync(40, "color == 'red'", node: restarted)).Count); // Q14
     }
 
     [Fact]

@@ -7,6 +7,8 @@ namespace MiniMilvus.Core.Rows;
 /// <summary>The values of one field for a run of rows. Immutable once built.</summary>
 public abstract class Column(FieldId field, DataType type, int count, bool[]? valid)
 {
+    private uint[]? _keyHashes;
+
     public FieldId Field { get; } = field;
     public DataType Type { get; } = type;
 
@@ -26,6 +28,9 @@ public abstract class Column(FieldId field, DataType type, int count, bool[]? va
 
     /// <summary>The storage of variable-length values. Null for other types, and for a column constructed from separate values.</summary>
     internal PackedValues? Packed { get; private set; }
+
+    /// <summary>For a column of primary keys, their hashes, which are computed on first use.</summary>
+    internal uint[] KeyHashes => _keyHashes ??= KeyBloomFilter.HashesOf(this);
 
     internal bool IsVariable => this is StringColumn or BytesColumn;
 

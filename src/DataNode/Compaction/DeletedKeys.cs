@@ -32,10 +32,10 @@ internal sealed class DeletedKeys
     }
 
     /// <summary>Drops the rows inserted before a delete of their key (S6). Returns the latest tick of those deletes.</summary>
-    public Timestamp DropDeletedRows(KeptRows rows)
+    public Timestamp DropDeletedRows(KeptRows rows, int[] candidates)
     {
         var last = Timestamp.Zero;
-        for (var row = 0; row < rows.Count; row++)
+        foreach (var row in candidates)
         {
             if (_latest.TryGetValue(RowBatch.KeyOf(rows.Keys, row), out var delete) && rows.TickOf(row) < delete.Before.Value
                 && rows.Drop(row))

@@ -8,6 +8,7 @@ namespace MiniMilvus.DataNode.Compaction;
 internal sealed class KeptRows(SegmentRecord segment, SegmentReader reader, Column keys, ReadOnlyMemory<long> ticks)
 {
     private readonly bool[] _dropped = new bool[keys.Count];
+    private KeyBloomFilter? _filter;
 
     public SegmentRecord Segment => segment;
     public SegmentReader Reader => reader;
@@ -17,6 +18,13 @@ internal sealed class KeptRows(SegmentRecord segment, SegmentReader reader, Colu
     public int Kept => Count - Dropped;
 
     public ulong TickOf(int row) => (ulong)ticks.Span[row];
+
+    /// <summary>Narrows a delete file and the segment to the keys that they may share.</summary>
+    public (DeleteBatch Deletes, int[] Rows) Intersect(DeleteBatch batch)
+    {
+        var deletes = batch.Take((_filter ??= new KeyBloomFilter(keys.KeyHashes)).Candidates(batch.Keys));
+        return (deletes, new KeyBloomFilter(deletes.Keys.KeyHashes).Candidates(keys));
+    }
 
     /// <summary>Returns false if the row was already dropped.</summary>
     public bool Drop(int row)

@@ -49,7 +49,7 @@ internal sealed class RowSelection
             if (affected.Count > 0)
             {
                 var batch = await DeleteFile.ReadAsync(objects, file, ct);
-                var last = await compute.RunAsync(() => ApplyDeletes(batch, affected), ct);
+                var last = await compute.RunAsync(() => affected.Max(input => ApplyDeletes(batch, input)), ct);
                 purgeTime = Timestamp.Later(purgeTime, last);
             }
         }
@@ -114,10 +114,9 @@ internal sealed class RowSelection
         return rows;
     }
 
-    private static Timestamp ApplyDeletes(DeleteBatch batch, List<KeptRows> inputs)
+    private static Timestamp ApplyDeletes(DeleteBatch batch, KeptRows input)
     {
-        // All inputs, including imported ones, belong to the same partition, so one lookup table serves them all.
-        var keys = new DeletedKeys(batch, inputs[0].Segment.Partition);
-        return inputs.Aggregate(Timestamp.Zero, (last, input) => Timestamp.Later(last, keys.DropDeletedRows(input)));
+        var (deletes, rows) = input.Intersect(batch);
+        return new DeletedKeys(deletes, input.Segment.Partition).DropDeletedRows(input, rows);
     }
 }

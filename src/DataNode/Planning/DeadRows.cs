@@ -44,12 +44,13 @@ internal sealed record DeadRows(BitArray Mask, ImmutableList<DeadRows.Step> Step
         return counted;
     }
 
-    private DeadRows Add(KeptRows rows, DeleteFileRecord file, DeleteBatch batch)
+    private DeadRows Add(KeptRows rows, DeleteFileRecord file, DeleteBatch all)
     {
+        var (batch, candidates) = rows.Intersect(all);
         var match = new DeleteMatch(batch);
         var mask = new BitArray(Mask) { Length = rows.Count };
         var (first, last, total) = (int.MaxValue, 0, Total);
-        for (var row = 0; row < rows.Count; row++)
+        foreach (var row in candidates)
         {
             if (!mask[row] && match.FindFirstDelete(rows, row) is < int.MaxValue and var delete)
             {

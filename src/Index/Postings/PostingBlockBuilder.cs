@@ -1,4 +1,4 @@
-using System.Buffers;
+using MiniMilvus.Core.Memory;
 using MiniMilvus.Core.Rows;
 
 namespace MiniMilvus.Index.Postings;
@@ -13,13 +13,16 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
     private const int Radix = 1 << DigitBits;
 
     // Each entry packs a term (32 bits), a row (16 bits) and a weight (16 bits). The entries of each term are in row order.
-    private ulong[] _entries = ArrayPool<ulong>.Shared.Rent(1024);
+    // They are in native memory, because the shared array pool would keep tens of megabytes for each thread.
+    private NativeChunk<ulong> _entries = new(1024);
     private float[] _sums = hasSums ? new float[256] : [];
     private int _count;
 
     public int Rows { get; private set; }
 
     public bool IsFull => Rows == PostingBlock.RowsMax || _count >= PostingsMax;
+
+    private Span<ulong> Entries => _entries.GetSpan()[.._count];
 
     /// <summary>Appends a row. Terms must be distinct; zero weights are skipped.</summary>
     public void Add(ReadOnlySpan<SparseElement> terms)
@@ -58,7 +61,7 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
     public PostingBlock Build()
     {
         SortByTerm();
-        ReadOnlySpan<ulong> entries = _entries.AsSpan(0, _count);
+        ReadOnlySpan<ulong> entries = Entries;
         int terms = 0;
         for (int i = 0; i < entries.Length; i++) terms += i == 0 || TermOf(entries[i]) != TermOf(entries[i - 1]) ? 1 : 0;
         var (termIds, starts, maxWeights, postings) = (new uint[terms], new int[terms + 1], new ushort[terms], new uint[_count]);
@@ -79,16 +82,18 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
         return new PostingBlock(firstRow, Rows, termIds, starts, postings, maxWeights, hasSums ? _sums.AsSpan(0, Rows).ToArray() : null);
     }
 
-    public void Dispose()
-    {
-        ArrayPool<ulong>.Shared.Return(_entries);
-        _entries = [];
-    }
+    public void Dispose() => _entries.Dispose();
 
     internal void Add(uint term, int row, ushort weight)
     {
-        if (_count == _entries.Length) ReplaceBuffer(ArrayPool<ulong>.Shared.Rent(2 * _count), _count);
-        _entries[_count++] = ((ulong)term << 32) | ((ulong)(uint)row << 16) | weight;
+        if (_count == _entries.Length)
+        {
+            using NativeChunk<ulong> full = _entries;
+            _entries = new(16 * _count); // Pages cost nothing until they are written.
+            full.GetSpan().CopyTo(Entries);
+        }
+
+        _entries.GetSpan()[_count++] = ((ulong)term << 32) | ((ulong)(uint)row << 16) | weight;
     }
 
     private static uint TermOf(ulong entry) => (uint)(entry >> 32);
@@ -97,22 +102,18 @@ public sealed class PostingBlockBuilder(int firstRow, bool hasSums) : IDisposabl
     private void SortByTerm()
     {
         var counts = new int[Radix];
+        var spare = new NativeChunk<ulong>(_entries.Length);
         for (int shift = 32; shift < 64; shift += DigitBits)
         {
             Array.Clear(counts);
-            foreach (ulong entry in _entries.AsSpan(0, _count)) counts[(int)(entry >> shift) & (Radix - 1)]++;
+            foreach (ulong entry in Entries) counts[(int)(entry >> shift) & (Radix - 1)]++;
             if (Array.IndexOf(counts, _count) >= 0) continue; // All entries share this digit.
             for (int digit = 0, offset = 0; digit < Radix; digit++) (counts[digit], offset) = (offset, offset + counts[digit]);
-            ulong[] sorted = ArrayPool<ulong>.Shared.Rent(_count);
-            foreach (ulong entry in _entries.AsSpan(0, _count)) sorted[counts[(int)(entry >> shift) & (Radix - 1)]++] = entry;
-            ReplaceBuffer(sorted, 0);
+            Span<ulong> sorted = spare.GetSpan();
+            foreach (ulong entry in Entries) sorted[counts[(int)(entry >> shift) & (Radix - 1)]++] = entry;
+            (_entries, spare) = (spare, _entries);
         }
-    }
 
-    private void ReplaceBuffer(ulong[] entries, int countToCopy)
-    {
-        _entries.AsSpan(0, countToCopy).CopyTo(entries);
-        ArrayPool<ulong>.Shared.Return(_entries);
-        _entries = entries;
+        spare.Dispose();
     }
 }

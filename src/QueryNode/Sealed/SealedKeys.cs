@@ -13,7 +13,7 @@ internal sealed class SealedKeys
     private readonly Column _column;
     private readonly long[] _numbers = [];
     private readonly int[] _order;
-    private readonly KeyFilter? _filter;
+    private readonly KeyBloomFilter? _filter;
     private long _searches;
 
     /// <param name="ticks">The commit tick of each row, or null if the rows are in tick order.</param>
@@ -42,8 +42,7 @@ internal sealed class SealedKeys
                 // Build the Bloom filter only if the keys fill less than half of their range.
                 if (_numbers.Length > 0 && unchecked((ulong)(_numbers[^1] - _numbers[0])) >= 2UL * (ulong)_numbers.Length)
                 {
-                    _filter = new KeyFilter(_numbers.Length);
-                    Array.ForEach(_numbers, n => _filter.Add(new PrimaryKey(n)));
+                    _filter = new KeyBloomFilter(KeyBloomFilter.HashesOf(column));
                 }
 
                 break;
@@ -55,12 +54,7 @@ internal sealed class SealedKeys
                     var byKey = values[a].Span.SequenceCompareTo(values[b].Span);
                     return byKey != 0 ? byKey : byAge.Compare(a, b);
                 });
-                _filter = new KeyFilter(texts.Count);
-                for (var row = 0; row < texts.Count; row++)
-                {
-                    _filter.Add(new PrimaryKey(texts.At(row)));
-                }
-
+                _filter = new KeyBloomFilter(KeyBloomFilter.HashesOf(_column));
                 break;
             default:
                 throw MiniMilvusException.Corrupted($"unsupported primary key type {column.Type}");
@@ -89,16 +83,15 @@ internal sealed class SealedKeys
     /// <summary>The number of lookups that needed a binary search, as a measure of the cost of deletes.</summary>
     public long Searches => Interlocked.Read(ref _searches);
 
+    /// <summary>The rows of a key column that may be in the segment, or null for all.</summary>
+    public int[]? Candidates(Column keys) => _filter?.Candidates(keys);
+
     /// <summary>The range of <see cref="Order"/> that holds a key's rows.</summary>
     public (int First, int End) Find(PrimaryKey primaryKey)
     {
-        if (_order.Length == 0 || _filter?.MayHave(primaryKey) == false)
-        {
-            return (0, 0);
-        }
-
         var key = new Key(primaryKey.Number, primaryKey.Text is { } text ? Encoding.UTF8.GetBytes(text) : []);
-        if (Compare(0, key) > 0 || Compare(_order.Length - 1, key) < 0)
+        var hash = primaryKey.Text is null ? KeyBloomFilter.HashOf(key.Number) : KeyBloomFilter.HashOf(key.Utf8);
+        if (_order.Length == 0 || _filter?.MayHave(hash) == false || Compare(0, key) > 0 || Compare(_order.Length - 1, key) < 0)
         {
             return (0, 0);
         }

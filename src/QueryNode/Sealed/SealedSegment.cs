@@ -281,6 +281,8 @@ internal sealed class SealedSegment : Segment
         }
     }
 
+    protected override IEnumerable<int> Candidates(Column keys) => _keys.Candidates(keys) ?? base.Candidates(keys);
+
     private ContiguousVectors Wrap(Column column, MetricType metric)
     {
         var vectors = ContiguousVectors.Of(metric, column);

@@ -48,7 +48,6 @@ internal readonly record struct RowRun(ImmutableArray<Column> Columns, int First
 /// </summary>
 internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSource
 {
-    private const int DeletesPerCancellationCheck = 4096;
     private readonly ConcurrentDictionary<FieldId, PresentRows> _present = [];
 
     public SegmentId Id { get; } = id;
@@ -125,7 +124,7 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
         }
 
         var found = new List<int>();
-        for (var i = 0; i < keys.Count; i++)
+        foreach (var i in Candidates(keys))
         {
             Delete(RowBatch.KeyOf(keys, i), tick, before, found);
         }
@@ -155,13 +154,9 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
         }
 
         var found = new List<int>();
-        for (var i = 0; i < batch.Count; i++)
+        foreach (var i in Candidates(batch.Keys))
         {
-            if (i % DeletesPerCancellationCheck == 0)
-            {
-                ct.ThrowIfCancellationRequested();
-            }
-
+            ct.ThrowIfCancellationRequested();
             if (new PartitionId(batch.Partitions.Span[i]).Covers(Partition))
             {
                 Delete(RowBatch.KeyOf(batch.Keys, i), batch.TickOf(i), batch.BeforeOf(i), found);
@@ -176,6 +171,9 @@ internal abstract class Segment(SegmentId id, PartitionId partition) : IFilterSo
 
     public LoadedSegment Describe() =>
         new(Id, Partition, IsGrowing, Rows, Bytes + Deletes.Bytes + Postings.Fields.Sum(f => f.Bytes), IsIndexed);
+
+    /// <summary>The rows of a key column that may be in the segment.</summary>
+    protected virtual IEnumerable<int> Candidates(Column keys) => Enumerable.Range(0, keys.Count);
 
     private void Delete(PrimaryKey key, Timestamp tick, Timestamp before, List<int> found)
     {

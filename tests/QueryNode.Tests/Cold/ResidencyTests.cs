@@ -99,7 +99,7 @@ public sealed class ResidencyTests
     {
         await using var world = await FilledAsync();
         await using var lazy = await LazyNode.StartAsync(
-            world, new QueryNodeOptions { SealedBytesMax = 280_000 }, canMap ? NewDisk() : new CopyingDisk(NewDisk()));
+            world, new QueryNodeOptions { SealedBytesMax = 240_000 }, canMap ? NewDisk() : new CopyingDisk(NewDisk()));
         Assert.Equal(canMap, await PrewarmAsync(world, lazy, TimeSpan.Zero) is null);
         await lazy.Journal.WaitAsync(LazyNode.Promoted);
         Assert.Equal(canMap ? 2 : 1, lazy.Resident.Length);
