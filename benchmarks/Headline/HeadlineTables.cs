@@ -9,9 +9,15 @@ internal static partial class HeadlineTables
 {
     private const string Startup = "startup NATIVE COMPOSITE", Index = "index --data real", Embedded = "embedded --data real";
     private const string Vectors = "vectors --data real --plot docs/images/vector-servers.svg";
+    private const string Documents = "vectors --data documents";
 
     private static readonly Row[] s_rows =
     [
+        .. Filter("no filter"),
+        .. Filter("a tenth"),
+        .. Filter("most rows"),
+        .. Filter("one file"),
+        new("documents readme", Documents, "anonymous memory", "documents: memory at rest, without mapped files"),
         .. Build("native"),
         .. Build("composite"),
         new("log", "wal throughput", "1 KiB records, 1 producer: against", "1 KiB records, one producer", "fastest write loop"),
@@ -55,6 +61,15 @@ internal static partial class HeadlineTables
         string Text(string table) => table == "origin" ? origin : "| metric | measured | baseline | ratio |\n|---|---|---|---|\n"
             + string.Join('\n', s_rows.Where(row => row.Tables.Split(' ').Contains(table)).Select(row => Line(row, results[row.Command])));
     }
+
+    private static Row[] Filter(string name) =>
+    [
+        new("documents readme", Documents, $"{name}, at rest: pgvector", $"document search, {name}"),
+        new("documents", Documents, $"{name}, at rest, metadata index: pgvector", "the same", "pgvector with B-trees"),
+        new("documents", Documents, $"{name}, at rest: Chroma", "the same"),
+        new("documents", Documents, $"{name}, replacing.*pgvector", "while files are replaced", "pgvector with B-trees"),
+        new("documents", Documents, $"{name}, replacing.*Chroma", "the same"),
+    ];
 
     private static Row[] Build(string kind) =>
     [

@@ -45,7 +45,7 @@ internal sealed class DocumentSweep(Report report, Documents documents, IDocumen
             var plans = new List<(Setting Setting, double Cost)>();
             foreach (var setting in server.Plans.Select(plan => new Setting(server, filter, plan)))
             {
-                plans.Add((setting, await MeasureAsync(setting, replaces: false, s_window / 2)));
+                plans.Add((setting, server.Plans.Count == 1 ? 0 : await MeasureAsync(setting, replaces: false, s_window / 2)));
             }
 
             var best = (plans[0].Setting, Recall: 0.0);

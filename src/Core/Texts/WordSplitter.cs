@@ -35,7 +35,10 @@ public static class WordSplitter
         }
     }
 
-    private static bool IsWordCharacter(Rune rune, bool isFirst) => Rune.IsLetterOrDigit(rune) || Rune.GetUnicodeCategory(rune) switch
+    private static bool IsWordCharacter(Rune rune, bool isFirst) =>
+        rune.IsAscii ? char.IsAsciiLetterOrDigit((char)rune.Value) : Rune.IsLetterOrDigit(rune) || IsNumberOrMark(rune, isFirst);
+
+    private static bool IsNumberOrMark(Rune rune, bool isFirst) => Rune.GetUnicodeCategory(rune) switch
     {
         UnicodeCategory.LetterNumber or UnicodeCategory.OtherNumber => true,
         UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark => !isFirst,
