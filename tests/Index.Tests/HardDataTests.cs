@@ -95,7 +95,8 @@ public sealed class HardDataTests
             for (int q = 0; q < Queries; q++)
             {
                 float[] query = nextQuery();
-                Assert.Equal(K, graph.Search(query, new IndexSearch(K, 64) { Allowed = allowed }, new HnswScratchPool(1), found, ref stats));
+                var search = new IndexSearch(K, 64) { Allowed = allowed };
+                Assert.Equal(K, graph.Search(query, search, new HnswScratchPool(1), found, ref stats));
                 float kth = ExactScan.Search(source, query, K, allowed)[^1].Distance;
                 hits += found.Count(neighbor => neighbor.Distance <= kth);
             }

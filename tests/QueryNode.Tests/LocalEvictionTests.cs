@@ -110,7 +110,7 @@ public sealed class LocalEvictionTests
     [Fact]
     public async Task Segment_that_does_not_fit_is_read_from_its_files_after_a_handoff_and_a_restart()
     {
-        await using var world = await World.ReadyAsync(options: new QueryNodeOptions { SealedBytesMax = 100_000 });
+        await using var world = await World.ReadyAsync(options: new QueryNodeOptions { SealedBytesMax = 150_000 });
         for (var segment = 1; segment <= 3; segment++)
         {
             world.Insert((ulong)(10 * segment), [.. Enumerable.Range(1000 * segment, 1000).Select(key => (long)key)], segment: segment);

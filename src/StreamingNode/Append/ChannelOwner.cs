@@ -45,7 +45,8 @@ internal sealed class ChannelOwner : IAsyncDisposable
         (_assignment, _options, _writer, Tail) = (assignment, options, writer, tail);
         (Backlog, _recent, _receipts) = (state.Backlog, state.Recent, state.Receipts);
         ReplayedFrom = state.FirstTick;
-        _archive = objects is null ? null : new ReceiptArchive(assignment.Channel, _receipts, objects, meta, time) { LogEnd = state.LastTick };
+        _archive = objects is null ? null
+            : new ReceiptArchive(assignment.Channel, _receipts, objects, meta, time) { LogEnd = state.LastTick };
         _throttle = new BacklogThrottle(assignment.Channel, Backlog, memory, options, time);
         _requests = Channel.CreateBounded<SequencerRequest>(new BoundedChannelOptions(options.QueueRequestsMax) { SingleReader = true });
         _unacked = Channel.CreateBounded<UnackedItem>(

@@ -16,7 +16,7 @@ public sealed class DamagedReplicaTests
         try
         {
             stores.ForEach(LaunchStore);
-            running.Insert(0, await ServerProcess.StartAsync(folder.Data, settings));
+            running.Insert(0, await ServerProcess.StartAsync(Command(folder.Data, settings)));
             using var client = new MilvusClient(new Uri($"http://127.0.0.1:{port}"));
             var rows = await client.CreateCollectionAsync(
                 "c", [FieldSchema.CreateVarchar("id", 20, isPrimaryKey: true), FieldSchema.CreateFloatVector("vector", dimension: 2)]);
@@ -41,7 +41,7 @@ public sealed class DamagedReplicaTests
             }
 
             stores.ForEach(LaunchStore);
-            await using (var failing = ServerProcess.Launch(ServerProcess.Command(folder.Data, settings)))
+            await using (var failing = ServerProcess.Launch(Command(folder.Data, settings)))
             {
                 await Task.WhenAll(running.Select(store => store.ReadyAsync()));
                 await failing.WaitForLogAsync("cannot open in term");
@@ -49,7 +49,7 @@ public sealed class DamagedReplicaTests
 
             Assert.Contains("2 of its 3 replicas are damaged", await CutAsync(), StringComparison.Ordinal);
             Assert.Contains("nothing to repair", await CutAsync(), StringComparison.Ordinal);
-            running.Add(await ServerProcess.StartAsync(folder.Data, settings));
+            running.Add(await ServerProcess.StartAsync(Command(folder.Data, settings)));
             await InsertAsync(rows, "new-key");
             await rows.LoadAsync();
             Assert.Equal(5, await rows.CountAsync(consistencyLevel: ConsistencyLevel.Strong));
@@ -59,7 +59,7 @@ public sealed class DamagedReplicaTests
             await KillAllAsync();
         }
 
-        void LaunchStore((string Folder, int Port) store) => running.Add(ServerProcess.Launch(ServerProcess.Command(
+        void LaunchStore((string Folder, int Port) store) => running.Add(ServerProcess.Launch(Command(
             store.Folder, "--roles", "logstore", "--coordinator", $"127.0.0.1:{port}", "--grpc-port", $"{store.Port}")));
 
         async Task<string> CutAsync() =>
@@ -75,6 +75,9 @@ public sealed class DamagedReplicaTests
             running.Clear();
         }
     }
+
+    private static string[] Command(string data, params string[] settings) =>
+        [ServerProcess.Runner, ServerProcess.Executable, "run", "--data", data, "--http-port", "0", .. settings];
 
     private static Task<MutationResult> InsertAsync(MilvusCollection rows, string key) =>
         rows.InsertAsync([FieldData.CreateVarChar("id", [key]), FieldData.CreateFloatVector("vector", new float[2], 2)]);
