@@ -96,6 +96,22 @@ public sealed partial class CompactionTests
         Assert.All(others, id => Assert.Equal(SegmentState.Compacted, snapshot.FindSegment(Collection, id)!.State));
     }
 
+    [Fact]
+    public async Task Delete_file_that_a_compaction_misses_is_written_again()
+    {
+        await using var world = Compacting(Eager with { IsAutomatic = false });
+        VChannel shard;
+        await using (world.Start())
+        {
+            shard = await WrittenAsync(world, seed: 4, segments: 2);
+        }
+
+        await world.Objects.DeleteAsync(world.View.Current.DeleteFilesOf(shard).Values.Last().Path, default);
+        world.Options = world.Options with { Compaction = Eager };
+        await using var node = world.Start();
+        await CompactionTruth.CheckAsync(world, await world.UntilAsync(s => Flushed(s).Count == 1), shard);
+    }
+
     private static async Task DamageAsync(World world, SegmentRecord segment, string damage)
     {
         if (damage == "manifest")

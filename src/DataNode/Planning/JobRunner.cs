@@ -229,7 +229,8 @@ internal sealed class JobRunner(NodeContext context, IObjectStore objects, IComp
             }
             catch (MiniMilvusException e) when (e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound)
             {
-                await shard.Lease.CommitAsync(new ReportDamagedDeletes(file.Channel, default, file.Collection, file.Id, file.Path), ct);
+                await shard.Lease.CommitAsync(
+                    new ReportDamagedDeletes(file.Channel, shard.Lease.Term, file.Collection, file.Id, file.Path), ct);
             }
         }
 
