@@ -16,8 +16,21 @@ public sealed partial class FlushRateTests
         var world = await OpenWithBudgetAsync(new WoodpeckerOptions().FlushBudget);
         Assert.Equal(Count, await BurstAsync(world, Count));
         Assert.Equal(0, world.Elapsed);
-        Assert.Equal((Count / FlushRateLimiter.EarlyFlushesPerSegment) - 1, world.Writer.Confirmed.Segment);
+        Assert.Equal(Count / FlushRateLimiter.BlocksPerSegment, world.Writer.Confirmed.Segment);
         Assert.Equal(Enumerable.Range(0, Count), await TestLog.ReadAsync(world.Log, LogPosition.Beginning, world.Writer.Confirmed));
+    });
+
+    [Fact]
+    public void Segments_stay_short_without_a_budget() => Pump.Run(async () =>
+    {
+        var world = await OpenWithBudgetAsync(0);
+        for (var i = 0; i <= FlushRateLimiter.BlocksPerSegment; i++)
+        {
+            await (await world.Writer.EnqueueAsync(TestLog.Entry(i), Never)).Durable;
+            await world.AdvanceAsync(Interval);
+        }
+
+        Assert.Equal(new LogPosition(1, 1), world.Writer.Confirmed);
     });
 
     [Fact]
@@ -73,7 +86,7 @@ public sealed partial class FlushRateTests
             await world.RestartAsync();
         }
 
-        Assert.Equal(2000, await BurstAsync(world));
+        Assert.Equal(1999, await BurstAsync(world)); // The flush that began a segment is charged again.
     });
 
     [Fact]
@@ -83,7 +96,7 @@ public sealed partial class FlushRateTests
         var entries = Enumerable.Repeat<ReadOnlyMemory<byte>>(TestLog.Entry(0), 6000).ToList();
         await (await world.Writer.AppendBatchAsync(entries, isRefusable: true, Never))[^1].Durable;
         await world.RestartAsync();
-        Assert.Equal(1000, await BurstAsync(world)); // Less 1,000 early flushes and ten minutes of regular ones.
+        Assert.Equal(5001 - FlushRateLimiter.BlocksPerSegment, await BurstAsync(world));
     });
 
     [Fact]

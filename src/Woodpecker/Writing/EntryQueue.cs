@@ -32,7 +32,6 @@ internal sealed class EntryQueue : IDisposable
     private long _segmentBytes;
     private int _segmentBlocks;
     private long _segmentStarted;
-    private long _earlyFlushesBeforeSegment;
     private long _segmentToEnd = -1;
     private ITimer? _ageTimer;
     private long _unackedBytes;
@@ -375,14 +374,13 @@ internal sealed class EntryQueue : IDisposable
     {
         _nextPosition = new LogPosition(segment, 0);
         (_segmentBytes, _segmentBlocks, _openGroup) = (0, 0, null);
-        _earlyFlushesBeforeSegment = _flushRate.EarlyFlushes;
     }
 
     private bool IsSegmentFull(int entryBytes) =>
         _nextPosition.Segment == _segmentToEnd
         || _segmentBytes + entryBytes > _options.SegmentBytesMax
         || _segmentBlocks >= _options.SegmentBlocksMax
-        || _flushRate.EarlyFlushes - _earlyFlushesBeforeSegment >= FlushRateLimiter.EarlyFlushesPerSegment
+        || (_flushRate.IsEnabled && _segmentBlocks >= FlushRateLimiter.BlocksPerSegment)
         || (_openGroup is null && _time.GetElapsedTime(_segmentStarted) >= _options.SegmentAgeMax); // Check the age once per group.
 
     /// <summary>Called under the lock, so that waiters are queued in call order.</summary>

@@ -17,8 +17,11 @@ namespace MiniMilvus.Woodpecker.Writing;
 /// <param name="onSpent">Called when the budget runs out, and not again until half of it has been refilled.</param>
 internal sealed class FlushRateLimiter(TimeSpan interval, WoodpeckerOptions options, TimeProvider time, Action onSpent) : IDisposable
 {
-    /// <summary>A segment rolls over after this many early flushes, so that compaction merges their small blocks during a burst.</summary>
-    public const int EarlyFlushesPerSegment = 1000;
+    /// <summary>
+    /// A segment rolls over after this many blocks, and compaction then merges them. Until then, each costs a reader one request, so this
+    /// bounds the requests of a catch-up.
+    /// </summary>
+    public const int BlocksPerSegment = 128;
 
     private readonly TimeSpan _capacity = interval * Math.Max(0, options.FlushBudget);
     private (TimeSpan Amount, long At) _debt = (TimeSpan.Zero, time.GetTimestamp());
@@ -28,8 +31,6 @@ internal sealed class FlushRateLimiter(TimeSpan interval, WoodpeckerOptions opti
     private bool _isDisposed;
 
     public bool IsEnabled => interval > TimeSpan.Zero;
-
-    public long EarlyFlushes { get; private set; }
 
     /// <summary>The flushes left in the budget; null if there is no budget.</summary>
     public long? Remaining => HasBudget ? Math.Max(0, (_capacity - Debt).Ticks / interval.Ticks) : null;
@@ -54,9 +55,8 @@ internal sealed class FlushRateLimiter(TimeSpan interval, WoodpeckerOptions opti
     {
         if (HasBudget && last is not null)
         {
-            var flushesMax = Math.Min(last.End.Entry, 1 + EarlyFlushesPerSegment + Math.Ceiling(options.SegmentAgeMax / interval));
             Debt = (last.BudgetFullAt - time.GetUtcNow()) ?? TimeSpan.Zero;
-            Debt += interval * flushesMax;
+            Debt += interval * Math.Min(last.End.Entry, BlocksPerSegment);
         }
     }
 
@@ -84,8 +84,6 @@ internal sealed class FlushRateLimiter(TimeSpan interval, WoodpeckerOptions opti
                 ScheduleTimer(wait, due);
                 return false;
             }
-
-            EarlyFlushes++;
         }
 
         _lastStart = time.GetTimestamp();

@@ -126,8 +126,8 @@ public abstract partial class DurableLogConformance
         Assert.Equal(expected, (await RunSampleAsync("Log", Location, "replay")).Take(expected.Count));
         var lines = await RunSampleAsync("Log", Location, "1");
         Assert.Equal(expected, lines.Take(expected.Count));
-        Assert.Equal("acked  1/0", lines[^1]);
-        await tail.WaitUntilReadyAsync(line => line == "read   1/0  one coffee", Patience);
+        Assert.Matches(@"^acked  [1-9]\d*/0$", lines[^1]); // A new writer starts a new segment.
+        await tail.WaitUntilReadyAsync(line => line == $"read {lines[^1]["acked".Length..]}  one coffee", Patience);
         Assert.Equal(lines.SkipLast(1), tail.Lines.SkipLast(1));
     }
 
