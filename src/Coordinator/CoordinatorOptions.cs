@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using MiniMilvus.Core.Time;
 using MiniMilvus.Segments.Compaction;
 
@@ -44,6 +45,10 @@ public sealed record CoordinatorOptions
     public CompactionOptions Compaction { get; init; } = new();
 
     public RetentionOptions Retention { get; init; } = new();
+
+    /// <summary>The number of collections in all databases. Every process keeps their catalog records in memory.</summary>
+    [Range(1, int.MaxValue)]
+    public int CollectionsMax { get; init; } = 65_536;
 
     public int ShardsMax { get; init; } = 16;
 

@@ -21,8 +21,11 @@ public sealed record DataNodeOptions
     /// </summary>
     public long BufferBytesMax { get; init; } = 512L << 20;
 
-    /// <summary>When the buffers hold this many bytes, a seal is requested for the largest growing segment.</summary>
+    /// <summary>When the buffers hold this many bytes, seals are requested for the largest growing segments.</summary>
     public long SealPressureBytes { get; init; } = 256L << 20;
+
+    /// <summary>Under memory pressure, seals that free this much are not rate limited.</summary>
+    internal long SealWorthwhileBytes => SealPressureBytes / 8;
 
     /// <summary>A seal is requested for a growing segment of this age.</summary>
     public TimeSpan SealAgeMax { get; init; } = TimeSpan.FromHours(1);
@@ -44,6 +47,11 @@ public sealed record DataNodeOptions
     /// build.
     /// </summary>
     public int IndexConcurrency { get; init; } = 1;
+
+    /// <summary>
+    /// A flushed segment with fewer rows, and at most 1 MiB, is stored as one object and gets no index files. Zero disables this.
+    /// </summary>
+    public int SmallSegmentRows { get; init; } = 1024;
 
     /// <summary>The parallelism of one index build. It does not affect the resulting index.</summary>
     public int IndexThreads { get; init; } = Environment.ProcessorCount;
@@ -69,13 +77,10 @@ public sealed record DataNodeOptions
     /// <summary>Fewer bytes of dead rows justify neither an early delete file nor an immediate purge.</summary>
     internal long DeletedBytesMin { get; init; } = 2 << 20;
 
-    /// <summary>The minimum time between a shard's checkpoints. A checkpoint that completes a ManualFlush is not delayed.</summary>
+    /// <summary>The minimum time between a log's checkpoints. A checkpoint that completes a ManualFlush is not delayed.</summary>
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// The checkpoint interval of a shard without new messages. An idle shard must still advance its checkpoint, or it would block the
-    /// truncation of the log that it shares with other shards (S3).
-    /// </summary>
+    /// <summary>The checkpoint interval of a log while nothing is flushed. Its idle shards follow that checkpoint (S16).</summary>
     public TimeSpan IdleCheckpointInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How often all collections are scanned for unreferenced files. Zero disables all garbage collection.</summary>

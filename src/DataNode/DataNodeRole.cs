@@ -71,14 +71,16 @@ public sealed class DataNodeRole : IDisposable
             objects, new Retry(time, options.RetryDelayMin, options.RetryDelayMax, FileAttemptsMax) { Failed = _retry.Failed });
         var slots = new MemoryQuota(options.FlushConcurrency); // Used as a semaphore: one unit per running flush.
         var replay = new SegmentReplay(logReader, _retry);
-        var flusher = new SegmentFlusher(catalog, files, flushing, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
+        var small = new SmallSegments(catalog, _retry, options);
+        var flusher = new SegmentFlusher(
+            catalog, files, flushing, small, replay, _live, _budget, slots, _retry, time, stations, _metrics, _log);
         var deletes = new DeleteFlusher(files, flushing, replay, _live, time, _metrics, _log);
         _context = new NodeContext(
             logReader, catalog, flusher, deletes, seals, _budget, memory, _retry, time, stations, _metrics, _log, options);
         _indexBuild = new IndexBuildJob(catalog, files, graphs, compute, _live, memory, _retry, time, stations, _metrics, _log, options);
         _compute = compute;
         _gate = new LoadGate(_budget, options, time);
-        _compaction = new CompactionJob(files, compute, _live, _gate, memory, time, stations, _metrics, _log);
+        _compaction = new CompactionJob(files, compute, _live, _gate, small, memory, time, stations, _metrics, _log);
     }
 
     /// <summary>Peak buffer usage. It may slightly exceed <see cref="DataNodeOptions.BufferBytesMax"/>.</summary>
@@ -93,6 +95,7 @@ public sealed class DataNodeRole : IDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var leases = new LeaseSet();
         _run = (leases, new(_context.Catalog, leases, _files, _live, _context.Time, _metrics, _log, _options) { FindServed = FindServed });
+        using var collector = _run.Collector;
         _metrics.ObserveChannels(leases.Count);
         var node = await _retry.RunAsync(
             "registration", token => _coordinator.RegisterAsync(NodeSession.DataNode, _options.Address, token), stop.Token);

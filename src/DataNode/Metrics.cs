@@ -88,7 +88,7 @@ internal sealed class Metrics : IDisposable
         _compactionLatency.Record(elapsed.TotalMilliseconds);
     }
 
-    public void CheckpointLag(VChannel channel, long milliseconds) =>
+    public void CheckpointLag(PChannel channel, long milliseconds) =>
         _checkpointLag.Record(milliseconds, new KeyValuePair<string, object?>("channel_name", channel.Name));
 
     public void Dispose() => _meter.Dispose();

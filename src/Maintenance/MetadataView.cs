@@ -116,6 +116,8 @@ public sealed class MetadataView : IDisposable
                 {
                     CatalogKeyKind.Checkpoint when CatalogCodec.Checkpoint(entry) is var checkpoint =>
                         (checkpoint.Channel, checkpoint.Position),
+                    CatalogKeyKind.LogCheckpoint when CatalogCodec.LogCheckpoint(entry) is var shared =>
+                        (VChannel.Of(shared.Channel, default, 0), shared.Position),
                     CatalogKeyKind.DeleteFile when CatalogCodec.DeleteFile(entry) is var file => (file.Channel, file.Until),
                     CatalogKeyKind.Segment when CatalogCodec.Segment(entry) is { State: SegmentState.Flushed } segment =>
                         (segment.Channel, segment.End.Next),

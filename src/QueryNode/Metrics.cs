@@ -8,6 +8,7 @@ namespace MiniMilvus.QueryNode;
 /// <summary>Metrics of the query node. Those that have an equivalent in Milvus use its name.</summary>
 internal sealed class QueryNodeMetrics : IDisposable
 {
+    private const int RecallSeriesMax = 100;
     public const string MeterName = "MiniMilvus.QueryNode";
     private readonly Meter _meter = new(MeterName);
     private long _growingRows;
@@ -23,6 +24,7 @@ internal sealed class QueryNodeMetrics : IDisposable
         RowsConsumed = _meter.CreateCounter<long>("milvus_querynode_consumer_msg_count", "{row}", "rows consumed from the log");
         ColdReads = _meter.CreateCounter<long>("minimilvus_querynode_cold_reads", "{request}", "reads that included a cold segment");
         Evictions = _meter.CreateCounter<long>("minimilvus_querynode_evicted_segments", "{segment}", "segments evicted from memory");
+        ShardsClosed = _meter.CreateCounter<long>("minimilvus_querynode_closed_shards", "{shard}", "shards closed because they were idle");
         WaitTime = _meter.CreateHistogram<double>(
             "milvus_querynode_sq_wait_tsafe_latency", "ms", "how long reads waited for tSafe to reach their guarantee timestamp");
         _meter.CreateObservableGauge(
@@ -38,6 +40,7 @@ internal sealed class QueryNodeMetrics : IDisposable
     public Counter<long> RowsConsumed { get; }
     public Counter<long> ColdReads { get; }
     public Counter<long> Evictions { get; }
+    public Counter<long> ShardsClosed { get; }
     public Histogram<double> WaitTime { get; }
 
     public long GrowingRows => Interlocked.Read(ref _growingRows);
@@ -53,6 +56,8 @@ internal sealed class QueryNodeMetrics : IDisposable
 
     public void ObserveSegments(Func<IEnumerable<ShardSnapshot>> shards)
     {
+        _meter.CreateObservableGauge(
+            "minimilvus_querynode_open_shards", () => shards().LongCount(), "{shard}", "shards that follow their log");
         _meter.CreateObservableGauge("minimilvus_querynode_resident_segments", () => shards().Sum(s => (long)s.Sealed.Length),
             "{segment}", "flushed segments that are in memory or mapped");
         _meter.CreateObservableGauge("minimilvus_querynode_cold_segments", () => shards().Sum(s => (long)s.Cold.Length),
@@ -66,12 +71,14 @@ internal sealed class QueryNodeMetrics : IDisposable
         _meter.CreateObservableGauge(
             "milvus_querynode_tsafe_lag_seconds", seconds, "s", "how far the slowest shard's tSafe is behind the clock");
 
-    public void ObserveRecall(Func<FieldRecall[]> fields)
+    public void ObserveRecall(Func<FieldRecall[]> report)
     {
-        _meter.CreateObservableGauge("minimilvus_querynode_recall", () => fields().Select(f => Of(f, f.Recall)),
+        _meter.CreateObservableGauge("minimilvus_querynode_recall", () => Fields().Select(f => Of(f, f.Recall)),
             "", "mean recall of recently sampled queries, compared with an exact scan");
-        _meter.CreateObservableGauge("minimilvus_querynode_recall_samples", () => fields().Select(f => Of(f, f.Samples)),
+        _meter.CreateObservableGauge("minimilvus_querynode_recall_samples", () => Fields().Select(f => Of(f, f.Samples)),
             "{query}", "sampled queries in minimilvus_querynode_recall");
+
+        IEnumerable<FieldRecall> Fields() => report().OrderByDescending(f => f.Samples).Take(RecallSeriesMax);
 
         static Measurement<double> Of(FieldRecall field, double value) =>
             new(value, new("collection_id", field.Collection), new("field_id", field.Field));

@@ -125,8 +125,19 @@ public sealed record QueryNodeOptions
     /// </summary>
     internal bool IsColdSearchExact { get; init; }
 
-    /// <summary>Idle shards share one reader if their pchannel has at least this many shards.</summary>
-    internal int IdleShardsMin { get; init; } = 5;
+    /// <summary>A node with at most this many shards keeps all of them open. With more, a shard opens when it is first used.</summary>
+    [Range(0, int.MaxValue)]
+    public int ShardsKeptOpen { get; init; } = 32;
+
+    /// <summary>On a node with more shards, one that is flushed and unused for this long is closed.</summary>
+    [TimeRange("00:00:00.1", TimeRangeAttribute.TimerMax)]
+    public TimeSpan ShardIdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>How often idle shards are closed. Under memory pressure, this also replaces <see cref="ShardIdleTimeout"/>.</summary>
+    internal TimeSpan ShardCheckInterval => TimeSpan.FromSeconds(Math.Min(5, ShardIdleTimeout.TotalSeconds));
+
+    /// <summary>The limit on the messages of one log that wait for shards that are loading or blocked.</summary>
+    internal long QueuedBytesMax => Math.Min(32 << 20, GrowingBytesMax / 8);
 
     /// <summary>How often to check whether a newly assigned shard has caught up.</summary>
     internal TimeSpan ReplicaReportInterval { get; init; } = TimeSpan.FromMilliseconds(100);

@@ -1,9 +1,7 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
-using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Events;
 using MiniMilvus.Core.Memory;
@@ -15,6 +13,7 @@ using MiniMilvus.Core.Time;
 using MiniMilvus.Index.Hnsw;
 using MiniMilvus.QueryNode.Channels;
 using MiniMilvus.QueryNode.Cold;
+using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Recall;
 using MiniMilvus.QueryNode.Search;
 using MiniMilvus.Storage.Cache;
@@ -47,12 +46,8 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     private readonly ShardRunners _shards;
     private readonly ReplicaReporter _reporter;
     private readonly CrowdedNode _crowded;
-    private readonly ShardDrain _drain;
+    private readonly ShardAssignments _assignments;
     private readonly PlanCache<CompiledFilter?> _filters = new();
-    private readonly AsyncSignal _reconciledChanged = new();
-
-    /// <summary>The catalog snapshot for which shards were last started and stopped. Null while the node is not running.</summary>
-    private volatile CatalogSnapshot? _reconciled;
 
     /// <summary>This node's id, or 0 until it is registered.</summary>
     private long _node;
@@ -76,13 +71,10 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         // When the growing quota is full, shards stop reading the log and reads stall, so writes must be throttled earlier.
         memory.Watch(() => (double)budget.Used / budget.BytesMax);
         _positions = new ReaderPositions(coordinator, options, time, _logger);
-        var idle = new ConcurrentDictionary<PChannel, IdleShards>();
-        _shards = new ShardRunners((channel, collection) => new ShardRunner(
-            channel, collection, log, catalog, _parts, _positions,
-            idle.GetOrAdd(channel.PChannel, _ => new IdleShards(_positions, options.IdleShardsMin)), time, _logger));
+        _assignments = new ShardAssignments(log, catalog, _parts, _positions, time, _logger);
+        _shards = _assignments.Runners;
         _reporter = new ReplicaReporter(catalog, coordinator, _shards, options, time, _logger);
         _crowded = new CrowdedNode(catalog, coordinator, _shards, budget, options, time, _logger);
-        _drain = new ShardDrain(time);
         _safeTimeWaiter = new SafeTimeWaiter(options, new OracleClock(coordinator, time), time, _metrics, stations);
         _metrics.ObserveGrowing(budget);
         _metrics.ObserveSegments(() => _shards.All.Select(s => s.LoadedShard?.Snapshot ?? ShardSnapshot.Empty));
@@ -118,27 +110,14 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             var node = await _coordinator.RegisterAsync(NodeSession.QueryNode, _options.Address, _options.Labels, ct);
             _positions.Registered(node);
             Volatile.Write(ref _node, node);
-            var (revision, isReporting) = (-1L, false);
-            while (true)
-            {
-                var view = revision < 0 ? _catalog.Current : await NextViewAsync(revision, background, ct);
-                revision = view.Revision;
-                _drain.Update(_shards.All, view, node);
-                _shards.Reconcile(WantedShards(view, node), stop.Token);
-                SetReconciled(view);
-                if (!isReporting && !view.Replicas.IsEmpty)
-                {
-                    isReporting = true;
-                    var readiness = new MoveReadiness(ConnectToPeer, _parts, _time);
-                    background = [.. background, _reporter.RunAsync(node, readiness, stop.Token), _crowded.RunAsync(node, stop.Token)];
-                }
-            }
+            background = [.. background, _assignments.RunAsync(node, stop.Token), ReportAsync(node, stop.Token)];
+            await await Task.WhenAny(background); // A loop exits only on failure, which then fails the role.
+            ct.ThrowIfCancellationRequested();
         }
         finally
         {
-            SetReconciled(null);
             stop.Cancel();
-            await Task.WhenAll([_shards.WhenEndedAsync(), .. background])
+            await Task.WhenAll(background)
                 .ContinueWith(static t => t.Exception, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Current);
         }
     }
@@ -218,10 +197,19 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
         }
 
         var runners = record.Channels.Select(_shards.Find).OfType<ShardRunner>().ToList();
-        var progress = runners.Count == 0 ? 0 : (int)runners.Average(r => r.Progress);
-        var segments = runners.Select(r => r.LoadedShard?.Snapshot ?? ShardSnapshot.Empty)
-            .SelectMany(shard => shard.Cold.Select(s => s.Describe(record)).Concat(shard.Segments.Select(s => s.Describe())));
-        var prewarms = runners.ConvertAll(r => r.Prewarm).DefaultIfEmpty(new PrewarmProgress(default, 0, null));
+        var closed = record.Channels.Where(_shards.IsClosed).ToList();
+        var progress = (int)runners.Select(r => r.Progress).Concat(closed.Select(_ => 100)).DefaultIfEmpty().Average();
+        var shards = runners.ConvertAll(r => r.LoadedShard?.Snapshot ?? ShardSnapshot.Empty);
+        var segments = _catalog.Current.SegmentsOf(collection).Values
+            .Where(s => s.State == SegmentState.Flushed && closed.Contains(s.Channel) && record.Partitions.Any(p => p.Id == s.Partition))
+            .Select(s => StoredSegment.Describe(s, record))
+            .Concat(shards.SelectMany(
+                shard => shard.Cold.Select(s => StoredSegment.Describe(s.Record, record))
+                    .Concat(shard.Segments.Select(s => s.Describe()))));
+        var prewarms = runners.Select(r => r.Prewarm)
+            .Concat(closed.Where(_ => record.Prewarm is not null)
+                .Select(c => new PrewarmProgress(record.Prewarm!.At, 0, $"{c} was closed; prewarm it again")))
+            .DefaultIfEmpty(new PrewarmProgress(default, 0, null));
         return ValueTask.FromResult(new LoadStatus(progress, [.. segments])
         {
             Failure = runners.Select(r => r.PersistentFailure).FirstOrDefault(f => f is not null),
@@ -321,64 +309,32 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             TimeToLive.ExpiredAt(record, at), (catalog.FindCollection(record.Id) ?? record).Partitions, cut);
     }
 
-    // Waits for a catalog change or a drain check. A background loop exits early only on failure, which then fails the role.
-    private async Task<CatalogSnapshot> NextViewAsync(long revision, Task[] background, CancellationToken ct)
+    /// <summary>Reports on this node's replicas. A single-process server has none.</summary>
+    private async Task ReportAsync(long node, CancellationToken ct)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task[] timer = _drain.IsActive ? [Task.Delay(ShardDrain.Interval, _time, stop.Token)] : [];
-        var first = await Task.WhenAny([_catalog.ChangedAsync(revision, stop.Token).AsTask(), .. timer, .. background]);
-        stop.Cancel();
-        await first;
-        return _catalog.Current;
-    }
-
-    private void SetReconciled(CatalogSnapshot? view)
-    {
-        _reconciled = view;
-        _reconciledChanged.Pulse();
-    }
-
-    /// <summary>
-    /// Waits until <see cref="RunAsync"/> has applied the latest catalog change. Otherwise a read that directly follows a load could find
-    /// no runner for its shard, or a runner that an earlier release is about to stop.
-    /// </summary>
-    private async Task WaitUntilReconciledAsync(CancellationToken ct)
-    {
-        var revision = _catalog.ChangedRevision;
-        using var loadTimeout = new CancellationTokenSource(_options.LoadWait, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, loadTimeout.Token);
-        for (var next = _reconciledChanged.Next; _reconciled?.Revision < revision; next = _reconciledChanged.Next)
+        for (var view = _catalog.Current; view.Replicas.IsEmpty;)
         {
-            if (await Task.WhenAny(next.WaitAsync(either.Token)) is { IsCanceled: true })
-            {
-                return; // The caller reports the shards that are not ready.
-            }
+            view = await _catalog.ChangedAsync(view.Revision, ct);
         }
+
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task[] loops = [_reporter.RunAsync(node, new(ConnectToPeer, _parts, _time), stop.Token), _crowded.RunAsync(node, stop.Token)];
+        var first = await Task.WhenAny(loops);
+        stop.Cancel();
+        await Task.WhenAny(Task.WhenAll(loops));
+        await first;
     }
 
-    private Dictionary<VChannel, WantedShard> WantedShards(CatalogSnapshot view, long node) =>
-        view.Collections.Values.Where(c => c is { IsLoaded: true, State: DdlState.Created })
-            .SelectMany(c => c.Channels.Where(v => IsAssigned(view, v, node) || _drain.IsDraining(_shards.Find(v)))
-                .Select(v => KeyValuePair.Create(v, new WantedShard(c.Id, VectorIndexes(c))))).ToDictionary();
-
     /// <summary>
-    /// Whether this node should load the shard. A single-process server owns all shards, even while sessions from before a restart are
-    /// still alive. A cluster node that briefly loses its session keeps its shards until they are reassigned, to avoid reloading them.
+    /// Whether each of the collection's shards assigned to this node has loaded or failed permanently. A node with many shards
+    /// waits for none.
     /// </summary>
-    private bool IsAssigned(CatalogSnapshot view, VChannel channel, long node) => _options.Address.Length == 0
-        || (view.Replicas.TryGetValue(channel, out var assigned)
-            && assigned.Replicas.Any(r => r.NodeId == node && r.State != ReplicaState.Full));
-
-    private static ImmutableHashSet<long> VectorIndexes(CollectionRecord collection) =>
-        [.. collection.Indexes.Where(i => collection.Schema.Find(i.Field)?.IsVector == true).Select(i => i.Id)];
-
-    /// <summary>Whether each of the collection's shards assigned to this node has loaded or failed permanently.</summary>
     public bool IsSettled(CollectionId collection)
     {
         var (view, node) = (_catalog.Current, Volatile.Read(ref _node));
         return view.FindCollection(collection) is not { IsLoaded: true } record || (node != 0 && record.Channels.All(c =>
-            IsAssigned(view, c, node)
-                ? _shards.Find(c) is { } runner && (runner.Progress == 100 || IsPermanent(runner.Failure))
+            _assignments.IsAssigned(view, c, node)
+                ? _shards.HasMany || (_shards.Find(c) is { } runner && (runner.Progress == 100 || IsPermanent(runner.Failure)))
                 : !view.ReplicasOf(c).IsEmpty));
     }
 
@@ -401,16 +357,16 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
             throw MiniMilvusException.Invalid(ErrorReason.CollectionNotLoaded, $"collection {record.Name}: not loaded");
         }
 
-        if (_reconciled is { } reconciled && !ReferenceEquals(reconciled.FindCollection(collection), record))
+        if (_assignments.Reconciled is { } reconciled && !ReferenceEquals(reconciled.FindCollection(collection), record))
         {
-            await WaitUntilReconciledAsync(ct);
+            await _assignments.WaitUntilReconciledAsync(ct);
         }
 
         var wanted = channels.IsDefaultOrEmpty ? record.Channels : channels;
         var shards = ImmutableArray.CreateBuilder<LoadedShard>(wanted.Length);
         foreach (var channel in wanted)
         {
-            if (_shards.Find(channel) is { Ready: { } ready } runner)
+            if (_shards.Use(channel) is { Ready: { } ready } runner)
             {
                 runner.WasRead = true;
                 shards.Add(ready);
@@ -439,7 +395,7 @@ public sealed class QueryNodeRole : IQueryNode, IGrowingGraphs, IDisposable
     {
         while (true)
         {
-            var runner = _shards.Find(channel);
+            var runner = _shards.Use(channel);
             var changed = runner?.PhaseChanged;
             if (runner is { Ready: { } shard })
             {

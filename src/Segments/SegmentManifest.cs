@@ -16,6 +16,9 @@ public sealed record SegmentManifest
     /// <summary>Version 1 had no checksum of its own; it is still read.</summary>
     public const int CurrentVersion = 2;
 
+    /// <summary>The manifest is followed by a zero byte and the column files, in its order.</summary>
+    public const int EmbeddingVersion = 3;
+
     public int FormatVersion { get; init; } = CurrentVersion;
     public required SegmentId Segment { get; init; }
     public required CollectionId Collection { get; init; }
@@ -47,6 +50,7 @@ public sealed record SegmentManifest
 
     public static SegmentManifest Decode(ReadOnlySpan<byte> json, string name)
     {
+        json = json.IndexOf((byte)0) is >= 0 and var end ? json[..end] : json;
         var isChecked = ManifestChecksum.Require(json, name);
         SegmentManifest manifest;
         try
@@ -59,10 +63,10 @@ public sealed record SegmentManifest
             throw MiniMilvusException.Corrupted($"{name}: not a manifest: {e.Message}", e);
         }
 
-        if (manifest.FormatVersion is not (1 or CurrentVersion) || (manifest.FormatVersion > 1 && !isChecked) || manifest.Rows < 0
-            || manifest.Files.IsDefaultOrEmpty || manifest.Files.Any(f => f is null || f.Path is null))
+        if (manifest.FormatVersion is not (1 or CurrentVersion or EmbeddingVersion) || (manifest.FormatVersion > 1 && !isChecked)
+            || manifest.Rows < 0 || manifest.Files.IsDefaultOrEmpty || manifest.Files.Any(f => f is null || f.Path is null))
         {
-            throw MiniMilvusException.Corrupted($"{name}: expected a manifest of version 1 or {CurrentVersion} with files and, "
+            throw MiniMilvusException.Corrupted($"{name}: expected a manifest of version 1 to {EmbeddingVersion} with files and, "
                 + $"from version 2 on, a checksum, found version {manifest.FormatVersion}{(isChecked ? "" : " without a checksum")}");
         }
 

@@ -17,28 +17,33 @@ public sealed class SegmentReader
 {
     private readonly IObjectStore _store;
 
-    private SegmentReader(IObjectStore store, SegmentManifest manifest, string path)
+    /// <summary>The column files that follow the manifest in its object, if any.</summary>
+    private readonly ReadOnlyMemory<byte> _embedded;
+
+    private SegmentReader(IObjectStore store, ReadOnlyMemory<byte> content, string path)
     {
         _store = store;
-        Manifest = manifest;
+        Manifest = SegmentManifest.Decode(content.Span, path);
         Path = path;
+        _embedded = content.Span.IndexOf((byte)0) is >= 0 and var end ? content[(end + 1)..] : default;
+        if (Manifest.Files.Where(f => f.IsEmbedded).Sum(f => f.Bytes) is var expected && expected != _embedded.Length)
+        {
+            throw MiniMilvusException.Corrupted($"{path}: expected {expected} bytes after the manifest, found {_embedded.Length}");
+        }
     }
 
     public SegmentManifest Manifest { get; }
 
     public string Path { get; }
 
-    public static async ValueTask<SegmentReader> OpenAsync(IObjectStore store, string manifestPath, CancellationToken ct)
-    {
-        var json = await store.GetAsync(manifestPath, ct);
-        return new SegmentReader(store, SegmentManifest.Decode(json.Span, manifestPath), manifestPath);
-    }
+    public static async ValueTask<SegmentReader> OpenAsync(IObjectStore store, string manifestPath, CancellationToken ct) =>
+        new(store, await store.GetAsync(manifestPath, ct), manifestPath);
 
     /// <summary>One column; NotFound when the segment has none of that field (it was added to the schema later).</summary>
     public async ValueTask<Column> ReadColumnAsync(FieldId field, CancellationToken ct)
     {
         var file = FileOf(field);
-        return Decode(file, await _store.GetAsync(file.Path, ct));
+        return Decode(file, file.IsEmbedded ? CopyEmbedded(file) : await _store.GetAsync(file.Path, ct));
     }
 
     /// <summary>
@@ -60,7 +65,7 @@ public sealed class SegmentReader
     public async ValueTask<(Column Vectors, FileView View)> ViewColumnAsync(FieldId field, CancellationToken ct)
     {
         var file = FileOf(field);
-        var view = await _store.ViewAsync(file.Path, ct);
+        var view = await ViewAsync(file, ct);
         try
         {
             return (Decode(file, view.Bytes, view.Checksum), view);
@@ -131,9 +136,16 @@ public sealed class SegmentReader
             return await new BlockReader(_store, file, BlockTable.Open(file, Manifest.Rows), rows).ReadAsync(ct);
         }
 
-        using var view = await _store.ViewAsync(file.Path, ct);
+        using var view = await ViewAsync(file, ct);
         return Decode(file, view.Bytes, view.Checksum).Take(rows.Span);
     }
+
+    private ValueTask<FileView> ViewAsync(SegmentFile file, CancellationToken ct) =>
+        file.IsEmbedded ? new(FileView.Of(CopyEmbedded(file))) : _store.ViewAsync(file.Path, ct);
+
+    /// <summary>The copy is aligned, and does not keep the other columns in memory.</summary>
+    private byte[] CopyEmbedded(SegmentFile file) =>
+        _embedded.Slice((int)Manifest.Files.TakeWhile(f => f.Field != file.Field).Sum(f => f.Bytes), (int)file.Bytes).ToArray();
 
     private SegmentFile FileOf(FieldId field) => Manifest.Files.FirstOrDefault(f => f.Field == field)
         ?? throw MiniMilvusException.NotFound(ErrorReason.FieldNotFound, $"{Path}: no column of field {field}");

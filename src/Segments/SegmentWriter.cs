@@ -15,6 +15,9 @@ namespace MiniMilvus.Segments;
 /// </summary>
 public static class SegmentWriter
 {
+    /// <summary>The largest total size of the columns that are stored in their manifest's object.</summary>
+    private const int EmbeddedBytesMax = 1 << 20;
+
     /// <param name="rows">The user's fields (dynamic field included), without the tick column.</param>
     /// <param name="ticks">The commit tick of each row.</param>
     /// <returns>The manifest and its path.</returns>
@@ -46,6 +49,8 @@ public static class SegmentWriter
 
         var (min, max) = Bounds(ticks.Span);
         var files = ImmutableArray.CreateBuilder<SegmentFile>(fields.Length + 1);
+        var path = ObjectPaths.Manifest(origin.Collection, origin.Partition, origin.Segment, origin.Attempt);
+        var withheld = origin.MayBeSmall ? new List<(SegmentFile File, byte[] Content)>() : null;
         foreach (var field in fields)
         {
             var values = await column(field, ct);
@@ -55,12 +60,13 @@ public static class SegmentWriter
                     + $"found {values.Rows} rows of field {field} and {ticks.Length} ticks");
             }
 
-            files.Add(await UploadAsync(store, origin, values, ct));
+            await AddAsync(values);
         }
 
-        files.Add(await UploadAsync(store, origin, EncodedColumn.Of(new ScalarColumn<long>(FieldId.Timestamp, DataType.Int64, ticks)), ct));
+        await AddAsync(EncodedColumn.Of(new ScalarColumn<long>(FieldId.Timestamp, DataType.Int64, ticks)));
         var manifest = new SegmentManifest
         {
+            FormatVersion = withheld is null ? SegmentManifest.CurrentVersion : SegmentManifest.EmbeddingVersion,
             Segment = origin.Segment,
             Collection = origin.Collection,
             Partition = origin.Partition,
@@ -74,24 +80,46 @@ public static class SegmentWriter
             MaxTick = max,
             Start = origin.Start,
             End = origin.End,
-            Files = files.MoveToImmutable(),
+            Files = withheld is null
+                ? files.MoveToImmutable()
+                : [.. files.Select(f => f with { Path = path, IsEmbedded = true, Blocks = default })],
             Compaction = origin.Compaction,
         };
-        var path = ObjectPaths.Manifest(origin.Collection, origin.Partition, origin.Segment, origin.Attempt);
-        await store.PutAsync(path, new ReadOnlySequence<byte>(manifest.Encode()), PutCondition.Always, ct);
+        await PutAsync(path, new(withheld is null ? manifest.Encode() : [.. manifest.Encode(), 0, .. Concatenate(withheld)]));
         return (manifest, path);
-    }
 
-    private static async ValueTask<SegmentFile> UploadAsync(
-        IObjectStore store, SegmentOrigin origin, EncodedColumn column, CancellationToken ct)
-    {
-        var path = ObjectPaths.ColumnFile(origin.Collection, origin.Partition, origin.Segment, column.Field, origin.Attempt);
-        var file = column.File;
+        // Columns are withheld for as long as they fit into the manifest's object.
+        async Task AddAsync(EncodedColumn values)
+        {
+            var file = Describe(origin, values);
+            files.Add(file);
+            if (withheld is not null && files.Sum(f => f.Bytes) <= EmbeddedBytesMax)
+            {
+                withheld.Add((file, values.File.ToArray()));
+                return;
+            }
+
+            await Task.WhenAll((withheld ?? []).Select(w => PutAsync(w.File.Path, new(w.Content))));
+            withheld = null;
+            await PutAsync(file.Path, values.File);
+        }
 
         // Always, not IfAbsent: the attempt is ours alone, and a put whose reply was lost must be repeatable (W14).
-        await store.PutAsync(path, file, PutCondition.Always, ct);
-        var checksum = SealedFile.WholeChecksum(file.Slice(file.Length - SealedFile.FooterBytes).ToArray());
-        return new SegmentFile(column.Field, column.Type, path, file.Length, checksum) { Blocks = BlockTable.Encode(column) };
+        async Task PutAsync(string key, ReadOnlySequence<byte> content) => await store.PutAsync(key, content, PutCondition.Always, ct);
+    }
+
+    private static ReadOnlySpan<byte> Concatenate(List<(SegmentFile File, byte[] Content)> files)
+    {
+        var all = new ArrayBufferWriter<byte>();
+        files.ForEach(f => all.Write(f.Content));
+        return all.WrittenSpan;
+    }
+
+    private static SegmentFile Describe(SegmentOrigin origin, EncodedColumn column)
+    {
+        var path = ObjectPaths.ColumnFile(origin.Collection, origin.Partition, origin.Segment, column.Field, origin.Attempt);
+        var checksum = SealedFile.WholeChecksum(column.File.Slice(column.File.Length - SealedFile.FooterBytes).ToArray());
+        return new SegmentFile(column.Field, column.Type, path, column.File.Length, checksum) { Blocks = BlockTable.Encode(column) };
     }
 
     private static (Timestamp Min, Timestamp Max) Bounds(ReadOnlySpan<long> ticks)

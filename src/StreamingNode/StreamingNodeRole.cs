@@ -50,6 +50,7 @@ public sealed class StreamingNodeRole(
 
     private readonly AppendService _service = new(time, stations);
     private readonly ReopenBackoff _backoff = new();
+    private readonly WriteShares _shares = new();
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<PChannel, (ChannelAssignment Assignment, CancellationTokenSource Stop, Task Running)> _ownerships = [];
 
@@ -187,6 +188,9 @@ public sealed class StreamingNodeRole(
         }
     }
 
+    /// <summary>Set for a log in a bucket, where the absence of its newest object means that the bucket was rolled back (D2).</summary>
+    internal bool KeepsLastMessage { get; init; }
+
     /// <summary>The logs and shards whose writes this node rejects.</summary>
     internal IEnumerable<FaultReport> Rejections =>
     [
@@ -298,6 +302,7 @@ public sealed class StreamingNodeRole(
                 owner.Backlog.Release(LogTruncation.LowestCheckpoint(catalog.Current, assignment.Channel, owner.Confirmed));
             }
 
+            owner.Throttle.Shares = _shares;
             _service.Add(owner);
             hasOpened = true;
             _backoff.Errors.TryRemove(assignment.Channel, out _);
@@ -400,7 +405,10 @@ public sealed class StreamingNodeRole(
     private async Task RunTruncationLoopAsync(ChannelOwner owner, CancellationToken ct)
     {
         var holds = new SubscriptionHolds(owner.Assignment.Channel, woodpecker, options.SubscriptionHoldBytes, time);
-        var truncation = _truncations[owner] = new LogTruncation(woodpecker, catalog, meta, holds, stations);
+        var truncation = _truncations[owner] = new LogTruncation(woodpecker, catalog, meta, holds, stations)
+        {
+            KeepsLastMessage = KeepsLastMessage,
+        };
         var until = LogPosition.Beginning;
         while (!ct.IsCancellationRequested)
         {

@@ -82,6 +82,7 @@ public sealed class GarbageTests
         var before = await KeysAsync(world);
         await world.Coordinator.RemoveAsync(CatalogKeys.Collection(lost.Collection));
         await world.Coordinator.RemoveAsync(CatalogKeys.Checkpoint(lost));
+        await world.Coordinator.RemoveAsync(CatalogKeys.LogCheckpoint(lost.PChannel));
         await using var node = world.Start();
         var other = await world.CreateCollectionAsync(11);
         await world.ManualFlushAsync(other);

@@ -9,7 +9,9 @@ public sealed class StoredPostingsTests(RestServer server) : IClassFixture<RestS
     public async Task Flushed_text_gets_index_files_and_is_forked_verified_and_backed_up()
     {
         await server.PostAsync("collections/create", "notes", TextRequests.Bm25Schema("'enable_match': true"));
-        await server.PostAsync("entities/insert", "notes", "'data': [{'id': 1, 'text': 'red fox'}, {'id': 2, 'text': 'red hen'}]");
+        var filler = string.Concat(Enumerable.Range(3, 1024).Select(id => $", {{'id': {id}, 'text': 'oak'}}")); // Not a small segment.
+        await server.PostAsync(
+            "entities/insert", "notes", $"'data': [{{'id': 1, 'text': 'red fox'}}, {{'id': 2, 'text': 'red hen'}}{filler}]");
         await server.PostAsync("snapshots/create", "notes", "'snapshotName': 's'"); // Flushes the rows.
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(5));
         while (Directory.GetFiles(Path.Combine(server.Folder, "objects"), "*.idx", SearchOption.AllDirectories).Length < 2)

@@ -1,8 +1,8 @@
-using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Memory;
 using MiniMilvus.QueryNode.Channels;
+using MiniMilvus.QueryNode.Dispatch;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Tests;
@@ -98,12 +98,14 @@ public sealed class CrowdedNodeTests : IDisposable
 
         var positions = new ReaderPositions(world.Coordinator, options, world.Time, world.Journal);
         positions.Registered(Self);
-        var (parts, idle) = (BareShard.PartsOf(options, world), new IdleShards(positions, options.IdleShardsMin));
+        var parts = BareShard.PartsOf(options, world);
         _budget = parts.Growing;
-        var shards = new ShardRunners((channel, collection) => new ShardRunner(
-            channel, collection, world.Log, world.Catalog, parts, positions, idle, world.Time, world.Journal));
-        var wanted = new WantedShard(World.Collection, ImmutableHashSet<long>.Empty);
-        shards.Reconcile(world.Channels.ToDictionary(c => c, _ => wanted), _stop.Token);
+        var log = new LogDispatcher(world.Channels[0].PChannel, world.Log, options.QueuedBytesMax, _ => { });
+        var shards = new ShardRunners(
+            (channel, _) => new(channel, World.Collection, log, world.Catalog, parts, positions, world.Time, world.Journal),
+            world.Catalog, parts);
+        shards.Reconcile(world.Catalog.Current, [(World.Collection, world.Channels)]);
+        _stop.Token.Register(() => _ = shards.StopAllAsync());
         _ = new CrowdedNode(world.Catalog, world.Coordinator, shards, _budget, options, _time, world.Journal).RunAsync(Self, _stop.Token);
     }
 

@@ -46,6 +46,11 @@ public sealed class SeedTests(ITestOutputHelper output)
     [Trait("Speed", "Slow"), Trait("Slices", "All")]
     public void Coordinator_failovers_keep_every_invariant() => Run("coordinators", 1);
 
+    /// <summary>S16.</summary>
+    [Fact]
+    [Trait("Speed", "Slow"), Trait("Slices", "All")]
+    public void Shards_that_open_and_close_keep_every_invariant() => Run("tenants", 3);
+
     /// <summary>Q13, Q14, Q15.</summary>
     [Fact]
     [Trait("Speed", "Slow"), Trait("Slices", "All")]

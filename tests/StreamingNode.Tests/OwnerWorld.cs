@@ -35,7 +35,7 @@ internal sealed class OwnerWorld : IAsyncDisposable
 
     public ScriptedLog Log { get; } = new();
 
-    public FakeCoordinator Coordinator { get; } = new();
+    public FakeCoordinator Coordinator { get; init; } = new();
 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unbounded;
     public StreamingNodeOptions Options { get; init; } = new() { SegmentRowsMax = 10 };

@@ -50,6 +50,16 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
         await AssertRejectedAsync(ErrorReason.InvalidParameter, Key(1, fingerprint: 9));
     }
 
+    /// <summary>D2, T3: a keyed append is a transaction, which is kept from its Begin.</summary>
+    [Fact]
+    public async Task Log_in_a_bucket_keeps_its_last_transaction_although_no_consumer_needs_it()
+    {
+        await AppendAsync(Key(1));
+        var before = _world.Log.Count;
+        await AppendAsync(Key(2));
+        await TruncateAsync(keptEntries: _world.Log.Count - before);
+    }
+
     [Fact]
     public async Task Key_survives_truncations_of_the_log_by_several_owners()
     {
@@ -237,15 +247,16 @@ public sealed class ReceiptTests : IAsyncLifetime, IAsyncDisposable
     }
 
     /// <summary>The catalog is empty, so the whole log is truncated.</summary>
-    private async Task TruncateAsync()
+    private async Task TruncateAsync(int keptEntries = 0)
     {
         using var meta = new MemoryMetaStore(_world.Time);
         using var stop = new CancellationTokenSource();
         var catalog = new CatalogView(meta, _world.Time);
         var running = catalog.RunAsync(stop.Token);
         var holds = new SubscriptionHolds(_owner.Assignment.Channel, _world.Log, 0, _world.Time);
-        await new LogTruncation(_world.Log, catalog, meta, holds, NoStations.Instance).TruncateAsync(_owner, default);
-        Assert.Equal(new LogPosition(0, _world.Log.Count), _world.Log.TruncatedUntil);
+        await new LogTruncation(_world.Log, catalog, meta, holds, NoStations.Instance) { KeepsLastMessage = keptEntries > 0 }
+            .TruncateAsync(_owner, default);
+        Assert.Equal(new LogPosition(0, _world.Log.Count - keptEntries), _world.Log.TruncatedUntil);
         stop.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
     }

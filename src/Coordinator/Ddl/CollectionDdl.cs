@@ -38,6 +38,9 @@ internal sealed class CollectionDdl(
     /// <summary>Counts the shards of a fork for the placement of later collections. Call it under the gate.</summary>
     public void CountShards(CollectionRecord fork) => _shards.Add(fork);
 
+    /// <inheritdoc cref="ShardPlacement.RequireCapacityAsync"/>
+    public ValueTask RequireCapacityAsync(CancellationToken ct) => _shards.RequireCapacityAsync(ct);
+
     /// <summary>Finishes a creation for which a client is waiting.</summary>
     public async ValueTask<long> CompleteCreateAsync(CollectionRecord record, CancellationToken ct)
     {
@@ -206,6 +209,7 @@ internal sealed class CollectionDdl(
             await context.AppendToShardsAsync(record, new DropCollectionBody(record.Id), ct);
         }
 
+        await _shards.ReleaseLogsAsync(record, ct);
         await _snapshots.DropAllAsync(record.Id, ct);
         var gone = new List<string>();
         foreach (var prefix in new[]

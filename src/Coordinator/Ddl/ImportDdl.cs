@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MiniMilvus.Coordinator.Segments;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -204,8 +205,7 @@ internal sealed class ImportDdl(DdlContext context)
         var until = now.Minus(s_partAge);
         foreach (var channel in record.Channels)
         {
-            var entry = await context.Meta.GetAsync(CatalogKeys.Checkpoint(channel), ct);
-            var saved = entry is null ? Timestamp.Zero : CatalogCodec.Checkpoint(entry).Tick;
+            var saved = (await CheckpointCatalog.FindAsync(context.Meta, channel, ct))?.Tick ?? Timestamp.Zero;
             until = saved < until ? saved : until;
         }
 

@@ -17,11 +17,12 @@ internal sealed class ShardPlacement(DdlContext context, IReadOnlyList<PChannel>
 {
     /// <summary>How many shards each log has; null until they are needed. Read and changed under the gate of the catalog.</summary>
     private Dictionary<PChannel, int>? _shards;
+    private int _collections;
 
     /// <summary>Under the gate of the catalog. <see cref="Add"/> counts what it gives, once the collection's record stands.</summary>
     public async ValueTask<ImmutableArray<VChannel>> PlaceAsync(CollectionId collection, int shards, CancellationToken ct)
     {
-        _shards ??= Count(await context.Meta.RangeAsync(CatalogKeys.CollectionPrefix, ct));
+        await RequireCapacityAsync(ct);
         var placed = ImmutableArray.CreateBuilder<VChannel>(shards);
         for (var i = 0; i < shards; i++)
         {
@@ -29,6 +30,33 @@ internal sealed class ShardPlacement(DdlContext context, IReadOnlyList<PChannel>
         }
 
         return placed.MoveToImmutable();
+    }
+
+    /// <summary>Throws if there is no room for another collection. Call it under the gate of the catalog.</summary>
+    public async ValueTask RequireCapacityAsync(CancellationToken ct)
+    {
+        _shards ??= Count(await context.Meta.RangeAsync(CatalogKeys.CollectionPrefix, ct));
+        if (_collections >= context.Options.CollectionsMax)
+        {
+            throw MiniMilvusException.Invalid($"the limit of {context.Options.CollectionsMax} collections is reached; drop one, "
+                + "keep tenants in one collection with a partition key, or raise Coordinator:CollectionsMax");
+        }
+    }
+
+    /// <summary>
+    /// Removes the checkpoint of each log that a drop has left without shards, so that nothing holds back its truncation.
+    /// </summary>
+    public async ValueTask ReleaseLogsAsync(CollectionRecord dropped, CancellationToken ct)
+    {
+        using var gate = await context.Gate.EnterAsync(ct);
+        var logs = dropped.Channels.Select(c => c.PChannel).Distinct().Where(log => _shards?.GetValueOrDefault(log) is null or <= 0)
+            .ToList();
+        if (logs.Count > 0)
+        {
+            // The counts miss a collection whose creation had an unknown outcome, and its shards may rely on the checkpoint.
+            var shards = _shards = Count(await context.Meta.RangeAsync(CatalogKeys.CollectionPrefix, ct));
+            await context.Meta.DeleteAsync(logs.Where(log => shards.GetValueOrDefault(log) == 0).Select(CatalogKeys.LogCheckpoint), ct);
+        }
     }
 
     public void Add(CollectionRecord created) => Change(created, 1);
@@ -86,8 +114,9 @@ internal sealed class ShardPlacement(DdlContext context, IReadOnlyList<PChannel>
     private Dictionary<PChannel, int> Count(MetaRange collections)
     {
         var counts = channels.ToDictionary(c => c, _ => 0);
-        foreach (var shard in collections.Entries.Select(CatalogCodec.Collection)
-            .Where(c => c.State != DdlState.Dropping).SelectMany(c => c.Channels))
+        var live = collections.Entries.Select(CatalogCodec.Collection).Where(c => c.State != DdlState.Dropping).ToList();
+        _collections = live.Count;
+        foreach (var shard in live.SelectMany(c => c.Channels))
         {
             counts[shard.PChannel] = counts.GetValueOrDefault(shard.PChannel) + 1;
         }
@@ -97,6 +126,7 @@ internal sealed class ShardPlacement(DdlContext context, IReadOnlyList<PChannel>
 
     private void Change(CollectionRecord collection, int by)
     {
+        _collections += by;
         foreach (var shard in _shards is null ? [] : collection.Channels)
         {
             _shards![shard.PChannel] = _shards.GetValueOrDefault(shard.PChannel) + by;

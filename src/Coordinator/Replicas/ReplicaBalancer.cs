@@ -28,27 +28,41 @@ public sealed class ReplicaBalancer(IMetaStore meta, CatalogView catalog, TimePr
 
     public async Task RunAsync(CancellationToken ct)
     {
-        var view = catalog.Current;
+        using var watcher = catalog.Watch();
+        CatalogSnapshot? planned = null;
         while (true)
         {
             try
             {
-                if (view.QueryNodes.Any() && (HasOwnProcesses(view) || view.ResourceGroups.All.Length > 1))
+                var (view, changed) = watcher.Take();
+                if (view.QueryNodes.Any() && (HasOwnProcesses(view) || view.ResourceGroups.All.Length > 1)
+                    && (planned is null || MayChangePlan(planned, view, changed)))
                 {
+                    planned = view;
                     await catalog.WaitForRevisionAsync(await ApplyAsync(view, ct), ct);
                     await Task.Delay(s_pause, time, ct);
                 }
 
-                view = await catalog.ChangedAsync(view.Revision, ct);
+                await catalog.ChangedAsync(view.Revision, ct);
             }
             catch (MiniMilvusException e) when (e.IsRetriable)
             {
                 Log.AssignmentPostponed(logger, e);
                 await Task.Delay(s_pauseAfterFailure, time, ct);
-                view = catalog.Current;
+                planned = null;
             }
         }
     }
+
+    /// <summary>A plan covers all shards, so checkpoints and the flushes of small collections do not cause one.</summary>
+    private static bool MayChangePlan(CatalogSnapshot before, CatalogSnapshot now, IEnumerable<CollectionId> changed) =>
+        (before.Sessions, before.Replicas, before.Collections, before.Databases)
+            != (now.Sessions, now.Replicas, now.Collections, now.Databases)
+        || before.ResourceGroups != now.ResourceGroups
+        || changed.Any(id => FlushedBytes(before, id) / ReplicaPlan.BytesOfShard != FlushedBytes(now, id) / ReplicaPlan.BytesOfShard);
+
+    private static long FlushedBytes(CatalogSnapshot view, CollectionId collection) =>
+        view.SegmentsOf(collection).Values.Where(s => s.State == SegmentState.Flushed).Sum(s => s.Bytes);
 
     /// <returns>The catalog revision that includes the changes.</returns>
     private async ValueTask<long> ApplyAsync(CatalogSnapshot view, CancellationToken ct)

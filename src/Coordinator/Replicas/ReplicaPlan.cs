@@ -24,7 +24,7 @@ internal sealed record ShardLoad(VChannel Channel, ImmutableArray<string> Groups
 internal sealed class ReplicaPlan
 {
     /// <summary>A fixed cost per shard, so that empty shards are balanced too.</summary>
-    private const long BytesOfShard = 1 << 20;
+    public const long BytesOfShard = 1 << 20;
 
     /// <summary>Shards are moved only if the moves together reduce a node's load by at least a tenth.</summary>
     private const int GainShare = 10;

@@ -175,9 +175,7 @@ internal sealed class CompactionCatalog(IMetaStore meta, TermFence fence, ILogge
     /// </summary>
     private async ValueTask<LogPosition> LowestNeededAsync(VChannel channel, CancellationToken ct)
     {
-        var lowest = await meta.GetAsync(CatalogKeys.Checkpoint(channel), ct) is { } checkpoint
-            ? CatalogCodec.Checkpoint(checkpoint).Position
-            : LogPosition.Beginning;
+        var lowest = (await CheckpointCatalog.FindAsync(meta, channel, ct))?.Position ?? LogPosition.Beginning;
         foreach (var reader in (await meta.RangeAsync(CatalogKeys.Readers(channel.PChannel), ct)).Entries)
         {
             lowest = LogPosition.Min(lowest, LogPosition.Parse(Encoding.ASCII.GetString(reader.Value.Span)));

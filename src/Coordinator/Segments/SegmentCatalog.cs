@@ -20,6 +20,8 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
     private readonly TermFence _fence = new(meta);
     private readonly CompactionCatalog _compactions = new(meta, new TermFence(meta), logger);
     private readonly DeleteFileCatalog _deletes = new(meta, new TermFence(meta));
+    private readonly CheckpointCatalog _checkpoints = new(meta, new TermFence(meta));
+    private readonly SegmentRegistrar _registrar = new(meta);
     private readonly ReplicaReports _replicas = new(meta);
     private readonly InheritedFiles _inherited = new(meta, new TermFence(meta), copies);
 
@@ -48,15 +50,7 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
         {
             case RegisterGrowing register:
                 requireStreamingTerm(register.Channel.PChannel, register.Term);
-                await UpdateSegmentAsync(register.Collection, register.Segment, [], stored => stored ?? new SegmentRecord
-                {
-                    Id = register.Segment,
-                    Collection = register.Collection,
-                    Partition = register.Partition,
-                    Channel = register.Channel,
-                    State = SegmentState.Growing,
-                    SchemaVersion = register.SchemaVersion,
-                }, ct);
+                await _registrar.RegisterAsync(register, ct);
                 break;
             case CommitFlush flush:
                 await UpdateSegmentAsync(flush.Segment.Collection, flush.Segment.Id, await _fence.OfAsync(commit, ct),
@@ -92,8 +86,10 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
                         stored => SegmentSteps.Deletes(stored, deletes.File), ct);
                 break;
             case AdvanceCheckpoint or ReportJob or ReportErasure:
-                await PutAsync(commit.Channel, CatalogKeys.Checkpoint(commit.Channel), await _fence.OfAsync(commit, ct),
-                    stored => SegmentSteps.Checkpoint(stored, commit), ct);
+                await _checkpoints.ChangeAsync(commit, ct);
+                break;
+            case AdvanceLogCheckpoint advance:
+                await _checkpoints.AdvanceAsync(advance, ct);
                 break;
             case BeginCompaction begin:
                 await _compactions.BeginAsync(begin, ct);
@@ -175,7 +171,7 @@ internal sealed class SegmentCatalog(IMetaStore meta, Action<PChannel, Term> req
             var owner = await meta.GetAsync(parent, ct);
             if (owner is null || CatalogCodec.Collection(owner).State == DdlState.Dropping)
             {
-                return; // A dropped collection keeps no checkpoints and no delete files.
+                return; // A dropped collection keeps no delete files.
             }
 
             var stored = await meta.GetAsync(key, ct);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 
@@ -46,14 +47,13 @@ internal static class SegmentSteps
             : default(ReadOnlyMemory<byte>?);
 
     /// <summary>A checkpoint only moves forward. Reports change it only if it exists.</summary>
-    public static ReadOnlyMemory<byte>? Checkpoint(MetaEntry? stored, SegmentCommit commit)
+    public static ChannelCheckpoint? Checkpoint(ChannelCheckpoint? old, SegmentCommit commit)
     {
-        var old = stored is null ? null : CatalogCodec.Checkpoint(stored);
         var failures = old?.Failures ?? ImmutableSortedDictionary<string, string>.Empty;
         var next = commit switch
         {
             AdvanceCheckpoint to when old is null || to.Position > old.Position || (to.Position == old.Position && to.Tick > old.Tick) =>
-                new ChannelCheckpoint(to.Channel, to.Position, to.Tick, to.Term)
+                new ChannelCheckpoint(to.Channel, to.Position, Timestamp.Later(to.Tick, old?.Tick ?? default), to.Term)
                 {
                     Failures = failures.RemoveRange([ReportJob.Flush, ReportJob.Replay]),
                     ErasedUntil = old?.ErasedUntil ?? default,
@@ -63,8 +63,6 @@ internal static class SegmentSteps
             ReportErasure erased when erased.Until > old?.ErasedUntil => old with { ErasedUntil = erased.Until },
             _ => null,
         };
-        return next is null
-            ? default(ReadOnlyMemory<byte>?)
-            : CatalogCodec.Encode(next.Failures is { IsEmpty: true } ? next with { Failures = null } : next);
+        return next?.Failures is { IsEmpty: true } ? next with { Failures = null } : next;
     }
 }

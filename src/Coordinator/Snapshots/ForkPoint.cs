@@ -1,11 +1,11 @@
 using System.Globalization;
 using MiniMilvus.Coordinator.Ddl;
+using MiniMilvus.Coordinator.Segments;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Time;
-using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.Coordinator.Snapshots;
 
@@ -83,8 +83,7 @@ internal sealed class ForkPoint(DdlContext context)
     {
         foreach (var channel in collection.Channels)
         {
-            var entry = await context.Meta.GetAsync(CatalogKeys.Checkpoint(channel), ct);
-            if (entry is null || CatalogCodec.Checkpoint(entry).Tick < at)
+            if (await CheckpointCatalog.FindAsync(context.Meta, channel, ct) is not { } checkpoint || checkpoint.Tick < at)
             {
                 return false;
             }

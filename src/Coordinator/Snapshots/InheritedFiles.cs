@@ -54,6 +54,7 @@ internal sealed class InheritedFiles(IMetaStore meta, TermFence fence, SegmentCo
                 MinTick = repaired.MinTick,
                 MaxTick = repaired.MaxTick,
                 Keys = repaired.Keys,
+                IsSmall = repaired.IsSmall,
                 Indexes = repaired.CompactedFrom.IsEmpty ? copy.Indexes : [], // As in SegmentSteps.Flush.
             })
             : default(ReadOnlyMemory<byte>?);

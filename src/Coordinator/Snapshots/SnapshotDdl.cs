@@ -77,6 +77,7 @@ internal sealed class SnapshotDdl(DdlContext context, CollectionDdl collections,
         async ValueTask<long?> CommitAsync(RecordCopy copy, CollectionRecord contents, MetaEntry owner)
         {
             await RequireFreeNameAsync(command.TargetDatabase, command.Target, ct);
+            await collections.RequireCapacityAsync(ct);
             var now = await context.NowAsync(ct);
             fork = contents with
             {

@@ -22,6 +22,7 @@ namespace MiniMilvus.Core.Catalog;
 [JsonSerializable(typeof(ImportRecord))]
 [JsonSerializable(typeof(SnapshotRecord))]
 [JsonSerializable(typeof(ChannelCheckpoint))]
+[JsonSerializable(typeof(LogCheckpoint))]
 [JsonSerializable(typeof(ChannelAssignment))]
 [JsonSerializable(typeof(NodeSession))]
 [JsonSerializable(typeof(ShardReplicas))]

@@ -10,6 +10,7 @@ public static class DiskErrors
     internal const int NoSpaceOnUnix = 28;
     private const int UnreadableOnUnix = 5;
     private const int ReadOnlyOnUnix = 30;
+    private const int TooManyFilesOnUnix = 24;
     private const int ReadOnlyOnWindows = unchecked((int)0x80070013);
     private const int UnreadableOnWindows = unchecked((int)0x80070017); // its checksum fails
 
@@ -45,5 +46,6 @@ public static class DiskErrors
 
     /// <summary>Unavailable, with DiskFull as its reason when that is what happened.</summary>
     public static MiniMilvusException ToUnavailable(IOException error, string what) =>
-        MiniMilvusException.Unavailable(IsNoSpace(error) ? ErrorReason.DiskFull : ErrorReason.NotReady, $"{what}: {error.Message}", error);
+        MiniMilvusException.Unavailable(IsNoSpace(error) ? ErrorReason.DiskFull : ErrorReason.NotReady, $"{what}: {error.Message}"
+            + (error.HResult == TooManyFilesOnUnix ? "; raise the limit on open files (ulimit -n)" : ""), error);
 }

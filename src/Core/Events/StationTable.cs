@@ -33,7 +33,8 @@ public static class StationTable
         Row(Station.IndexBuilt, 18, "indexed", "DataNode/Indexing/IndexBuildJob", "a checksummed index file exists"),
         Row(Station.Handoff, 19, "handed over", "QueryNode/Sealed/SegmentHandoff",
             "the sealed segment atomically replaces the growing one"),
-        Row(Station.CheckpointAdvanced, 20, "below the checkpoint", "DataNode/Channels/ShardScheduler", "the data node will not replay it"),
+        Row(Station.CheckpointAdvanced, 20, "below the checkpoint", "DataNode/Checkpoints/Checkpointer",
+            "the data node will not replay it"),
         Row(Station.LogTruncated, 21, "truncated", "StreamingNode/Checkpoint/LogTruncation", "no consumer needs the log entry"),
         Row(Station.SegmentCompacted, 22, "compacted", "DataNode/Compaction/CompactionJob", "one segment replaces several"),
 

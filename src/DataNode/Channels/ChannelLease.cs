@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Concurrency;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Core.Time;
+using MiniMilvus.DataNode.Checkpoints;
 
 namespace MiniMilvus.DataNode.Channels;
 
@@ -20,8 +22,13 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
     private readonly CancellationTokenSource _lost = new();
     private readonly ConcurrentDictionary<CollectionId, bool> _writtenCollections = new();
 
+    private long _checkpoints;
+
     public PChannel Channel { get; } = channel;
     public Term Term { get; } = term;
+    /// <summary>Stands for the shard in commits that concern the whole pchannel.</summary>
+    public VChannel WholeLog => VChannel.Of(Channel, default, 0);
+
     /// <summary>Cancelled when this node is fenced or releases the channel.</summary>
     public CancellationToken Lost => _lost.Token;
 
@@ -56,6 +63,8 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
         }
     }
 
+    public bool HasWritten(CollectionId collection) => _writtenCollections.ContainsKey(collection);
+
     public void ForgetCollection(CollectionId collection) => _writtenCollections.TryRemove(collection, out _);
 
     /// <summary>Commits, retrying while the coordinator is unavailable. Throws Fenced if the term is stale.</summary>
@@ -67,7 +76,7 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
                 $"expected a commit for {Channel} in term {Term}, found {commit.Channel} in term {commit.Term}");
         }
 
-        if (commit is not (ConfirmTerm or ReportJob or ReportErasure))
+        if (commit is not (ConfirmTerm or ReportJob or ReportErasure or AdvanceLogCheckpoint))
         {
             // The commit's files already exist, so garbage collection must check this collection even if the commit fails.
             _writtenCollections.TryAdd(commit.Channel.Collection, true);
@@ -79,6 +88,16 @@ internal sealed class ChannelLease(PChannel channel, Term term, ICoordinator coo
             return true;
         }, ct);
     }
+
+    /// <summary>
+    /// Commits the checkpoint of the log. From then on, the coordinator ignores the earlier ones that are still in transit.
+    /// </summary>
+    public ValueTask AdvanceAsync(
+        ResumePoint log, ImmutableArray<AdvanceCheckpoint> held, ImmutableArray<VChannel> released, CancellationToken ct) =>
+        CommitAsync(new AdvanceLogCheckpoint(WholeLog, Term, ++_checkpoints, log.Position, log.Tick, held, released), ct);
+
+    /// <summary>Keeps a commit of an earlier worker in this term from changing the checkpoints that the next one starts from.</summary>
+    public ValueTask FenceCheckpointsAsync(CancellationToken ct) => _checkpoints == 0 ? default : AdvanceAsync(default, [], [], ct);
 
     /// <summary>Records in the shard's checkpoint that a kind of job has begun or ceased to fail.</summary>
     public async ValueTask<bool> ReportAsync(ChannelCheckpoint? known, string job, string? error, CancellationToken ct) =>

@@ -61,7 +61,10 @@ internal sealed class ChannelWorker
             }
             catch (MiniMilvusException e) when (e.Kind == ErrorKind.Corrupted)
             {
-                foreach (var known in context.Catalog.Current.Checkpoints.Values.Where(c => c.Channel.PChannel == lease.Channel))
+                // The checkpoint of a log records this failure for all of its shards.
+                var catalog = context.Catalog.Current;
+                foreach (var known in catalog.Checkpoints.Values.Where(c => c.Channel.PChannel == lease.Channel)
+                    .Take(catalog.LogCheckpoints.ContainsKey(lease.Channel) ? 1 : int.MaxValue))
                 {
                     await lease.ReportAsync(known, ReportJob.Replay, e.Message, ct);
                 }
@@ -115,10 +118,15 @@ internal sealed class ChannelWorker
     private async Task LoopAsync(CancellationTokenSource stop)
     {
         var ct = stop.Token;
+        await _lease.FenceCheckpointsAsync(ct);
         await _context.Retry.RunAsync("reading the catalog", token => _context.Catalog.RefreshAsync(token), ct);
         var from = _shards.Open();
         _progress = new ReadProgress(new ResumePoint(from, default));
-        var scheduler = new ShardScheduler(_context, _lease, _shards, _jobs, ct);
+        var checkpointer = new Checkpointer(_context, _lease, _shards, _jobs, ct)
+        {
+            CanRelease = await Checkpointer.CanReleaseAsync(_context, ct),
+        };
+        var scheduler = new ShardScheduler(_context, _lease, _shards, _jobs, checkpointer, ct);
         var consumer = new MessageConsumer(_context, _shards, scheduler);
         Log.ChannelAcquired(_context.Log, _lease.Channel, _lease.Term, from, _shards.All.Count);
         await using var reader = new ChannelReader(_context.LogReader, _lease.Channel, from, _context.Options, _context.Time, _context.Log);
@@ -140,9 +148,15 @@ internal sealed class ChannelWorker
                 }
 
                 var drain = _lease.Drain is { } request && _consumedTick >= request.Until ? request : null;
-                if (Interlocked.Exchange(ref _timerFired, 0) != 0 || drain is not null)
+                var sweeps = Interlocked.Exchange(ref _timerFired, 0) != 0 || drain is not null;
+                if (sweeps)
                 {
                     Sweep(consumer, scheduler, now, timer);
+                }
+
+                if ((sweeps || checkpointer.IsAwaited) && checkpointer.StartIfDue(_progress.Point, now) is { } wait)
+                {
+                    ScheduleSweep(wait, timer);
                 }
 
                 if (_jobs.IsEmpty)
@@ -215,7 +229,7 @@ internal sealed class ChannelWorker
         }
     }
 
-    /// <summary>Starts time-based work: rate-limited checkpoints, flushes of old deletes and seal requests.</summary>
+    /// <summary>Starts time-based work: flushes of old deletes and seal requests.</summary>
     private void Sweep(MessageConsumer consumer, ShardScheduler scheduler, long now, ITimer timer)
     {
         _sweepAt = null;
@@ -223,12 +237,6 @@ internal sealed class ChannelWorker
         foreach (var shard in _shards.All.ToArray())
         {
             scheduler.StartDueWork(shard, _progress.Point, now);
-            if (!shard.CheckpointInFlight && shard.NeedsCheckpoint(shard.Candidate(_progress.Point)))
-            {
-                var interval = shard.IsActive ? _context.Options.CheckpointInterval : _context.Options.IdleCheckpointInterval;
-                var remaining = interval - _context.Time.GetElapsedTime(shard.CheckpointAt, now);
-                next = Min(next, remaining > TimeSpan.Zero ? remaining : interval);
-            }
 
             if (shard.Deletes.Count > 0)
             {
@@ -282,10 +290,16 @@ internal sealed class ChannelWorker
             return;
         }
 
+        // The largest segments that together hold half of the rows: one during a bulk load, and many if all collections are small.
         _lastPressureScanAt = now;
-        if (FindLargestGrowingBuffer() is var (shard, buffer))
+        var growing = _shards.All.SelectMany(s => s.Segments.Values, (shard, buffer) => (Shard: shard, Buffer: buffer))
+            .Where(g => !g.Buffer.IsSealed && g.Buffer.Bytes > 0).OrderByDescending(g => g.Buffer.Bytes).ToList();
+        var total = growing.Sum(g => g.Buffer.Bytes);
+        var left = total;
+        foreach (var (shard, buffer) in growing.TakeWhile(_ => 2 * left > total))
         {
-            scheduler.RequestSeal(shard, buffer, "memory", now);
+            scheduler.RequestSeal(shard, buffer, "memory", now, freesMuch: total / 2 >= _context.Options.SealWorthwhileBytes);
+            left -= buffer.Bytes;
         }
     }
 

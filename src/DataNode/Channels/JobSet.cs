@@ -16,7 +16,7 @@ internal abstract record JobOutcome
 
     public sealed record DeletesDone(Shard Shard) : JobOutcome;
 
-    public sealed record CheckpointDone(Shard Shard, ResumePoint Point, bool WasCommitted) : JobOutcome;
+    public sealed record CheckpointDone(CheckpointBatch Batch, bool CanRelease) : JobOutcome;
 
     public sealed record SealRequested(Shard Shard) : JobOutcome;
 
@@ -44,7 +44,11 @@ internal sealed class JobSet(AsyncSignal wake)
     public void Start(Func<Task<JobOutcome>> job)
     {
         _pending++;
-        _running.RemoveAll(t => t.IsCompleted);
+        if (_running.Count >= 2 * _pending)
+        {
+            _running.RemoveAll(t => t.IsCompleted);
+        }
+
         _running.Add(RunAsync(job));
     }
 

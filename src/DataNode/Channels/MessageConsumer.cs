@@ -25,7 +25,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
             return;
         }
 
-        shard.IsActive = true;
+        (shard.LastMessageAt, shard.HasProgress) = (message.Position, shard.HasProgress || message.Body is DropPartitionBody);
         switch (message.Body)
         {
             case CreateSegmentBody create:
@@ -53,7 +53,7 @@ internal sealed class MessageConsumer(NodeContext context, ShardSet shards, Shar
                 scheduler.StartDueWork(shard, consumed, now);
                 break;
             case CreateCollectionBody:
-                scheduler.StartDueWork(shard, consumed, now); // Checkpoint now, so that a restart need not replay the entire log.
+                scheduler.StartDueWork(shard, consumed, now);
                 break;
             case DropCollectionBody drop:
                 Log.CollectionDropped(context.Log, shard.Channel, drop.Collection);

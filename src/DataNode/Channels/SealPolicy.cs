@@ -8,10 +8,12 @@ namespace MiniMilvus.DataNode.Channels;
 /// </summary>
 internal sealed class SealPolicy(DataNodeOptions options, TimeProvider time)
 {
+    private const int IdleSteps = 20;
+
     /// <summary>Returns the reason to seal the segment, or null if it may keep growing.</summary>
     public string? SealReason(WriteBuffer buffer, long logBytes, long now) =>
         time.GetElapsedTime(buffer.CreatedAt, now) >= options.SealAgeMax ? "age"
-        : options.SealIdle > TimeSpan.Zero && time.GetElapsedTime(buffer.LastRowAt, now) >= options.SealIdle ? "idle"
+        : UntilIdle(buffer, now) <= TimeSpan.Zero ? "idle"
         : logBytes - buffer.LogBytesAtStart >= options.SealBacklogBytes ? "blocks log truncation"
         : buffer.IsEvicted ? "memory"
         : null;
@@ -20,9 +22,21 @@ internal sealed class SealPolicy(DataNodeOptions options, TimeProvider time)
     public TimeSpan TimeUntilNextCheck(WriteBuffer buffer, long now)
     {
         var untilMaxAge = options.SealAgeMax - time.GetElapsedTime(buffer.CreatedAt, now);
-        var untilIdle = options.SealIdle > TimeSpan.Zero ? options.SealIdle - time.GetElapsedTime(buffer.LastRowAt, now) : untilMaxAge;
+        var untilIdle = UntilIdle(buffer, now);
         var remaining = untilIdle < untilMaxAge ? untilIdle : untilMaxAge;
         // If the seal is already due, check again when the request may be repeated.
         return remaining > TimeSpan.Zero ? remaining : options.SealRequestInterval;
+    }
+
+    /// <summary>The deadline is rounded up, so that idle segments are sealed in batches that share their log and metadata writes.</summary>
+    private TimeSpan UntilIdle(WriteBuffer buffer, long now)
+    {
+        if (options.SealIdle <= TimeSpan.Zero || options.SealIdle >= options.SealAgeMax)
+        {
+            return TimeSpan.MaxValue;
+        }
+
+        var (step, lastRowAt) = (Math.Max(1, options.SealIdle.Ticks / IdleSteps), time.GetElapsedTime(0, buffer.LastRowAt).Ticks);
+        return options.SealIdle + new TimeSpan((step - (lastRowAt % step)) % step) - time.GetElapsedTime(buffer.LastRowAt, now);
     }
 }

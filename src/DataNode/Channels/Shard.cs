@@ -13,8 +13,7 @@ internal sealed class Shard(
     VChannel channel,
     CollectionId collection,
     ResumePoint committed,
-    bool hasCheckpoint,
-    MemoryQuota buffers,
+    bool isHeld, MemoryQuota buffers,
     ImmutableArray<(LogPosition From, LogPosition Until)> persistedDeleteRanges)
 {
     private readonly Dictionary<SegmentId, WriteBuffer> _segments = [];
@@ -23,7 +22,11 @@ internal sealed class Shard(
     public CollectionId Collection { get; } = collection;
     /// <summary>The committed checkpoint. Messages below it are skipped.</summary>
     public ResumePoint Committed { get; private set; } = committed;
-    public bool HasCheckpoint { get; private set; } = hasCheckpoint;
+    /// <summary>Whether the shard has a checkpoint of its own. Otherwise it follows that of the log.</summary>
+    public bool IsHeld { get; private set; } = isHeld;
+    /// <summary>Whether every row and delete that has been consumed is in a committed file.</summary>
+    public bool IsClean => _segments.Count == 0 && Deletes.ResumeFrom is null;
+    public LogPosition LastMessageAt { get; set; }
     /// <summary>Unflushed segments, including sealed ones.</summary>
     public IReadOnlyDictionary<SegmentId, WriteBuffer> Segments => _segments;
     public DeleteBuffer Deletes { get; } = new(buffers.Charge());
@@ -32,14 +35,12 @@ internal sealed class Shard(
 
     /// <summary>The partitions that were dropped during an upload, which is not retried if it fails.</summary>
     public HashSet<PartitionId> DroppedPartitions { get; } = [];
-    /// <summary>Whether the shard has received a message since its last checkpoint.</summary>
-    public bool IsActive { get; set; }
+    /// <summary>Whether the next checkpoint frees log or memory, or is waited for. Otherwise it has the idle interval.</summary>
+    public bool HasProgress { get; set; }
     /// <summary>Whether to flush the deletes now, regardless of their number.</summary>
     public bool DeletesDue { get; set; }
     /// <summary>The checkpoint tick that a ManualFlush is waiting for.</summary>
     public Timestamp AwaitedTick { get; set; }
-    public bool CheckpointInFlight { get; set; }
-    public long CheckpointAt { get; set; }
     public bool SealInFlight { get; set; }
     public long? SealRequestedAt { get; set; }
 
@@ -81,19 +82,12 @@ internal sealed class Shard(
 
     public bool NeedsCheckpoint(ResumePoint candidate) =>
         candidate.Position > Committed.Position
-        || !HasCheckpoint
         || (candidate.Tick > Committed.Tick && IsManualFlushPending && candidate.Position == Committed.Position);
 
     /// <summary>Whether this checkpoint would complete a pending ManualFlush.</summary>
     public bool CompletesManualFlush(ResumePoint candidate) => IsManualFlushPending && candidate.Tick >= AwaitedTick;
 
-    public void Advance(ResumePoint point, long now)
-    {
-        Committed = point;
-        HasCheckpoint = true;
-        CheckpointAt = now;
-        IsActive = false;
-    }
+    public void Advance(ResumePoint point, bool isHeld) => (Committed, IsHeld) = (point, isHeld);
 
-    private bool IsManualFlushPending => AwaitedTick > Committed.Tick;
+    public bool IsManualFlushPending => AwaitedTick > Committed.Tick;
 }

@@ -1,7 +1,6 @@
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
-using MiniMilvus.Core.Events;
 using MiniMilvus.DataNode.Checkpoints;
 using MiniMilvus.DataNode.Flush;
 
@@ -11,15 +10,13 @@ namespace MiniMilvus.DataNode.Channels;
 /// Starts a shard's background jobs and applies their results. Segment and delete files are committed before the checkpoint that covers
 /// them (S3). Only the channel's event loop calls this class, and the jobs do not modify shard state.
 /// </summary>
-internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, ShardSet shards, JobSet jobs, CancellationToken ct)
+internal sealed class ShardScheduler(
+    NodeContext context, ChannelLease lease, ShardSet shards, JobSet jobs, Checkpointer checkpointer, CancellationToken ct)
 {
-    /// <summary>A segment counts as large when it reaches <c>SealPressureBytes</c> divided by this number.</summary>
-    private const int LargeSegmentDivisor = 8;
-
     /// <summary>The number of running jobs that will free buffer memory when they finish.</summary>
     public int UploadsInFlight { get; private set; }
 
-    /// <summary>Starts writing a delete file and a checkpoint if they are due.</summary>
+    /// <summary>Starts writing a delete file if one is due, and asks for a checkpoint if a client waits for it.</summary>
     public void StartDueWork(Shard shard, ResumePoint consumed, long now)
     {
         var deletes = shard.Deletes;
@@ -32,24 +29,15 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         }
 
         StartDeleteFlush(shard);
-        var isRemovedFromCatalog = context.Catalog.Current.FindCollection(shard.Collection) is null;
-        if (isRemovedFromCatalog && (shard.IsDropped || shard.HasCheckpoint))
+        var catalog = context.Catalog.Current;
+        if (shard.IsDropped || catalog.FindCollection(shard.Collection) is null)
         {
-            RemoveIfIdle(shard); // The coordinator has deleted the checkpoint. A new one would never be cleaned up.
-            return;
+            RemoveIfClean(shard);
         }
-
-        var candidate = shard.Candidate(consumed);
-        if (shard.CheckpointInFlight || !shard.NeedsCheckpoint(candidate))
+        else if (shard.CompletesManualFlush(shard.Candidate(consumed))
+            || (!shard.IsHeld && shard.Committed.Position == LogPosition.Beginning && catalog.CheckpointOf(shard.Channel) is null))
         {
-            return;
-        }
-
-        var interval = shard.IsActive ? context.Options.CheckpointInterval : context.Options.IdleCheckpointInterval;
-        if (!shard.HasCheckpoint || shard.CompletesManualFlush(candidate) || shard.IsDropped || lease.Drain is not null
-            || context.Time.GetElapsedTime(shard.CheckpointAt, now) >= interval)
-        {
-            StartCheckpoint(shard, candidate, consumed, now);
+            checkpointer.IsAwaited = shard.HasProgress = true; // Without any checkpoint, a reader would replay the entire log.
         }
     }
 
@@ -132,6 +120,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
                 UploadsInFlight--;
                 Release(done.Buffer);
                 done.Shard.RemoveBuffer(done.Buffer);
+                done.Shard.HasProgress = true;
                 // Flush the deletes too, or they would keep holding back the checkpoint.
                 done.Shard.DeletesDue |= !done.Shard.IsDropped;
                 StartDueWork(done.Shard, consumed, now);
@@ -139,6 +128,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
             case JobOutcome.DeletesDone done:
                 UploadsInFlight--;
                 done.Shard.Deletes.ReleaseInFlight();
+                done.Shard.HasProgress = true;
                 StartDueWork(done.Shard, consumed, now);
                 break;
             case JobOutcome.UploadFailed failed:
@@ -153,7 +143,7 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
                 StartFlush(shard, buffer);
                 break;
             case JobOutcome.CheckpointDone done:
-                OnCheckpointDone(done, consumed, now);
+                checkpointer.Complete(done);
                 break;
             case JobOutcome.SealRequested done:
                 done.Shard.SealInFlight = false;
@@ -166,13 +156,14 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
 
     /// <summary>
     /// Asks the streaming node to seal the shard's growing segments. Requests are rate limited, or else memory pressure caused by other
-    /// shards or by log replay would seal every new segment immediately. A large segment created since the last request is exempt.
+    /// shards or by log replay would seal every new segment immediately.
     /// </summary>
-    public void RequestSeal(Shard shard, WriteBuffer buffer, string reason, long now)
+    /// <param name="freesMuch">Exempts a segment that was created since the last request.</param>
+    public void RequestSeal(Shard shard, WriteBuffer buffer, string reason, long now, bool freesMuch = false)
     {
         var isRecent = shard.SealRequestedAt is { } at && context.Time.GetElapsedTime(at, now) < context.Options.SealRequestInterval;
-        if (shard.SealInFlight
-            || (isRecent && (buffer.IsSealRequested || buffer.Bytes < context.Options.SealPressureBytes / LargeSegmentDivisor)))
+        freesMuch |= buffer.Bytes >= context.Options.SealWorthwhileBytes;
+        if (shard.SealInFlight || (isRecent && (buffer.IsSealRequested || !freesMuch)))
         {
             return;
         }
@@ -226,59 +217,13 @@ internal sealed class ShardScheduler(NodeContext context, ChannelLease lease, Sh
         });
     }
 
-    private void StartCheckpoint(Shard shard, ResumePoint point, ResumePoint consumed, long now)
+    private void RemoveIfClean(Shard shard)
     {
-        shard.CheckpointInFlight = true;
-        shard.CheckpointAt = now;
-        var tick = point.Tick > shard.Committed.Tick ? point.Tick : shard.Committed.Tick;
-        var lag = consumed.Tick.UnixMilliseconds - tick.UnixMilliseconds;
-        jobs.Start(async () =>
-        {
-            try
-            {
-                await lease.CommitAsync(new AdvanceCheckpoint(shard.Channel, lease.Term, point.Position, tick), ct);
-            }
-            catch (MiniMilvusException e) when (e.Kind is ErrorKind.NotFound or ErrorKind.Conflict)
-            {
-                return new JobOutcome.CheckpointDone(shard, point, WasCommitted: false); // The collection is gone from the catalog.
-            }
-
-            Log.CheckpointAdvanced(context.Log, shard.Channel, point.Position);
-            context.Metrics.CheckpointLag(shard.Channel, lag);
-            if (context.Stations.IsEnabled)
-            {
-                context.Stations.Emit(new StationEvent(Station.CheckpointAdvanced, shard.Channel.Name, tick, point.Position, 1));
-            }
-
-            return new JobOutcome.CheckpointDone(shard, new ResumePoint(point.Position, tick), WasCommitted: true);
-        });
-    }
-
-    private void OnCheckpointDone(JobOutcome.CheckpointDone done, ResumePoint consumed, long now)
-    {
-        var shard = done.Shard;
-        shard.CheckpointInFlight = false;
-        if (done.WasCommitted)
-        {
-            shard.Advance(done.Point, now);
-        }
-
-        if (!RemoveIfIdle(shard) && done.WasCommitted)
-        {
-            StartDueWork(shard, consumed, now);
-        }
-    }
-
-    private bool RemoveIfIdle(Shard shard)
-    {
-        var isIdle = shard.IsDropped && !shard.CheckpointInFlight && shard.Segments.Count == 0 && shard.Deletes.ResumeFrom is null;
-        if (isIdle)
+        if (shard.IsClean)
         {
             shards.Remove(shard);
             lease.LastDeletes.TryRemove(shard.Channel, out _);
         }
-
-        return isIdle;
     }
 
     private void Release(WriteBuffer buffer)

@@ -9,8 +9,9 @@ using MiniMilvus.Storage.Catalog;
 namespace MiniMilvus.DataNode.Channels;
 
 /// <summary>
-/// The shards of one pchannel. A collection's catalog record is written before its CreateCollection message, so the catalog has every live
-/// collection if it is refreshed at that message. Messages of other collections are skipped (S5), and their files are never touched (D1).
+/// The shards of one pchannel that have recent messages or a checkpoint of their own. A collection's catalog record is written before its
+/// CreateCollection message, so the catalog has every live collection if it is refreshed at that message. Messages of other collections
+/// are skipped (S5), and their files are never touched (D1).
 /// </summary>
 internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuota buffers, ILogger log)
 {
@@ -18,20 +19,24 @@ internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuo
 
     public IReadOnlyCollection<Shard> All => _shards.Values;
 
-    /// <summary>Adds the shards in the catalog. Returns their lowest checkpoint, where reading starts (S3).</summary>
+    /// <summary>The log's checkpoint at <see cref="Open"/>. The shards that are added later have nothing unflushed below it.</summary>
+    public ResumePoint OpenedAt { get; private set; }
+
+    /// <summary>Adds the shards that hold back the log. Returns the lowest checkpoint, where reading starts (S3).</summary>
     public LogPosition Open()
     {
-        LogPosition? from = null;
-        foreach (var collection in catalog.Current.Collections.Values.OrderBy(c => c.Id))
+        var snapshot = catalog.Current;
+        OpenedAt = snapshot.LogCheckpoints.TryGetValue(pchannel, out var shared) ? new(shared.Position, shared.Tick) : default;
+        var holders = snapshot.HoldersOf(pchannel).ToList();
+        var held = holders.Select(h => h.Shard).OfType<VChannel>();
+        foreach (var shard in held.OrderBy(s => s.Collection).ThenBy(s => s.Name, StringComparer.Ordinal))
         {
-            foreach (var channel in collection.Channels.Where(c => c.PChannel == pchannel).OrderBy(c => c.Name, StringComparer.Ordinal))
-            {
-                var shard = Add(channel, collection.Id);
-                from = LogPosition.Min(from ?? LogPosition.Max, shard.Committed.Position);
-            }
+            var own = snapshot.StoredCheckpoints.GetValueOrDefault(shard);
+            Add(shard, own is null ? null : new ResumePoint(own.Position, own.Tick), snapshot);
         }
 
-        return from ?? LogPosition.Beginning;
+        var from = holders.Select(h => h.Position).DefaultIfEmpty().Min();
+        return from == LogPosition.Beginning ? LogPosition.Beginning : from;
     }
 
     public bool TryFind(VChannel channel, MessageBody body, [NotNullWhen(true)] out Shard? shard)
@@ -48,7 +53,7 @@ internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuo
 
         if (catalog.Current.FindCollection(collection)?.Channels.Contains(channel) == true)
         {
-            shard = Add(channel, collection);
+            shard = Add(channel, own: null, catalog.Current);
             return true;
         }
 
@@ -56,14 +61,18 @@ internal sealed class ShardSet(PChannel pchannel, CatalogView catalog, MemoryQuo
         return false;
     }
 
-    public void Remove(Shard shard) => _shards.Remove(shard.Channel);
-
-    private Shard Add(VChannel channel, CollectionId collection)
+    public void Remove(Shard shard)
     {
-        var snapshot = catalog.Current;
-        var checkpoint = snapshot.CheckpointOf(channel);
-        var point = checkpoint is null ? default : new ResumePoint(checkpoint.Position, checkpoint.Tick);
-        return _shards[channel] = new Shard(channel, collection, point, checkpoint is not null, buffers,
+        if (_shards.GetValueOrDefault(shard.Channel) == shard)
+        {
+            _shards.Remove(shard.Channel);
+        }
+    }
+
+    private Shard Add(VChannel channel, ResumePoint? own, CatalogSnapshot snapshot)
+    {
+        var point = own ?? OpenedAt;
+        return _shards[channel] = new Shard(channel, channel.Collection, point, isHeld: own is not null, buffers,
             [.. snapshot.DeleteFilesOf(channel).Values.Where(f => f.Until > point.Position).Select(f => (f.From, f.Until))]);
     }
 

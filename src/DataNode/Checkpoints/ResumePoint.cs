@@ -21,5 +21,7 @@ internal readonly record struct ResumePoint(LogPosition Position, Timestamp Tick
         return new ResumePoint(message.ResumePosition, first.Value == 0 ? first : new Timestamp(first.Value - 1));
     }
 
+    public bool Covers(LogPosition position) => Position >= position;
+
     public static ResumePoint Earlier(ResumePoint a, ResumePoint b) => b.Position < a.Position ? b : a;
 }

@@ -27,8 +27,8 @@ namespace MiniMilvus.DataNode.Compaction;
 /// A deleted row is purged once its delete is older than the retention period. The output's record stores the log position up to which
 /// deletes have been applied. Readers apply all later deletes, including those that arrive during the compaction, as for any other segment.
 /// </remarks>
-internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, MemoryBudget memory,
-    TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
+internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, LiveAttempts live, LoadGate gate, SmallSegments small,
+    MemoryBudget memory, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
     /// <param name="files">The shard's delete files that are older than the retention period, in log order.</param>
     /// <param name="expiry">Selects the expired rows, which are omitted.</param>
@@ -53,7 +53,10 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
         if (selection.Kept > 0)
         {
             var origin = new SegmentOrigin(intent.Id, intent.Collection, intent.Partition, intent.Channel, intent.SchemaVersion, lease.Term,
-                id, intent.Start, intent.End);
+                id, intent.Start, intent.End)
+            {
+                MayBeSmall = await small.AllowsAsync(selection.Kept, ct),
+            };
             var (manifest, path) = await WriteAsync(origin, selection, intent, ct);
             output = output with
             {
@@ -61,6 +64,7 @@ internal sealed class CompactionJob(IObjectStore objects, IComputePool compute, 
                 Rows = manifest.Rows,
                 Bytes = manifest.Bytes,
                 ManifestPath = path,
+                IsSmall = manifest.Files[0].IsEmbedded,
                 MinTick = manifest.MinTick,
                 MaxTick = manifest.MaxTick,
             };

@@ -8,6 +8,7 @@ namespace MiniMilvus.DataNode.Compaction;
 internal sealed class RetentionHorizons(TimeSpan defaultPeriod, TimeProvider time)
 {
     private readonly Dictionary<TimeSpan, RetentionHorizon> _horizons = [];
+    private int _inUse = 1;
 
     public TimeSpan PeriodOf(CollectionRecord? collection) => RetentionPeriod.Of(collection, defaultPeriod);
 
@@ -19,12 +20,21 @@ internal sealed class RetentionHorizons(TimeSpan defaultPeriod, TimeProvider tim
         return _horizons[period].At(now);
     }
 
-    /// <summary>Forgets the periods that are no longer in use.</summary>
+    /// <summary>
+    /// Forgets the periods that are no longer in use. That scans all collections, so it waits until their number has doubled.
+    /// </summary>
     public void Prune(CatalogSnapshot snapshot)
     {
+        if (_horizons.Count <= 2 * _inUse)
+        {
+            return;
+        }
+
         foreach (var period in _horizons.Keys.Except(snapshot.Collections.Values.Select(PeriodOf).Append(defaultPeriod)).ToList())
         {
             _horizons.Remove(period);
         }
+
+        _inUse = Math.Max(1, _horizons.Count);
     }
 }

@@ -22,16 +22,16 @@ internal sealed class FileRepair(NodeContext context, LeaseSet leases, Compactio
 
     public async Task RunAsync(CancellationToken ct)
     {
+        using var watcher = context.Catalog.Watch();
+        var affected = new SortedSet<CollectionId>();
         while (true)
         {
-            var (added, snapshot, damaged) = (leases.Added, context.Catalog.Current, new HashSet<string>());
-            foreach (var shard in snapshot.Collections.Values.SelectMany(c => c.Channels))
+            var (added, (snapshot, changed), damaged) = (leases.Added, watcher.Take(), new HashSet<string>());
+            affected.UnionWith(changed);
+            affected.RemoveWhere(id => !ShardsToRepair(snapshot, id).Any());
+            foreach (var shard in affected.SelectMany(id => ShardsToRepair(snapshot, id)))
             {
-                if (leases.Find(shard.PChannel) is { } lease
-                    && (snapshot.HasDamage(shard) || snapshot.CheckpointOf(shard)?.FailureOf(ReportJob.Rebuild) is not null))
-                {
-                    damaged.UnionWith(await RepairAsync(lease, snapshot, shard, ct));
-                }
+                damaged.UnionWith(leases.Find(shard.PChannel) is { } lease ? await RepairAsync(lease, snapshot, shard, ct) : []);
             }
 
             _backoff.Retain((path, _) => damaged.Contains(path));
@@ -42,6 +42,10 @@ internal sealed class FileRepair(NodeContext context, LeaseSet leases, Compactio
             wait.Cancel();
         }
     }
+
+    private static IEnumerable<VChannel> ShardsToRepair(CatalogSnapshot snapshot, CollectionId collection) =>
+        (snapshot.FindCollection(collection)?.Channels ?? [])
+        .Where(shard => snapshot.HasDamage(shard) || snapshot.CheckpointOf(shard)?.FailureOf(ReportJob.Rebuild) is not null);
 
     /// <returns>The paths of the shard's damaged files.</returns>
     private async Task<List<string>> RepairAsync(ChannelLease lease, CatalogSnapshot snapshot, VChannel shard, CancellationToken ct)

@@ -20,7 +20,8 @@ namespace MiniMilvus.DataNode.Flush;
 /// committed file.
 /// </summary>
 internal sealed class SegmentFlusher(
-    CatalogView catalog, IObjectStore objects, IComputePool compute, SegmentReplay replay, LiveAttempts live, MemoryQuota budget,
+    CatalogView catalog, IObjectStore objects, IComputePool compute, SmallSegments small,
+    SegmentReplay replay, LiveAttempts live, MemoryQuota budget,
     MemoryQuota slots, Retry retry, TimeProvider time, IStationSink stations, Metrics metrics, ILogger log)
 {
     /// <returns>False if the segment has been dropped or compacted.</returns>
@@ -43,6 +44,7 @@ internal sealed class SegmentFlusher(
         using var replayMemory = budget.Charge(buffer.IsEvicted ? rows.Batches.Sum(b => b.Bytes) : 0);
         using var attempt = live.Begin();
         record = await UploadAsync(lease, attempt, record, rows, ct);
+        slot.Dispose(); // The commits of many small segments then share their metadata writes.
         var committed = await CommitAsync(lease, channel, record, ct);
         if (committed)
         {
@@ -124,6 +126,8 @@ internal sealed class SegmentFlusher(
             Compaction = segment.CompactedFrom.IsEmpty
                 ? null
                 : new CompactionTrace(segment.CompactedFrom, segment.DeletesUntil, segment.PurgedUntil),
+            // A repair keeps the index files of a flushed segment, so it must not make that segment small.
+            MayBeSmall = (segment.IsSmall || segment.ManifestPath.Length == 0) && await small.AllowsAsync(ticks.Length, ct),
         };
         var firstBatch = rows.Batches[0];
         var (manifest, path) = await SegmentWriter.WriteEncodedAsync(
@@ -135,6 +139,7 @@ internal sealed class SegmentFlusher(
             Rows = manifest.Rows,
             Bytes = manifest.Bytes,
             ManifestPath = path,
+            IsSmall = manifest.Files[0].IsEmbedded,
             MinTick = manifest.MinTick,
             MaxTick = manifest.MaxTick,
             Keys = keys,

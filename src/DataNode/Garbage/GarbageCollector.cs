@@ -35,10 +35,13 @@ internal sealed class GarbageCollector(
     TimeProvider time,
     Metrics metrics,
     ILogger log,
-    DataNodeOptions options)
+    DataNodeOptions options) : IDisposable
 {
     // The longest chain: mark a segment as dropped, delete its files, remove its record.
     private const int PassesMax = 3;
+
+    // The other scans cover only the collections that have changed since the last one.
+    private const int ScansPerCompleteScan = 24;
 
     // Limits how often a busy catalog is scanned.
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
@@ -47,8 +50,8 @@ internal sealed class GarbageCollector(
     private readonly RetentionHorizons _retention = new(options.Retention.RetentionDuration, time);
     private readonly AsyncGate _gate = new();
 
-    // A record can outlive its files (S8, Q7). It causes only one pass, so that an idle node sends no requests.
-    private readonly Dictionary<PChannel, HashSet<object>> _collected = [];
+    private readonly GarbageSchedule _schedule = new(catalog, time);
+    private int _scans;
 
     // Collections in which the last pass removed files or records. Either can make the other obsolete.
     private readonly HashSet<CollectionId> _changed = [];
@@ -58,6 +61,8 @@ internal sealed class GarbageCollector(
 
     /// <summary>Tells which compaction inputs are still in use.</summary>
     public ServedSegments FindServed { get; init; } = (_, _) => Task.FromResult(new HashSet<SegmentId>());
+
+    public void Dispose() => _schedule.Dispose();
 
     /// <summary>Collects at each deadline. A periodic full scan finds the files that have no record, such as failed uploads.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -89,8 +94,8 @@ internal sealed class GarbageCollector(
     public async Task<TimeSpan> CollectDueAsync(bool isFullScan, CancellationToken ct)
     {
         using var turn = await _gate.EnterAsync(ct);
-        var (next, snapshot) = (TimeSpan.MaxValue, catalog.Current);
-        var shared = SharedFiles.Of(snapshot);
+        var (next, (snapshot, shared)) = (TimeSpan.MaxValue, _schedule.Update(leases));
+        _scans += isFullScan ? 1 : 0;
         foreach (var lease in leases.Where(l => !l.IsLost && options.GarbageInterval > TimeSpan.Zero))
         {
             try
@@ -115,18 +120,22 @@ internal sealed class GarbageCollector(
     private async Task<TimeSpan> CollectDueAsync(
         ChannelLease lease, CatalogSnapshot snapshot, SharedFiles shared, bool isFullScan, CancellationToken ct)
     {
-        var collected = _collected.GetValueOrDefault(lease.Channel) ?? [];
-        var (due, next, now) = (new HashSet<object>(), TimeSpan.MaxValue, default(Timestamp?));
-        var wanted = lease.WrittenCollections.Where(c => snapshot.FindCollection(c) is null).ToHashSet();
+        var (schedule, now) = (_schedule.Of(lease), default(Timestamp?));
+        var due = new Dictionary<CollectionId, (HashSet<object> Records, TimeSpan Next)>();
+        var candidates = schedule.FindCandidates(_postponed.Keys.Where(key => key.Channel == lease.Channel).Select(key => key.Collection));
+        var wanted = candidates.Where(c => snapshot.FindCollection(c) is null && lease.HasWritten(c)).ToHashSet();
+        var dropped = wanted.ToList();
         if (wanted.Count > 0 && live.Numbers() is not { Count: 0 })
         {
-            (wanted, next) = ([], s_retryDelay); // An upload may still add files to these dropped collections.
+            dropped.ForEach(id => due[id] = ([], s_retryDelay));
+            wanted.Clear(); // An upload may still add files to these dropped collections.
         }
 
-        foreach (var collection in CollectionsOf(snapshot, lease.Channel))
+        foreach (var collection in CollectionsOf(snapshot, lease.Channel, candidates))
         {
             var failures = CheckpointsOf(snapshot, collection, lease).SelectMany(c => c.Failures?.Keys ?? []).ToList();
-            next = failures.Count > 0 ? Clamp(s_retryDelay, next) : next; // A job that fails again changes nothing in the catalog.
+            // A job that fails again changes nothing in the catalog.
+            var (records, dueNext) = due[collection.Id] = ([], failures.Count > 0 ? s_retryDelay : TimeSpan.MaxValue);
             if (_postponed.TryGetValue((lease.Channel, collection.Id), out var since)
                 ? time.GetElapsedTime(since) >= options.RetryDelayMax
                 : lease.Abandoned.TryRemove(collection.Id, out _) || failures.Contains(ReportJob.GarbageCollection))
@@ -147,27 +156,29 @@ internal sealed class GarbageCollector(
             {
                 if (dueIn > TimeSpan.Zero)
                 {
-                    next = Clamp(dueIn, next);
+                    due[collection.Id] = (records, dueNext = Clamp(dueIn, dueNext));
                 }
-                else if (due.Add(record) && !collected.Contains(record))
+                else if (records.Add(record) && !schedule.WasCollected(collection.Id, record))
                 {
                     wanted.Add(collection.Id);
                 }
             }
         }
 
-        for (var pass = 0; pass < PassesMax && (isFullScan || wanted.Count > 0); pass++)
+        var isComplete = isFullScan && (!schedule.WasScanned || _scans % ScansPerCompleteScan == 0);
+        wanted.UnionWith(isFullScan ? schedule.Unscanned : []);
+        for (var pass = 0; pass < PassesMax && (isComplete || wanted.Count > 0); pass++)
         {
-            while (await CollectAsync(lease, ct, isFullScan ? null : wanted) is null)
+            while (await CollectAsync(lease, ct, isComplete ? null : wanted) is null)
             {
                 await Task.Delay(options.RetryDelayMin, time, ct);
             }
 
-            (isFullScan, wanted) = (false, [.. _changed]);
+            (isComplete, wanted) = (false, [.. _changed]);
             _changed.Clear();
         }
 
-        _collected[lease.Channel] = due;
+        var next = schedule.Complete(candidates, due, isFullScan);
         _postponed.Keys.Where(key => snapshot.FindCollection(key.Collection) is null).ToList().ForEach(key => _postponed.Remove(key));
         return _postponed.Keys.Any(key => key.Channel == lease.Channel) ? Clamp(options.RetryDelayMax, next) : next;
     }
@@ -175,8 +186,9 @@ internal sealed class GarbageCollector(
     private static IEnumerable<ChannelCheckpoint> CheckpointsOf(CatalogSnapshot catalog, CollectionRecord collection, ChannelLease lease) =>
         collection.Channels.Where(v => v.PChannel == lease.Channel).Select(catalog.CheckpointOf).OfType<ChannelCheckpoint>();
 
-    private static IEnumerable<CollectionRecord> CollectionsOf(CatalogSnapshot snapshot, PChannel channel) => snapshot.Collections.Values
-        .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == channel)).OrderBy(c => c.Id);
+    private static IEnumerable<CollectionRecord> CollectionsOf(CatalogSnapshot snapshot, PChannel channel, IEnumerable<CollectionId> ids) =>
+        ids.Order().Select(snapshot.FindCollection).OfType<CollectionRecord>()
+            .Where(c => c.State == DdlState.Created && c.Channels.Any(v => v.PChannel == channel));
 
     /// <summary>
     /// Runs one pass over a channel. Returns the number of files deleted, or null if an attempt is still being assigned its number, in
@@ -191,15 +203,16 @@ internal sealed class GarbageCollector(
         }
 
         // Confirm the term after allocating the horizon, so that the next owner's attempt numbers are above it.
-        await lease.CommitAsync(new ConfirmTerm(new VChannel($"{lease.Channel.Name}_0v0"), lease.Term), ct);
+        await lease.CommitAsync(new ConfirmTerm(lease.WholeLog, lease.Term), ct);
         // Copy this list before reading the catalog. Otherwise, a collection created in between would appear to be dropped (F3).
-        var written = lease.WrittenCollections.ToList();
+        var written = (only?.Where(lease.HasWritten) ?? lease.WrittenCollections).ToList();
         var snapshot = await catalog.RefreshAsync(ct);
         var now = await lease.NowAsync(ct);
         var shared = SharedFiles.Of(snapshot);
         _retention.Prune(snapshot);
         var count = 0;
-        foreach (var collection in CollectionsOf(snapshot, lease.Channel).Where(c => only?.Contains(c.Id) != false))
+        var listed = only is null ? await objects.TryListAllFilesAsync(ct) : null;
+        foreach (var collection in CollectionsOf(snapshot, lease.Channel, only ?? snapshot.Collections.Keys))
         {
             string? error = null;
             _postponed.Remove((lease.Channel, collection.Id));
@@ -221,7 +234,7 @@ internal sealed class GarbageCollector(
 
         // An upload by this node can finish after the files of a dropped collection were deleted. This node writes only to collections that
         // it has seen in the catalog, so one that has since disappeared was dropped (D1).
-        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null && only?.Contains(c) != false))
+        foreach (var collection in written.Where(c => snapshot.FindCollection(c) is null))
         {
             // Unregister before deleting, so that a concurrent write registers the collection again for the next pass.
             lease.ForgetCollection(collection);
@@ -235,7 +248,7 @@ internal sealed class GarbageCollector(
 
         async Task CollectOneAsync(CollectionRecord collection)
         {
-            var files = (await objects.ListFilesAsync(collection.Id, ct)).Select(file => file.Key).ToHashSet();
+            var files = (listed?[collection.Id] ?? await objects.ListFilesAsync(collection.Id, ct)).Select(file => file.Key).ToHashSet();
             var segmentsWithFiles = files.Select(key => ObjectPaths.ParseSegment(key)?.Segment).OfType<SegmentId>().ToHashSet();
             var dropHorizon = _tolerance.HorizonOf(snapshot, shared, collection.Id, lease.Channel, now);
             var isFinished = (long number) => number < attemptHorizon && !active.Contains(number);

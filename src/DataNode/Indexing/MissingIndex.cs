@@ -19,10 +19,10 @@ internal sealed record MissingIndex(ChannelLease Lease, CollectionRecord Collect
     public long EstimatedCost => Field.Dim is > 0 and var dim ? Segment.Rows * dim : 1 + (Segment.Bytes / 8);
 
     /// <summary>
-    /// Whether a file for this index must still be built for the segment. False if the index type has no file, or if the segment was
-    /// written before the field was added.
+    /// Whether a file for this index must still be built for the segment. False if the index type has no file, or if the segment is
+    /// small or was written before the field was added.
     /// </summary>
     public static bool IsMissing(CollectionSchema schema, SegmentRecord segment, IndexRecord index) =>
-        segment.Indexes.All(i => i.IndexId != index.Id)
+        !segment.IsSmall && segment.Indexes.All(i => i.IndexId != index.Id)
         && schema.Find(index.Field) is { } field && field.Since <= segment.SchemaVersion && IndexFormat.Of(field, index) is not null;
 }

@@ -15,6 +15,8 @@ internal sealed class JobBackoff(TimeSpan initialDelay, TimeProvider time)
 
     private readonly ConcurrentDictionary<(string Manifest, long Work), Entry> _entries = [];
 
+    public bool IsEmpty => _entries.IsEmpty;
+
     /// <summary>The remaining time of each suspension.</summary>
     public IEnumerable<TimeSpan> Remaining => _entries.Values.Select(RemainingOf).Where(r => r > TimeSpan.Zero);
 

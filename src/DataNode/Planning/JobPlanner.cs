@@ -18,6 +18,9 @@ internal static class JobPlanner
     /// <summary>Continuous deletes postpone a purge by at most this many trigger intervals.</summary>
     private const int IntervalsMax = 10;
 
+    /// <summary>A merge costs more requests than a flush, and reading a small segment costs one. So they are merged less often.</summary>
+    private const int SmallInputsMin = 10;
+
     /// <param name="wasteMin">Fewer bytes are negligible, whether they are wasted or copied.</param>
     public static List<Job> Plan(ShardCounts shard, CompactionOptions options, long wasteMin)
     {
@@ -38,7 +41,8 @@ internal static class JobPlanner
 
             // Merge, one interval after there were enough inputs, so that a series of flushes is merged once.
             inputs = partition.Where(s => shard.IsAutomatic && PurgeTime(s) == Timestamp.Max && !IsDying(s));
-            jobs.AddRange(Group(inputs, _ => false)
+            jobs.AddRange(Group(inputs, _ => false).Where(plan => !plan.Inputs.All(s => s.IsSmall)
+                || plan.Inputs.Length >= Math.Min(SmallInputsMin, options.SegmentsMax))
                 .Select(plan => Compact(plan, plan.Inputs.Select(s => s.MaxTick).Order().Take(options.SegmentsMin).Last().Plus(delay))));
         }
 

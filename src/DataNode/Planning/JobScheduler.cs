@@ -28,10 +28,14 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
 
     private readonly RetentionHorizons _retention = new(context.Options.Retention.RetentionDuration, context.Time);
     private readonly List<Running> _running = [];
-    private Dictionary<VChannel, ShardPlan> _plans = [];
+    private readonly long _started = context.Time.GetTimestamp();
 
-    /// <param name="Records">The catalog records on which the plan is based, or null if it is outdated.</param>
-    private sealed record ShardPlan(ShardAgenda Agenda, object? Records, List<DueJob> Due, long At, TimeSpan ValidFor);
+    /// <summary>The shards that have jobs, counts or a plan that expires. An idle shard has no entry.</summary>
+    private readonly Dictionary<CollectionId, List<ShardAgenda>> _agendas = [];
+    private readonly SortedDictionary<CollectionId, List<DueJob>> _due = [];
+    private readonly Deadlines<CollectionId> _expiries = new();
+    private readonly SortedSet<CollectionId> _outdated = [];
+    private List<ChannelLease> _plannedLeases = [];
 
     private sealed record Running(DueJob Work, CancellationTokenSource Stop, Task Completion);
 
@@ -41,16 +45,18 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
     public async Task RunAsync(CancellationToken ct)
     {
         await context.Retry.RunAsync("reading the catalog", context.Catalog.RefreshAsync, ct);
+        using var watcher = context.Catalog.Watch();
         try
         {
             while (true)
             {
                 await RemoveCompletedAsync(); // Before reading the catalog, so that it shows their results.
-                var (added, snapshot) = (leases.Added, context.Catalog.Current);
+                var (added, (snapshot, changed)) = (leases.Added, watcher.Take());
+                _outdated.UnionWith(changed);
                 await PlanAsync(snapshot, ct);
                 _running.FindAll(r => !IsNeeded(snapshot, r.Work)).ForEach(r => r.Stop.Cancel());
                 // Text indexes come last, because query nodes can build them in memory in the meantime.
-                foreach (var work in _plans.Values.SelectMany(p => p.Due).OrderByDescending(w => w.Job.Priority)
+                foreach (var work in _due.Values.SelectMany(jobs => jobs).OrderByDescending(w => w.Job.Priority)
                     .ThenBy(w => w.Build?.Format == IndexFormat.Text).Where(CanStart))
                 {
                     var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, work.Shard.Lease.Lost);
@@ -71,46 +77,57 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
         }
     }
 
+    private TimeSpan Now => context.Time.GetElapsedTime(_started);
+
     private async Task PlanAsync(CatalogSnapshot snapshot, CancellationToken ct)
     {
-        var requests = snapshot.Compactions.Values.Where(_ => context.Options.Compaction.IsEnabled).ToLookup(r => r.Collection);
-        var plans = new Dictionary<VChannel, ShardPlan>(_plans.Count);
-        Timestamp? now = null;
+        var held = leases.ToList();
+        _outdated.UnionWith(held.SequenceEqual(_plannedLeases) ? _expiries.TakeDue(Now) : snapshot.Collections.Keys);
+        _plannedLeases = held;
         _retention.Prune(snapshot);
-        foreach (var collection in snapshot.Collections.Values.Where(c => c.State == DdlState.Created).OrderBy(c => c.Id))
+        var (requests, now) = (default(ILookup<CollectionId, CompactionRecord>), default(Timestamp?));
+        foreach (var id in _outdated)
         {
-            foreach (var channel in collection.Channels)
+            requests ??= snapshot.Compactions.Values.Where(_ => context.Options.Compaction.IsEnabled).ToLookup(r => r.Collection);
+            var (collection, due, validFor) = (snapshot.FindCollection(id), new List<DueJob>(), TimeSpan.MaxValue);
+            var agendas = new List<ShardAgenda>();
+            foreach (var channel in collection is { State: DdlState.Created } ? collection.Channels : [])
             {
-                if (leases.Find(channel.PChannel) is not { } lease)
+                if (held.Find(l => l.Channel == channel.PChannel) is { IsLost: false } lease
+                    && (requests.Contains(id) || MayHaveJobs(snapshot, channel)) && (now ??= await NowAsync(lease, ct)) is { } at)
                 {
-                    continue;
-                }
-
-                var (segments, files) = (snapshot.SegmentsOf(collection.Id), snapshot.DeleteFilesOf(channel));
-                var records = (collection, segments, files, snapshot.CheckpointOf(channel), snapshot.Compactions,
-                    snapshot.SubscriptionsOf(collection.Id).Min(s => s.SnapshotAt));
-                var old = _plans.GetValueOrDefault(channel) is { } known && known.Agenda.Lease == lease ? known : null;
-                if (old is not null && records.Equals(old.Records) && RemainingOf(old) > TimeSpan.Zero)
-                {
-                    plans[channel] = old;
-                }
-                else if ((!files.IsEmpty || requests.Contains(collection.Id) || segments.Values.Any(s => s.State == SegmentState.Flushed)
-                        || snapshot.CheckpointOf(channel)?.Failures is not null || snapshot.PendingErasuresOf(channel, []).Any())
-                    && (now ??= await NowAsync(lease, ct)) is { } at)
-                {
-                    var horizon = SubscriptionRecord.KeepSnapshots(
-                        context.Catalog.Current.SubscriptionsOf(collection.Id), _retention.At(collection, at));
-                    var view = new ShardView(snapshot, collection, channel, at, horizon);
-                    var agenda = old?.Agenda ?? new ShardAgenda(lease, context.Time, context.Options);
-                    var (due, validFor) = agenda.Plan(view, [.. requests[collection.Id]]);
-                    plans[channel] = new ShardPlan(agenda, records, due.ConvertAll(job => new DueJob(agenda, view, job)),
-                        context.Time.GetTimestamp(), validFor > s_validMin ? validFor : s_validMin);
+                    var horizon =
+                        SubscriptionRecord.KeepSnapshots(context.Catalog.Current.SubscriptionsOf(id), _retention.At(collection, at));
+                    var view = new ShardView(snapshot, collection!, channel, at, horizon);
+                    var agenda = _agendas.GetValueOrDefault(id)?.Find(a => a.Channel == channel && a.Lease == lease)
+                        ?? new ShardAgenda(channel, lease, context.Time, context.Options);
+                    var plan = agenda.Plan(view, [.. requests[id]]);
+                    due.AddRange(plan.Due.Select(job => new DueJob(agenda, view, job)));
+                    validFor = plan.ValidFor < validFor ? plan.ValidFor : validFor;
+                    agendas.AddRange(plan.Due.Count > 0 || agenda.HasState || _running.Exists(r => r.Work.Shard == agenda) ? [agenda] : []);
                 }
             }
+
+            Set(_agendas, id, agendas);
+            Set(_due, id, due);
+            _expiries.Set(id, Now, validFor > s_validMin ? validFor : s_validMin);
         }
 
-        _plans = plans;
+        _outdated.Clear();
+
+        static void Set<T>(IDictionary<CollectionId, List<T>> all, CollectionId id, List<T> items)
+        {
+            all.Remove(id);
+            if (items.Count > 0)
+            {
+                all.Add(id, items);
+            }
+        }
     }
+
+    private static bool MayHaveJobs(CatalogSnapshot snapshot, VChannel shard) =>
+        !snapshot.DeleteFilesOf(shard).IsEmpty || snapshot.SegmentsOf(shard.Collection).Values.Any(s => s.State == SegmentState.Flushed)
+        || snapshot.CheckpointOf(shard)?.Failures is not null || snapshot.PendingErasuresOf(shard, []).Any();
 
     private bool CanStart(DueJob work)
     {
@@ -128,10 +145,7 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
             _running.RemoveAll(r => ReferenceEquals(r, done));
             done.Stop.Dispose();
             await done.Completion;
-            if (_plans.TryGetValue(done.Work.View.Channel, out var plan))
-            {
-                _plans[done.Work.View.Channel] = plan with { Records = null };
-            }
+            _outdated.Add(done.Work.View.Collection.Id);
         }
     }
 
@@ -140,7 +154,7 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var changed = context.Catalog.ChangedAsync(snapshot.Revision, wait.Token).AsTask();
         List<Task> events = [changed, added, .. _running.Select(r => r.Completion)];
-        if (_plans.Values.Where(p => p.ValidFor < TimeSpan.MaxValue).Min(p => (TimeSpan?)RemainingOf(p)) is { } sleep)
+        if (_expiries.Next - Now is { } sleep)
         {
             // Task.Delay rounds less than a millisecond to zero.
             var ticks = Math.Clamp(sleep.Ticks, TimeSpan.TicksPerMillisecond, s_sleepMax.Ticks);
@@ -152,8 +166,6 @@ internal sealed class JobScheduler(NodeContext context, LeaseSet leases, JobRunn
         await first;
         ct.ThrowIfCancellationRequested();
     }
-
-    private TimeSpan RemainingOf(ShardPlan plan) => plan.ValidFor - context.Time.GetElapsedTime(plan.At);
 
     private static bool IsNeeded(CatalogSnapshot snapshot, DueJob work) =>
         snapshot.FindCollection(work.View.Collection.Id) is { State: DdlState.Created } collection

@@ -17,7 +17,7 @@ namespace MiniMilvus.DataNode.Planning;
 /// erasure requested at T → flush up to T → retention period → count → purge the rows dead at T → drop their deletes
 /// </code>
 /// </summary>
-internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNodeOptions options)
+internal sealed class ShardAgenda(VChannel channel, ChannelLease lease, TimeProvider time, DataNodeOptions options)
 {
     private const string AutomaticProperty = "collection.autocompaction.enabled";
 
@@ -27,7 +27,12 @@ internal sealed class ShardAgenda(ChannelLease lease, TimeProvider time, DataNod
     /// <summary>Replaces the id of a request in the flush that lets rows expire.</summary>
     private const long ExpiryFlush = -1;
 
+    public VChannel Channel => channel;
+
     public ChannelLease Lease => lease;
+
+    /// <summary>Whether a new agenda would plan differently.</summary>
+    public bool HasState => !Dead.IsEmpty || !Backoff.IsEmpty || ErasedUntil > Timestamp.Zero;
     public JobBackoff Backoff { get; } = new(options.RetryDelayMax, time);
     /// <summary>By manifest path, because a repair may renumber the rows.</summary>
     public ConcurrentDictionary<string, DeadRows> Dead { get; } = new(StringComparer.Ordinal);

@@ -21,8 +21,7 @@ internal sealed class RolePipelineSource(
 {
     public IReadOnlyList<ReaderView> Readers =>
     [
-        // Each loaded shard reads for itself: the query node has seen what all of them have. The data node reads once, and old parts again
-        // for repairs.
+        // A shard that is catching up has its own read, so the slowest one counts. The data node reads old parts again for repairs.
         .. queryReads.Reads.GroupBy(r => r.Channel).Select(g => new ReaderView("query node", g.Key.Name, g.Min(r => r.Next))),
         .. dataReads.Reads.GroupBy(r => r.Channel).Select(g => new ReaderView("data node", g.Key.Name, g.Max(r => r.Next))),
     ];

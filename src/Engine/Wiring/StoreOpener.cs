@@ -45,6 +45,8 @@ internal sealed class StoreOpener(
     /// <summary>Null for local storage.</summary>
     public ProbedBucket? Bucket { get; private set; }
 
+    public CountingObjectStore? Counter { get; private set; }
+
     /// <summary>Lets a standby test its link to another process.</summary>
     public Func<string, Task> Ping { get; init; } = address => throw MiniMilvusException.Unavailable($"no connection to {address}");
 
@@ -212,7 +214,7 @@ internal sealed class StoreOpener(
         _bucket = options.StorageType == StorageType.Local ? null : await OpenBucketAsync(mayCreate, ct);
         return _objects = hooks.Objects(_bucket is null
             ? await LocalObjectStore.OpenAsync(_disk!, "objects", _processes.Self, _processes.IsRunning, ct)
-            : Bucket = new ProbedBucket(resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), _time, failed));
+            : Bucket = new ProbedBucket(Counter = resources.Add(new CountingObjectStore(_bucket, tariff: options.Tariff)), _time, failed));
     }
 
     /// <summary>This is a separate method so that Native AOT can compile the caller without the optional S3 package.</summary>

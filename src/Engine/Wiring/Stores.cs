@@ -57,6 +57,7 @@ internal sealed record Stores(
         }
 
         var catalog = new CatalogView(meta, time);
+        opener.Counter?.CollectionExists = id => catalog.Current.FindCollection(id) is not null;
         (data?.Log as WoodpeckerEngine)?.ObserveConsumers(log => catalog.Current.ConsumedOf(new PChannel(log)));
         return new(meta, catalog, data, opener.Ownership, opener.Disk, opener.Bucket, logStore);
     }

@@ -123,8 +123,8 @@ internal sealed class IndexHandler(Catalog catalog, ProxyOptions options)
         var segments = Catalog.FlushedSegments(snapshot, collection).ToList();
         var total = segments.Sum(s => s.Rows);
         var hasFile = IndexKind.Of(field, index).Structure != IndexStructure.Scan; // Other indexes need none to be searched.
-        var indexed = segments.Where(s => !hasFile || s.Rows < options.IndexRowsMin || s.SchemaVersion < field.Since
-            || s.Indexes.Any(i => i.IndexId == index.Id)).Sum(s => s.Rows);
+        var indexed = segments.Where(s => !hasFile || s.IsSmall || s.Rows < options.IndexRowsMin
+            || s.SchemaVersion < field.Since || s.Indexes.Any(i => i.IndexId == index.Id)).Sum(s => s.Rows);
         var description = new IndexDescription
         {
             IndexName = index.Name,

@@ -20,6 +20,9 @@ internal sealed class CrowdedNode(
     /// </summary>
     private const int BlockedChecksMin = 2;
 
+    private IEnumerable<ShardReplicas> OpenShards => shards.All.Select(r => catalog.Current.Replicas.GetValueOrDefault(r.Channel))
+        .OfType<ShardReplicas>().OrderBy(s => s.Channel.Name, StringComparer.Ordinal);
+
     public async Task RunAsync(long node, CancellationToken ct)
     {
         var reported = (ReportReplica?)null;
@@ -50,7 +53,7 @@ internal sealed class CrowdedNode(
 
     /// <summary>Finds a ready replica whose reload ran out of memory. <see cref="ReplicaReporter"/> covers initial loads.</summary>
     private ReportReplica? FindFailedReload(long node) =>
-        (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
+        (from shard in OpenShards
          where shard.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Ready)
              && shards.Find(shard.Channel)?.PersistentFailure?.Reason == ErrorReason.CapacityExceeded
          select new ReportReplica(shard.Channel, Term.None, node, ReplicaState.Full)).FirstOrDefault();
@@ -59,7 +62,7 @@ internal sealed class CrowdedNode(
     /// Finds the replica with the largest growing segments. Replicas that are still loading come first, because they serve no reads yet.
     /// </summary>
     private ReportReplica? FindLargest(long node) =>
-        (from shard in catalog.Current.Replicas.Values.OrderBy(s => s.Channel.Name, StringComparer.Ordinal)
+        (from shard in OpenShards
          from replica in shard.Replicas
          where replica.NodeId == node && replica.State is ReplicaState.Loading or ReplicaState.Ready
          let bytes = shards.Find(shard.Channel)?.LoadedShard?.Snapshot.Growing.Sum(g => g.Bytes) ?? 0

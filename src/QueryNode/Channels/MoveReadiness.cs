@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
@@ -24,7 +25,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
 
     private static readonly TimeSpan s_lagMax = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_callTimeout = TimeSpan.FromSeconds(2);
-    private readonly Dictionary<string, IQueryNode> _peers = [];
+    private readonly ConcurrentDictionary<string, IQueryNode> _peers = [];
 
     public async ValueTask<bool> IsReadyAsync(ShardRunner runner, CatalogSnapshot view, CancellationToken ct)
     {
@@ -38,6 +39,30 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
             || view.Sessions[old.NodeId].Exclusion is not null
             || (await CanReadAsync(shard.Snapshot.Cold, ct) && (isOverdue || (IsIndexed(shard.Snapshot)
                 && await MatchesPeerAsync(view.Sessions[old.NodeId].Address, runner.Collection, shard, ct))));
+    }
+
+    /// <summary>
+    /// Whether the node that a shard is leaving has any of its collection in memory. The shard then opens before it moves.
+    /// </summary>
+    public async ValueTask<bool> IsInUseAsync(VChannel shard, CatalogSnapshot view, CancellationToken ct)
+    {
+        if (connect is null || view.ReplicasOf(shard).FirstOrDefault(r => r.State == ReplicaState.Leaving) is not { } old)
+        {
+            return false;
+        }
+
+        using var timeout = new CancellationTokenSource(s_callTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            var status = await _peers.GetOrAdd(view.Sessions[old.NodeId].Address, connect)
+                .GetLoadStatusAsync(shard.Collection, either.Token);
+            return status.Segments.Any(s => s.Bytes > 0);
+        }
+        catch (Exception e) when (e is MiniMilvusException or OperationCanceledException && !ct.IsCancellationRequested)
+        {
+            return false; // The old node cannot serve the shard, so waiting gains nothing.
+        }
     }
 
     /// <summary>Loading reads no cold segment, so it proves nothing. <see cref="LazyLoader"/> retries a segment that fails here.</summary>
@@ -71,7 +96,7 @@ internal sealed class MoveReadiness(Func<string, IQueryNode>? connect, ShardPart
             return true;
         }
 
-        var old = _peers[address] = _peers.GetValueOrDefault(address) ?? connect(address);
+        var old = _peers.GetOrAdd(address, connect);
         using var timeout = new CancellationTokenSource(s_callTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Concurrency;
 
 namespace MiniMilvus.QueryNode.Channels;
 
@@ -11,49 +12,28 @@ namespace MiniMilvus.QueryNode.Channels;
 internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions options, TimeProvider time, ILogger logger)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<VChannel, (LogPosition Checkpoint, LogPosition Consumed)> _needed = [];
-    private readonly Dictionary<PChannel, LogPosition> _reported = [];
+    private readonly AsyncGate _reporting = new();
+    private readonly Dictionary<VChannel, Func<LogPosition>> _needed = [];
+
+    /// <summary>Null if the outcome of the last report is unknown. Guarded by <see cref="_reporting"/>.</summary>
+    private readonly Dictionary<PChannel, LogPosition?> _reported = [];
     private readonly TaskCompletionSource<long> _node = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public void Registered(long node) => _node.TrySetResult(node);
 
-    /// <summary>Sets a shard's start position and reports it before returning.</summary>
-    public async ValueTask SetAsync(VChannel channel, LogPosition from, CancellationToken ct)
-    {
-        var node = await _node.Task.WaitAsync(ct);
-        LogPosition lowest;
-        lock (_gate)
-        {
-            _needed[channel] = (from, from);
-            lowest = LowestPositionOf(channel.PChannel);
-        }
-
-        await coordinator.ReportReaderPositionAsync(node, channel.PChannel, lowest, ct);
-        lock (_gate)
-        {
-            _reported[channel.PChannel] = lowest;
-        }
-    }
-
-    public void Consumed(VChannel channel, LogPosition position)
+    /// <summary>Sets how a shard's position is found. When this returns, the log is retained from there.</summary>
+    /// <param name="isRetry">Reports even if an earlier report covers the position, because that may have ended with a session.</param>
+    public async ValueTask SetAsync(VChannel channel, Func<LogPosition> needed, bool isRetry, CancellationToken ct)
     {
         lock (_gate)
         {
-            if (_needed.TryGetValue(channel, out var known))
-            {
-                _needed[channel] = (known.Checkpoint, position);
-            }
+            _needed[channel] = needed;
         }
-    }
 
-    public void Checkpointed(VChannel channel, LogPosition position)
-    {
-        lock (_gate)
+        using var turn = await _reporting.EnterAsync(ct);
+        if (isRetry || !(_reported.GetValueOrDefault(channel.PChannel) <= needed()))
         {
-            if (_needed.TryGetValue(channel, out var known) && position > known.Checkpoint)
-            {
-                _needed[channel] = (position, known.Consumed);
-            }
+            await ReportAsync(channel.PChannel, LowestPositionOf(channel.PChannel), ct);
         }
     }
 
@@ -67,19 +47,16 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
 
     public async Task RunAsync(CancellationToken ct)
     {
-        var node = await _node.Task.WaitAsync(ct);
         while (true)
         {
             await Task.Delay(options.ReportInterval, time, ct);
-            foreach (var (channel, position) in FindChangedPositions())
+            using var turn = await _reporting.EnterAsync(ct);
+            foreach (var channel in _reported.Keys.ToList())
             {
+                var position = LowestPositionOf(channel);
                 try
                 {
-                    await coordinator.ReportReaderPositionAsync(node, channel, position, ct);
-                    lock (_gate)
-                    {
-                        _reported[channel] = position;
-                    }
+                    await (position == _reported[channel] ? default : ReportAsync(channel, position, ct));
                 }
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
@@ -90,26 +67,21 @@ internal sealed class ReaderPositions(ICoordinator coordinator, QueryNodeOptions
         }
     }
 
-    private List<(PChannel Channel, LogPosition Position)> FindChangedPositions()
+    private async ValueTask ReportAsync(PChannel channel, LogPosition position, CancellationToken ct)
     {
-        lock (_gate)
-        {
-            return [.. _reported.Keys.Select(c => (Channel: c, Position: LowestPositionOf(c)))
-                .Where(p => p.Position != _reported[p.Channel])];
-        }
+        _reported[channel] = null;
+        await coordinator.ReportReaderPositionAsync(await _node.Task.WaitAsync(ct), channel, position, ct);
+        _reported[channel] = position;
     }
 
     private LogPosition LowestPositionOf(PChannel channel)
     {
-        var lowest = LogPosition.Max;
-        foreach (var (shard, needed) in _needed)
+        List<Func<LogPosition>> shards;
+        lock (_gate)
         {
-            if (shard.PChannel == channel)
-            {
-                lowest = LogPosition.Min(lowest, LogPosition.Min(needed.Checkpoint, needed.Consumed));
-            }
+            shards = [.. _needed.Where(shard => shard.Key.PChannel == channel).Select(shard => shard.Value)];
         }
 
-        return lowest;
+        return shards.Select(needed => needed()).Aggregate(LogPosition.Max, LogPosition.Min);
     }
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Catalog;
 using MiniMilvus.Core.Errors;
+using MiniMilvus.QueryNode.Sealed;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Channels;
@@ -13,20 +14,24 @@ namespace MiniMilvus.QueryNode.Channels;
 internal sealed class ReplicaReporter(
     CatalogView catalog, ICoordinator coordinator, ShardRunners shards, QueryNodeOptions options, TimeProvider time, ILogger logger)
 {
+    private const int ReportsMax = 16;
+
     public async Task RunAsync(long node, MoveReadiness readiness, CancellationToken ct)
     {
+        using var watcher = catalog.Watch();
+        var loading = new SortedSet<CollectionId>();
         while (true)
         {
-            var view = catalog.Current;
-            var loading = view.Replicas.Values.Where(s => s.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Loading))
-                .Select(s => s.Channel).OrderBy(c => c.Name, StringComparer.Ordinal).ToList(); // Sorted for determinism.
-            foreach (var channel in loading)
+            var (view, changed) = watcher.Take();
+            loading.UnionWith(changed);
+            loading.RemoveWhere(id => !LoadingShardsOf(view, id, node).Any());
+            await Concurrently.ForEachAsync(loading.SelectMany(id => LoadingShardsOf(view, id, node)), ReportsMax, async (shard, token) =>
             {
-                if (shards.Find(channel) is { } runner && await StateOfAsync(runner, readiness, ct) is { } state)
+                if (await StateOfAsync(shard, readiness, token) is { } state)
                 {
-                    await ReportAsync(new ReportReplica(channel, Term.None, node, state), ct);
+                    await ReportAsync(new ReportReplica(shard, Term.None, node, state), token);
                 }
-            }
+            }, ct);
 
             if (loading.Count == 0)
             {
@@ -39,10 +44,24 @@ internal sealed class ReplicaReporter(
         }
     }
 
-    private async ValueTask<ReplicaState?> StateOfAsync(ShardRunner runner, MoveReadiness readiness, CancellationToken ct) =>
-        await readiness.IsReadyAsync(runner, catalog.Current, ct) ? ReplicaState.Ready
-        : runner.PersistentFailure?.Reason == ErrorReason.CapacityExceeded ? ReplicaState.Full
-        : null;
+    private static IEnumerable<VChannel> LoadingShardsOf(CatalogSnapshot view, CollectionId collection, long node) =>
+        (view.FindCollection(collection)?.Channels ?? []).Where(shard =>
+            view.Replicas.GetValueOrDefault(shard)?.Replicas.Any(r => r.NodeId == node && r.State == ReplicaState.Loading) == true);
+
+    private async ValueTask<ReplicaState?> StateOfAsync(VChannel shard, MoveReadiness readiness, CancellationToken ct)
+    {
+        var runner = shards.Find(shard);
+        if (runner is null && shards.IsClosed(shard) && !await readiness.IsInUseAsync(shard, catalog.Current, ct))
+        {
+            return ReplicaState.Ready; // Its first read opens it.
+        }
+
+        runner ??= shards.Use(shard);
+        return runner is null ? null
+            : await readiness.IsReadyAsync(runner, catalog.Current, ct) ? ReplicaState.Ready
+            : runner.PersistentFailure?.Reason == ErrorReason.CapacityExceeded ? ReplicaState.Full
+            : null;
+    }
 
     private async ValueTask ReportAsync(ReportReplica report, CancellationToken ct)
     {

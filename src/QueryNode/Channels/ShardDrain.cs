@@ -1,3 +1,4 @@
+using MiniMilvus.Core;
 using MiniMilvus.Storage.Catalog;
 
 namespace MiniMilvus.QueryNode.Channels;
@@ -18,11 +19,14 @@ internal sealed class ShardDrain(TimeProvider time)
 
     public bool IsActive => _draining.Count > 0;
 
+    public IEnumerable<CollectionId> Collections => _draining.Keys.Select(r => r.Collection);
+
     public bool IsDraining(ShardRunner? runner) => runner is not null && _draining.ContainsKey(runner);
 
     /// <summary>
     /// Updates the set of draining shards. Call it after each catalog change, and once per interval while any shard is draining.
     /// </summary>
+    /// <param name="runners">Those of the collections that have changed or are draining.</param>
     public void Update(IEnumerable<ShardRunner> runners, CatalogSnapshot view, long node)
     {
         var draining = new Dictionary<ShardRunner, (long, int)>();

@@ -7,6 +7,7 @@ using MiniMilvus.Core.Messages;
 using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Streaming;
+using MiniMilvus.QueryNode.Dispatch;
 using MiniMilvus.QueryNode.Growing;
 using MiniMilvus.QueryNode.Loading;
 using MiniMilvus.QueryNode.Sealed;
@@ -28,14 +29,17 @@ internal enum ShardPhase
 /// results.
 /// </summary>
 internal sealed class ShardRunner(
-    VChannel channel, CollectionId collection, ILogReader log, CatalogView catalog, ShardParts parts, ReaderPositions positions,
-    IdleShards idle, TimeProvider time, ILogger logger)
+    VChannel channel, CollectionId collection, LogDispatcher log, CatalogView catalog, ShardParts parts, ReaderPositions positions,
+    TimeProvider time, ILogger logger)
 {
     /// <summary>A memory shortage counts as a persistent failure once the shard has been failing for this long.</summary>
     private static readonly TimeSpan s_capacityWait = TimeSpan.FromSeconds(10);
 
-    /// <summary>A shard counts as idle once it has received no message for this long.</summary>
-    private static readonly TimeSpan s_idleDelay = TimeSpan.FromSeconds(1);
+    private readonly Lock _useGate = new();
+    private TimeSpan _usedAt = parts.Eviction.Now;
+    private bool _isClosing;
+    private volatile ShardFeed? _feed;
+
     private volatile LoadedShard? _shard;
     private volatile Exception? _failure;
     private volatile LazyLoader? _lazyLoader;
@@ -50,6 +54,9 @@ internal sealed class ShardRunner(
     public VChannel Channel => channel;
 
     public CollectionId Collection => collection;
+
+    /// <summary>Whether flushed segments are loaded only when they are read, even from a local disk.</summary>
+    public bool StaysCold { get; init; }
 
     /// <summary>When the shard last became ready.</summary>
     public long ReadySince { get; private set; }
@@ -100,6 +107,27 @@ internal sealed class ShardRunner(
         _ => _segmentsTotal == 0 ? 0 : 50 * Volatile.Read(ref _segmentsLoaded) / _segmentsTotal,
     };
 
+    /// <summary>Keeps the shard open for a read or a write. False if it has already been chosen to close.</summary>
+    public bool TryUse()
+    {
+        lock (_useGate)
+        {
+            _usedAt = parts.Eviction.Now;
+            return !_isClosing;
+        }
+    }
+
+    /// <summary>Whether the shard is unused and everything that it holds is in files. If so, the caller must stop it.</summary>
+    public bool TryClose(TimeSpan idleTime)
+    {
+        lock (_useGate)
+        {
+            return _isClosing = parts.Eviction.Now - _usedAt >= idleTime && !IsFailing
+                && Ready is { Snapshot.Growing.IsEmpty: true, Buffered.IsEmpty: true } && Prewarm is not { Percent: < 100, Failure: null }
+                && !parts.Eviction.IsPinned(catalog.Current.FindCollection(collection));
+        }
+    }
+
     public async Task RunAsync(CancellationToken ct)
     {
         var backoff = new Backoff(time, parts.Options.RetryDelay, parts.Options.RetryDelayMax);
@@ -114,7 +142,8 @@ internal sealed class ShardRunner(
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
-                Reset(shard, MiniMilvusException.Unavailable(ErrorReason.CollectionNotLoaded, $"{channel}: released"));
+                var reason = _isClosing ? ErrorReason.CollectionNotFullyLoaded : ErrorReason.CollectionNotLoaded;
+                Reset(shard, MiniMilvusException.Unavailable(reason, $"{channel}: released"));
                 positions.Remove(channel);
                 Log.ShardStopped(logger, channel);
                 return;
@@ -156,8 +185,13 @@ internal sealed class ShardRunner(
     {
         var view = catalog.Current;
         var from = view.CheckpointOf(channel)?.Position ?? LogPosition.Beginning;
-        // Register the position before reading, so that the log is not truncated past it (S3).
-        await positions.SetAsync(channel, from, ct);
+        // Subscribe at once, so that the shards that open together share one read. Their messages are queued while they load.
+        var feed = _feed = log.Subscribe(channel, from, shard.SafeTime);
+
+        // The log must not be truncated past the position (S3).
+        var start = from;
+        await positions.SetAsync(channel, () => start, isRetry: _failure is not null, ct);
+
         // Refresh the catalog after registering, because the checkpoint may have advanced. Replaying from a stale checkpoint would reload
         // the rows of segments that compaction has already replaced (S8).
         view = await catalog.RefreshAsync(ct);
@@ -167,7 +201,7 @@ internal sealed class ShardRunner(
         var lazy = _lazyLoader = new LazyLoader(shard, collection, catalog, publisher, parts, time, logger);
         var handoff = _handoff = new SegmentHandoff(channel, collection, shard, lazy, publisher, parts, time, logger);
         var damaged = await handoff.LoadTargetAsync(
-            view, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
+            view, StaysCold, total => _segmentsTotal = total, () => Interlocked.Increment(ref _segmentsLoaded), stop.Token);
         shard.SetInitialCheckpoint(from, damaged.Segments.Select(d => d.Record.Id).ToHashSet());
         if (!damaged.IsNone)
         {
@@ -180,7 +214,8 @@ internal sealed class ShardRunner(
             from = LogPosition.Min(from, damaged.Start);
             if (PersistentFailure is null || damaged.AwaitsRebuild(catalog.Current)) // A lost file must not hold back the shared log.
             {
-                await positions.SetAsync(channel, from, ct);
+                start = from;
+                await positions.SetAsync(channel, () => start, isRetry: true, ct);
             }
 
             foreach (var segment in damaged.Segments)
@@ -203,6 +238,13 @@ internal sealed class ShardRunner(
             }
         }
 
+        if (from != feed.From)
+        {
+            feed.Dispose();
+            feed = _feed = log.Subscribe(channel, from, shard.SafeTime);
+        }
+
+        await positions.SetAsync(channel, Needed, isRetry: false, ct);
         Volatile.Write(
             ref _catchUp, new CatchUpProgress(
                 damaged.Segments.Count > 0
@@ -211,8 +253,8 @@ internal sealed class ShardRunner(
         Volatile.Write(ref _phase, (int)ShardPhase.CatchingUp);
         _shard = shard;
         Log.TargetLoaded(logger, channel, shard.Snapshot.Sealed.Length + shard.Snapshot.Cold.Length, from);
-        var tail = TailAsync(shard, from, damaged, stop.Token);
-        var follow = handoff.FollowAsync(catalog, view, position => positions.Checkpointed(channel, position), stop.Token);
+        var tail = TailAsync(shard, feed, damaged, stop.Token);
+        var follow = handoff.FollowAsync(catalog, view, stop.Token);
         Task[] loops = [tail, follow, lazy.RunAsync(stop.Token)];
         var first = await Task.WhenAny(loops);
         stop.Cancel();
@@ -226,13 +268,35 @@ internal sealed class ShardRunner(
         }
 
         await first;
+
+        LogPosition Needed() => LogPosition.Min(feed.Needed, handoff.NeedsLogFrom(catalog.Current)) is var position && position > start
+            ? position
+            : start;
     }
 
-    private async Task TailAsync(LoadedShard shard, LogPosition from, TargetDamage damaged, CancellationToken ct)
+    private async Task TailAsync(LoadedShard shard, ShardFeed feed, TargetDamage damaged, CancellationToken ct)
     {
         try
         {
-            await TailAsync(shard, from, () => CheckRebuilt(shard, damaged.Segments), ct);
+            while (true)
+            {
+                if (await feed.NextAsync(ct) is { } message)
+                {
+                    Volatile.Read(ref _catchUp)?.Reached(message.CommitTick);
+                    await ApplyAsync(shard, message, ct);
+                    message.Buffer?.Release();
+                    shard.SafeTime.AdvanceTo(LogEvent.Of(message).Reached);
+                    continue;
+                }
+
+                ReadySince = time.GetTimestamp();
+                CheckRebuilt(shard, damaged.Segments);
+                shard.CaughtUp();
+                Volatile.Write(ref _phase, (int)ShardPhase.Ready);
+                _phaseChanged.Pulse();
+                _failure = null;
+                Log.CaughtUp(logger, channel);
+            }
         }
         catch (MiniMilvusException e) when (e.Kind == ErrorKind.NotFound && !damaged.IsNone)
         {
@@ -258,76 +322,9 @@ internal sealed class ShardRunner(
         }
     }
 
-    private async Task TailAsync(LoadedShard shard, LogPosition from, Action onCaughtUp, CancellationToken ct)
-    {
-        idle.Enter();
-        try
-        {
-            while (await ReadAsync(shard, from, onCaughtUp, ct) is { } resume)
-            {
-                from = await resume.WaitAsync(ct);
-            }
-        }
-        finally
-        {
-            idle.Leave(channel);
-        }
-    }
-
-    /// <returns>When the shard becomes idle, a task that gives the position to resume from. Null if the log has ended.</returns>
-    private async Task<Task<LogPosition>?> ReadAsync(LoadedShard shard, LogPosition from, Action onCaughtUp, CancellationToken ct)
-    {
-        var applied = shard.SafeTime.Value;
-        var lastMessageTick = applied;
-        await foreach (var next in log.ReadAsync(channel.PChannel, from, ct).WithCancellation(ct))
-        {
-            ct.ThrowIfCancellationRequested(); // The reader never has to wait on a busy log, so it may not notice cancellation.
-            idle.Forward(channel, next);
-            if (next.Reached <= applied)
-            {
-                continue;
-            }
-
-            if (next.Message is not { } message)
-            {
-                shard.SafeTime.AdvanceTo(next.Tick.Tick);
-                if (Phase == ShardPhase.CatchingUp)
-                {
-                    ReadySince = time.GetTimestamp();
-                    onCaughtUp();
-                    shard.CaughtUp();
-                    Volatile.Write(ref _phase, (int)ShardPhase.Ready);
-                    _phaseChanged.Pulse();
-                    _failure = null;
-                    Log.CaughtUp(logger, channel);
-                }
-
-                if (next.Tick.Tick > lastMessageTick.Plus(s_idleDelay) && idle.TrySuspend(channel, shard.SafeTime, from) is { } resume)
-                {
-                    return resume;
-                }
-
-                continue;
-            }
-
-            Volatile.Read(ref _catchUp)?.Reached(message.CommitTick);
-            if (message.Channel == channel)
-            {
-                await ApplyAsync(shard, message, ct);
-                lastMessageTick = message.CommitTick;
-            }
-
-            message.Buffer?.Release();
-            from = message.ResumePosition;
-            positions.Consumed(channel, from);
-            shard.SafeTime.AdvanceTo(next.Reached);
-        }
-
-        return null;
-    }
-
     private async ValueTask ApplyAsync(LoadedShard shard, LogMessage message, CancellationToken ct)
     {
+        TryUse();
         var bytes = shard.BytesOf(message);
         if (bytes == 0 && message.Body is InsertBody skipped)
         {
@@ -339,8 +336,12 @@ internal sealed class ShardRunner(
             await Task.Delay(parts.Options.RetryDelay, time, ct);
         }
 
-        // Deletes may exceed the quota by an eighth, so that they do not stop the reads that find further rows to delete (Q15).
-        var usesReserve = message.Body is DeleteBody && parts.Growing.Used + bytes - parts.Growing.BytesMax <= parts.Growing.BytesMax / 8;
+        // Deletes may exceed the quota by an eighth, so that they do not stop the reads that find further rows to delete (Q15). A shard
+        // that holds almost none of it may use half of that reserve, so that another collection's bulk load does not stop it (Q17).
+        var (excess, quota) = (parts.Growing.Used + bytes - parts.Growing.BytesMax, parts.Growing.BytesMax);
+        var usesReserve = message.Body is DeleteBody
+            ? excess <= quota / 8
+            : excess > 0 && excess <= quota / 16 && bytes + shard.Snapshot.Growing.Sum(g => g.Bytes) <= quota / 256;
         var reserved = bytes == 0 || usesReserve ? parts.Growing.Charge(bytes) : parts.Growing.TryReserve(bytes);
         if (reserved is null)
         {
@@ -357,7 +358,8 @@ internal sealed class ShardRunner(
 
     private void Reset(LoadedShard shard, Exception reason)
     {
-        _shard = null;
+        _feed?.Dispose();
+        (_shard, _feed) = (null, null);
         parts.Unflushed.Set(channel, isFailing: false);
         Volatile.Write(ref _phase, (int)ShardPhase.Loading);
         _phaseChanged.Pulse();

@@ -19,7 +19,7 @@ internal sealed class SavedGraphs(
     IObjectStore objects, IComputePool pool, GraphBuilder builder, MemoryBudget memory, TimeProvider time, QueryNodeOptions options,
     ILogger logger)
 {
-    private readonly ConcurrentDictionary<string, TrackedGraph> _tracked = [];
+    private readonly ConcurrentDictionary<(GrowingSegment, FieldId), TrackedGraph> _tracked = [];
 
     /// <summary>Saves the segment's graphs periodically until it is retired. Call this before adding rows.</summary>
     /// <param name="isReplayed">Whether the segment is being replayed, and so may have a saved graph.</param>
@@ -29,7 +29,7 @@ internal sealed class SavedGraphs(
         {
             var path = ObjectPaths.GrowingGraph(collection, segment.Partition, segment.Id, vectors.Field);
             var schedule = new SaveSchedule(options.GraphSaveRowsMin);
-            _tracked[path] = new TrackedGraph(segment, vectors, schedule);
+            _tracked[(segment, vectors.Field)] = new TrackedGraph(path, segment, vectors, schedule);
             if (isReplayed)
             {
                 vectors.LookForSaved(async ct =>
@@ -45,9 +45,9 @@ internal sealed class SavedGraphs(
     /// <summary>Drops the references to a retired segment at once, so that its graphs can be garbage-collected.</summary>
     public void Forget(GrowingSegment segment)
     {
-        foreach (var tracked in _tracked.Where(f => f.Value.Segment == segment))
+        foreach (var vectors in segment.Vectors)
         {
-            _tracked.TryRemove(tracked);
+            _tracked.TryRemove((segment, vectors.Field), out _);
         }
     }
 
@@ -62,21 +62,20 @@ internal sealed class SavedGraphs(
             }
 
             await Task.Delay(options.GraphSaveInterval, time, ct);
-            // Copy first, because sorting a dictionary fails if it grows concurrently.
-            foreach (var (path, tracked) in _tracked.ToArray().OrderBy(f => f.Key, StringComparer.Ordinal))
+            foreach (var tracked in _tracked.Values.OrderBy(t => t.Path, StringComparer.Ordinal))
             {
                 if (!tracked.Segment.IsRetired && tracked.Schedule.IsDue(tracked.Vectors.LinkedRows, tracked.Segment.Rows)
                     && memory.Pressure == 0)
                 {
-                    await SaveAsync(path, tracked, ct);
+                    await SaveAsync(tracked, ct);
                 }
             }
         }
     }
 
-    private async Task SaveAsync(string path, TrackedGraph tracked, CancellationToken ct)
+    private async Task SaveAsync(TrackedGraph tracked, CancellationToken ct)
     {
-        var (segment, vectors, schedule) = tracked;
+        var (path, segment, vectors, schedule) = tracked;
         if (!segment.TryAcquire())
         {
             return;
@@ -126,5 +125,5 @@ internal sealed class SavedGraphs(
         }
     }
 
-    private sealed record TrackedGraph(GrowingSegment Segment, GrowingVectors Vectors, SaveSchedule Schedule);
+    private sealed record TrackedGraph(string Path, GrowingSegment Segment, GrowingVectors Vectors, SaveSchedule Schedule);
 }

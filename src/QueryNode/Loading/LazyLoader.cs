@@ -25,7 +25,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
     /// Prewarm requests stay in the catalog. A node that loads a shard from a bucket ignores a request older than this, unless the
     /// collection is still pinned.
     /// </summary>
-    private static readonly TimeSpan s_prewarmTtl = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan PrewarmTtl = TimeSpan.FromMinutes(5);
 
     private readonly PrewarmRecord? _prewarmAtLoad = catalog.Current.FindCollection(collection)?.Prewarm;
     private volatile PrewarmProgress _prewarm = new(At: default, Percent: 100, Failure: null);
@@ -116,7 +116,7 @@ internal sealed class LazyLoader(LoadedShard shard, CollectionId collection, Cat
         var now = Eviction.Now;
         if (record.Prewarm is { } prewarm && prewarm.At != _prewarm.At)
         {
-            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < s_prewarmTtl
+            var isCurrent = prewarm != _prewarmAtLoad || Eviction.IsPinned(record) || Eviction.AgeOf(prewarm) < PrewarmTtl
                 || parts.Store.IsLocal;
             _prewarm = new PrewarmProgress(prewarm.At, 0, isCurrent ? null : $"{shard.Channel} has been reloaded; prewarm it again");
             shard.Snapshot.Cold.ToList().ForEach(s => (s.RetryAt, s.Shortages) = (now, 0));

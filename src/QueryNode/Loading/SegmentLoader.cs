@@ -46,7 +46,7 @@ internal sealed class SegmentLoader(
                 // A segment from a bucket is loaded only if its indexes fit too; otherwise it stays cold and uses its cold index. A local
                 // segment is loaded even if its indexes do not fit, and searches then scan it.
                 residency.Indexes.UnionWith(record.Indexes.Where(i => !store.IsLocal && !skipped.Contains(i.Field)));
-                var files = columns.Select(f => new NeededFile(f.Path, f.Bytes, SegmentStore.IsMappable(f)));
+                var files = columns.Where(f => !f.IsEmbedded).Select(f => new NeededFile(f.Path, f.Bytes, SegmentStore.IsMappable(f)));
                 var heap = SegmentStore.HeapBytes(columns, reader.Manifest.Rows);
                 await FetchAsync(residency, heap, [.. files, .. residency.Indexes.SelectMany(FilesOf)], isPrewarm, ct);
                 var source = SourceOf(residency) == store.Objects ? reader : await SegmentStore.OpenAsync(store.Origin, record, ct);

@@ -84,7 +84,9 @@ internal sealed class SegmentPublisher(LoadedShard shard, CatalogView catalog, S
             && await parts.Pool.RunAsync(() => segment.HasRowsOf(growing), ct))
         {
             segment.ReleaseInterim(); // An earlier attempt to publish may have created one.
-            segment.Interim = InterimIndex.TryCreate(segment, growing, collection, parts.Sealed, parts.Metrics);
+            segment.Interim = stored.Record.IsSmall
+                ? null // No index file would ever replace it.
+                : InterimIndex.TryCreate(segment, growing, collection, parts.Sealed, parts.Metrics);
             if (segment.HasAllFields && stored.Files.Deletes.Select(f => f.From).Append(stored.Files.Checkpoint).Min() >= shard.ReadsFrom)
             {
                 shard.PublishWithDeletesOf(growing, segment);

@@ -42,8 +42,8 @@ internal sealed class SegmentStore(IObjectStore objects, IComputePool pool)
     public static bool IsDamage(MiniMilvusException e) => e.Kind is ErrorKind.Corrupted or ErrorKind.NotFound;
 
     /// <summary>Whether the column is used in place instead of being read to the heap.</summary>
-    public static bool IsMappable(SegmentFile file) => file.Bytes >= MappedScalarBytesMin
-        || ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector or DataType.BinaryVector;
+    public static bool IsMappable(SegmentFile file) => !file.IsEmbedded && (file.Bytes >= MappedScalarBytesMin
+        || ColumnTypes.KeptAs(file.Type) is DataType.FloatVector or DataType.SparseFloatVector or DataType.BinaryVector);
 
     /// <summary>The files of the keys, the ticks and the wanted fields.</summary>
     public static List<SegmentFile> ColumnsOf(SegmentManifest manifest, Func<FieldId, bool> wanted) =>

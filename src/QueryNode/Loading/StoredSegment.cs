@@ -95,6 +95,7 @@ internal sealed class StoredSegment(StoredFiles files, IReadOnlySet<SegmentId> r
         loaderSignal.Pulse();
     }
 
-    public LoadedSegment Describe(CollectionRecord collection) => new(
-        Id, Partition, IsGrowing: false, Record.Rows, Bytes: 0, Record.Indexes.Any(i => collection.Indexes.Any(c => c.Id == i.IndexId)));
+    public static LoadedSegment Describe(SegmentRecord cold, CollectionRecord collection) => new(
+        cold.Id, cold.Partition, IsGrowing: false, cold.Rows, Bytes: 0,
+        cold.Indexes.Any(i => collection.Indexes.Any(c => c.Id == i.IndexId)));
 }

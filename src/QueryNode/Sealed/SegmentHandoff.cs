@@ -35,6 +35,9 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
     private Exception? _loadFailure;
 
+    /// <summary>The checkpoint below which the shard needs no log, and the view whose segments are all loaded, if any.</summary>
+    private volatile Tuple<LogPosition, CatalogSnapshot?> _applied = new(LogPosition.Beginning, null);
+
     /// <summary>
     /// The known compaction outputs. An intermediate output is kept after it leaves the catalog, to trace a loaded segment to its
     /// successor.
@@ -44,11 +47,20 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// <summary>Whether a new segment has failed to load for so long that the retries have reached their longest delay.</summary>
     public bool IsStuck { get; private set; }
 
+    /// <summary>The position from which the shard needs the log to reload or to repair a segment.</summary>
+    public LogPosition NeedsLogFrom(CatalogSnapshot now) =>
+        _applied is (_, { } view) && view.SegmentsOf(collection) == now.SegmentsOf(collection)
+        && view.DeleteFilesOf(channel) == now.DeleteFilesOf(channel) && now.CheckpointOf(channel) is { } checkpoint
+            ? checkpoint.Position // The checkpoint of the log moves without waking the shards that follow it.
+            : _applied.Item1;
+
     /// <summary>
     /// Publishes all flushed segments. Local segments are loaded, while segments in a bucket stay cold. Damaged or missing files are
     /// skipped and returned, so that the caller can recover their contents from the log. Any other error fails the whole load.
     /// </summary>
-    public async Task<TargetDamage> LoadTargetAsync(CatalogSnapshot view, Action<int> total, Action loaded, CancellationToken ct)
+    /// <param name="staysCold">Leaves local segments cold too, unless they are suspected of damage.</param>
+    public async Task<TargetDamage> LoadTargetAsync(
+        CatalogSnapshot view, bool staysCold, Action<int> total, Action loaded, CancellationToken ct)
     {
         if (view.FindCollection(collection) is not { } record)
         {
@@ -58,7 +70,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         shard.IndexValues(ValueIndexes.Of(record));
         var wanted = Flushed(view, record).OrderBy(s => s.Id.Value).ToList();
         total(wanted.Count);
-        var toVerify = wanted.FindAll(s => parts.Store.IsLocal || parts.Damage.IsSuspect(s));
+        var toVerify = wanted.FindAll(s => (parts.Store.IsLocal && !staysCold) || parts.Damage.IsSuspect(s));
         _damagedDeletes = await parts.Damage.FindAsync(
             view.DeleteFilesOf(channel).Values.Where(f => toVerify.Exists(s => CompactionPlanner.Concerns(f, s))), ct);
         var (lineage, filesOf) = (LineageOf(view), FilesIn(view));
@@ -69,7 +81,12 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             {
                 try
                 {
-                    if (await LoadOrPublishColdAsync(NewStored(filesOf(next), lineage), record, token) is { } segment)
+                    var stored = NewStored(filesOf(next), lineage);
+                    if (staysCold && !parts.Damage.IsSuspect(next))
+                    {
+                        shard.PublishCold(stored);
+                    }
+                    else if (await LoadOrPublishColdAsync(stored, record, token) is { } segment)
                     {
                         segments.Enqueue(segment);
                     }
@@ -108,7 +125,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
     /// <summary>
     /// Watches the catalog until cancelled: hands off segments, loads indexes, releases dropped segments and trims the delete buffer.
     /// </summary>
-    public async Task FollowAsync(CatalogView catalog, CatalogSnapshot view, Action<LogPosition> checkpointed, CancellationToken ct)
+    public async Task FollowAsync(CatalogView catalog, CatalogSnapshot view, CancellationToken ct)
     {
         var backoff = new Backoff(time, parts.Options.RetryDelay, parts.Options.RetryDelayMax);
         while (true)
@@ -120,7 +137,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
             {
                 // Trim only now that all rows of this view are loaded. Until then, a segment may need deletes below its checkpoint.
                 shard.TrimDeletes(checkpoint.Position);
-                checkpointed(checkpoint.Position);
+                _applied = new(checkpoint.Position, view);
             }
 
             IsStuck = _loadFailure is not null && backoff.Next >= parts.Options.RetryDelayMax;
@@ -134,7 +151,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
 
                 if (view.CheckpointOf(channel) is { } known && (!view.HasDamage(channel) || known.FailureOf(ReportJob.Rebuild) is not null))
                 {
-                    checkpointed(known.Position);
+                    _applied = new(known.Position, null);
                 }
             }
 
@@ -213,7 +230,7 @@ internal sealed class SegmentHandoff(VChannel channel, CollectionId collection, 
         isBehind = shard.SafeTime.Value < output.PurgedUntil && !parts.Growing.IsWaitedFor;
         // The inputs prevent trimming of the delete buffer (Q10), so do not wait for the output's index if replay needs memory.
         // Nor if index builds are failing, because the inputs' files would never be erased.
-        if (isBehind || output.State == SegmentState.Dropped || parts.Growing.IsWaitedFor
+        if (isBehind || output.State == SegmentState.Dropped || output.IsSmall || parts.Growing.IsWaitedFor
             || view.CheckpointOf(channel)?.FailureOf(ReportJob.IndexBuild) is not null)
         {
             return !isBehind;

@@ -41,6 +41,9 @@ public static class CatalogCodec
     public static ReadOnlyMemory<byte> Encode(ChannelCheckpoint record) =>
         JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.ChannelCheckpoint);
 
+    public static ReadOnlyMemory<byte> Encode(LogCheckpoint record) =>
+        JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.LogCheckpoint);
+
     public static ReadOnlyMemory<byte> Encode(ChannelAssignment record) =>
         JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.ChannelAssignment);
 
@@ -80,6 +83,8 @@ public static class CatalogCodec
     public static SnapshotRecord Snapshot(MetaEntry entry) => Decode(entry, CatalogJson.Default.SnapshotRecord);
 
     public static ChannelCheckpoint Checkpoint(MetaEntry entry) => Decode(entry, CatalogJson.Default.ChannelCheckpoint);
+
+    public static LogCheckpoint LogCheckpoint(MetaEntry entry) => Decode(entry, CatalogJson.Default.LogCheckpoint);
 
     public static ChannelAssignment Assignment(MetaEntry entry) => Decode(entry, CatalogJson.Default.ChannelAssignment);
 

@@ -27,4 +27,5 @@ public enum CatalogKeyKind
     Snapshot,
     Subscription,
     Timeline,
+    LogCheckpoint,
 }

@@ -26,6 +26,7 @@ public static class CatalogKeys
 
     public const string ReaderPrefix = "readers/";
     public const string SubscriptionPrefix = "subscriptions/";
+    internal const string LogCheckpointPrefix = "log-checkpoints/";
     internal const string TimelinePrefix = "timelines/";
     internal const string LeasePrefix = "catalog-leases/";
 
@@ -108,6 +109,9 @@ public static class CatalogKeys
     /// <summary>checkpoints/{vchannel} → <see cref="Core.Catalog.ChannelCheckpoint"/>.</summary>
     public static string Checkpoint(VChannel channel) => CheckpointPrefix + Part(channel.Name);
 
+    /// <summary>log-checkpoints/{pchannel} → <see cref="Core.Catalog.LogCheckpoint"/>.</summary>
+    public static string LogCheckpoint(PChannel channel) => LogCheckpointPrefix + Part(channel.Name);
+
     /// <summary>assignments/{pchannel} → <see cref="Core.Catalog.ChannelAssignment"/>.</summary>
     public static string Assignment(PChannel channel) => AssignmentPrefix + Part(channel.Name);
 
@@ -160,6 +164,7 @@ public static class CatalogKeys
         _ when Starts(key, ImportPrefix) => CatalogKeyKind.Import,
         _ when Starts(key, SnapshotPrefix) => CatalogKeyKind.Snapshot,
         _ when Starts(key, CheckpointPrefix) => CatalogKeyKind.Checkpoint,
+        _ when Starts(key, LogCheckpointPrefix) => CatalogKeyKind.LogCheckpoint,
         _ when Starts(key, AssignmentPrefix) => CatalogKeyKind.Assignment,
         _ when Starts(key, SessionPrefix) => CatalogKeyKind.Session,
         _ when Starts(key, ReplicasPrefix) => CatalogKeyKind.Replicas,

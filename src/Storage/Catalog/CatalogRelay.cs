@@ -8,7 +8,7 @@ namespace MiniMilvus.Storage.Catalog;
 // What a process that watches the catalog receives:
 //
 //   a checkpoint of a shard that it writes, persists or serves   at once
-//   any other checkpoint                                         the latest, when it awaits a revision or when work moves between nodes
+//   any other checkpoint                                         the latest, with a log's checkpoint, an awaited revision or a move
 //   reader positions, log metadata, timestamp and id windows     never, because no snapshot contains them
 //   everything else                                              at once
 //

@@ -34,8 +34,17 @@ public sealed record CatalogSnapshot
         ImmutableSortedDictionary.Create<PChannel, ChannelAssignment>(
             Comparer<PChannel>.Create(static (a, b) => string.CompareOrdinal(a.Name, b.Name)));
 
-    public ImmutableDictionary<VChannel, ChannelCheckpoint> Checkpoints { get; private init; } =
+    /// <summary>The checkpoint of every shard. It is computed for each call, so prefer <see cref="CheckpointOf"/>.</summary>
+    public ImmutableDictionary<VChannel, ChannelCheckpoint> Checkpoints => LogCheckpoints.IsEmpty
+        ? StoredCheckpoints
+        : Channels.Keys.Select(CheckpointOf).OfType<ChannelCheckpoint>().ToImmutableDictionary(c => c.Channel);
+
+    /// <summary>The shards' own records. Once a log has a checkpoint, only shards with unflushed data or a report have one.</summary>
+    public ImmutableDictionary<VChannel, ChannelCheckpoint> StoredCheckpoints { get; private init; } =
         ImmutableDictionary<VChannel, ChannelCheckpoint>.Empty;
+
+    public ImmutableDictionary<PChannel, LogCheckpoint> LogCheckpoints { get; private init; } =
+        ImmutableDictionary<PChannel, LogCheckpoint>.Empty;
 
     public ImmutableDictionary<long, NodeSession> Sessions { get; private init; } = ImmutableDictionary<long, NodeSession>.Empty;
 
@@ -69,6 +78,9 @@ public sealed record CatalogSnapshot
     internal IEnumerable<SegmentRecord> AllSegments => Segments.Values.SelectMany(s => s.Values);
 
     internal IEnumerable<DeleteFileRecord> AllDeleteFiles => Deletes.Values.SelectMany(f => f.Values);
+
+    /// <summary>The segment and delete file records that reference another collection's files, by key.</summary>
+    internal ImmutableDictionary<string, object> Inherited { get; private init; } = ImmutableDictionary<string, object>.Empty;
 
     /// <summary>Null until somebody has changed users, roles or privileges.</summary>
     public AccessRecord? Access { get; private init; }
@@ -128,7 +140,22 @@ public sealed record CatalogSnapshot
     public ImmutableSortedDictionary<long, DeleteFileRecord> DeleteFilesOf(VChannel channel) =>
         Deletes.GetValueOrDefault(channel, NoDeletes);
 
-    public ChannelCheckpoint? CheckpointOf(VChannel channel) => Checkpoints.GetValueOrDefault(channel);
+    /// <summary>The shard's own checkpoint or else that of its log. Null if there is neither, or no such shard.</summary>
+    public ChannelCheckpoint? CheckpointOf(VChannel channel) =>
+        LogCheckpoints.TryGetValue(channel.PChannel, out var log) && Channels.ContainsKey(channel)
+            ? log.Of(channel, StoredCheckpoints.GetValueOrDefault(channel))
+            : StoredCheckpoints.GetValueOrDefault(channel);
+
+    /// <summary>The checkpoints that hold back a log. Shards that follow the log's checkpoint are represented by it.</summary>
+    /// <returns>The shard is null for the log's checkpoint.</returns>
+    public IEnumerable<(VChannel? Shard, LogPosition Position)> HoldersOf(PChannel log)
+    {
+        var shared = LogCheckpoints.GetValueOrDefault(log);
+        var shards = shared is null ? Channels.Keys : StoredCheckpoints.Values.Where(c => !c.FollowsLog).Select(c => c.Channel);
+        var own = shards.Where(shard => shard.PChannel == log && Channels.ContainsKey(shard))
+            .Select(shard => ((VChannel?)shard, StoredCheckpoints.GetValueOrDefault(shard)?.Position ?? LogPosition.Beginning));
+        return shared is null ? own : own.Append((null, shared.Position));
+    }
 
     /// <summary>Query nodes that are alive, by id, which is the order in which they joined.</summary>
     public IEnumerable<NodeSession> QueryNodes => Sessions.Values.Where(s => s.Role == NodeSession.QueryNode).OrderBy(s => s.NodeId);
@@ -234,11 +261,16 @@ public sealed record CatalogSnapshot
                 var segment = CatalogCodec.Segment(entry);
                 return this with
                 {
-                    Segments = Segments.SetItem(segment.Collection, SegmentsOf(segment.Collection).SetItem(segment.Id, segment))
+                    Segments = Segments.SetItem(segment.Collection, SegmentsOf(segment.Collection).SetItem(segment.Id, segment)),
+                    Inherited = segment.Inherited is null ? Inherited.Remove(key) : Inherited.SetItem(key, segment),
                 };
             case CatalogKeyKind.DeleteFile:
                 var file = CatalogCodec.DeleteFile(entry);
-                return this with { Deletes = Deletes.SetItem(file.Channel, DeleteFilesOf(file.Channel).SetItem(file.Id, file)) };
+                return this with
+                {
+                    Deletes = Deletes.SetItem(file.Channel, DeleteFilesOf(file.Channel).SetItem(file.Id, file)),
+                    Inherited = file.Inherited is null ? Inherited.Remove(key) : Inherited.SetItem(key, file),
+                };
             case CatalogKeyKind.Compaction:
                 var compaction = CatalogCodec.Compaction(entry);
                 return this with { Compactions = Compactions.SetItem(compaction.Id, compaction) };
@@ -250,7 +282,10 @@ public sealed record CatalogSnapshot
                 return this with { Snapshots = Snapshots.SetItem((taken.Collection, taken.Name), taken) };
             case CatalogKeyKind.Checkpoint:
                 var checkpoint = CatalogCodec.Checkpoint(entry);
-                return this with { Checkpoints = Checkpoints.SetItem(checkpoint.Channel, checkpoint) };
+                return this with { StoredCheckpoints = StoredCheckpoints.SetItem(checkpoint.Channel, checkpoint) };
+            case CatalogKeyKind.LogCheckpoint:
+                var log = CatalogCodec.LogCheckpoint(entry);
+                return this with { LogCheckpoints = LogCheckpoints.SetItem(log.Channel, log) };
             case CatalogKeyKind.Assignment:
                 var assignment = CatalogCodec.Assignment(entry);
                 return this with { Assignments = Assignments.SetItem(assignment.Channel, assignment) };
@@ -294,11 +329,19 @@ public sealed record CatalogSnapshot
             case CatalogKeyKind.Segment:
                 var owner = new CollectionId(CatalogKeys.NumberAt(key, 1));
                 var segments = SegmentsOf(owner).Remove(new SegmentId(CatalogKeys.NumberAt(key, 2)));
-                return this with { Segments = segments.IsEmpty ? Segments.Remove(owner) : Segments.SetItem(owner, segments) };
+                return this with
+                {
+                    Segments = segments.IsEmpty ? Segments.Remove(owner) : Segments.SetItem(owner, segments),
+                    Inherited = Inherited.Remove(key),
+                };
             case CatalogKeyKind.DeleteFile:
                 var channel = new VChannel(CatalogKeys.PartAt(key, 2));
                 var files = DeleteFilesOf(channel).Remove(CatalogKeys.NumberAt(key, 3));
-                return this with { Deletes = files.IsEmpty ? Deletes.Remove(channel) : Deletes.SetItem(channel, files) };
+                return this with
+                {
+                    Deletes = files.IsEmpty ? Deletes.Remove(channel) : Deletes.SetItem(channel, files),
+                    Inherited = Inherited.Remove(key),
+                };
             case CatalogKeyKind.Compaction:
                 return this with { Compactions = Compactions.Remove(CatalogKeys.NumberAt(key, 2)) };
             case CatalogKeyKind.Import:
@@ -307,7 +350,9 @@ public sealed record CatalogSnapshot
                 var source = new CollectionId(CatalogKeys.NumberAt(key, 1));
                 return this with { Snapshots = Snapshots.Remove((source, CatalogKeys.LastPart(key))) };
             case CatalogKeyKind.Checkpoint:
-                return this with { Checkpoints = Checkpoints.Remove(new VChannel(CatalogKeys.LastPart(key))) };
+                return this with { StoredCheckpoints = StoredCheckpoints.Remove(new VChannel(CatalogKeys.LastPart(key))) };
+            case CatalogKeyKind.LogCheckpoint:
+                return this with { LogCheckpoints = LogCheckpoints.Remove(new PChannel(CatalogKeys.LastPart(key))) };
             case CatalogKeyKind.Assignment:
                 return this with { Assignments = Assignments.Remove(new PChannel(CatalogKeys.LastPart(key))) };
             case CatalogKeyKind.Session:

@@ -21,6 +21,7 @@ public sealed class CatalogView
     private readonly LevelWaiters _awaited = new(0);
     private readonly LevelWaiters _changed = new(0);
     private readonly AsyncSignal _redefined = new();
+    private readonly List<CatalogWatcher> _watchers = [];
     private readonly IMetaStore _store;
     private readonly TimeProvider _time;
     private readonly CollectionChanges _ofCollections;
@@ -157,11 +158,31 @@ public sealed class CatalogView
         return _current;
     }
 
+    /// <summary>Starts to collect the changes for one loop, which waits with <see cref="ChangedAsync(long, CancellationToken)"/>.</summary>
+    internal CatalogWatcher Watch()
+    {
+        lock (_watchers)
+        {
+            var watcher = new CatalogWatcher(Leave);
+            watcher.Add(_current, changed: null);
+            _watchers.Add(watcher);
+            return watcher;
+        }
+
+        void Leave(CatalogWatcher watcher)
+        {
+            lock (_watchers)
+            {
+                _watchers.Remove(watcher);
+            }
+        }
+    }
+
     private async Task FollowAsync(Action connected, CancellationToken ct)
     {
         var listed = await ListAsync(ct);
         Relay.Restart(listed.Revision);
-        Show(listed, changed: true, redefined: true, isPartial: false);
+        Show(listed, collections: null, changed: true, redefined: true, isPartial: false);
         _ofCollections.RaiseAll(listed.Revision);
         using var watch = CancellationTokenSource.CreateLinkedTokenSource(ct);
         _watch = watch; // Only now: a refresh may end a watch that says nothing, but no listing, which would never end then.
@@ -176,9 +197,10 @@ public sealed class CatalogView
                 {
                     var next = _current.Apply(batch);
                     Relay.Publish(batch, next); // Before Show, because the relay relies on it when a wait for the revision ends.
-                    Show(next, batch.Events.Any(e => CatalogKeys.WakesWaiters(e.Entry.Key)),
+                    var collections = CatalogWatcher.CollectionsOf(batch, next);
+                    Show(next, collections, batch.Events.Any(e => CatalogKeys.WakesWaiters(e.Entry.Key)),
                         batch.Events.Any(e => CatalogKeys.IsDefinition(e.Entry.Key)), batch.IsPartial);
-                    _ofCollections.Raise(batch);
+                    _ofCollections.Raise(collections, next);
                 }
             }
         }
@@ -209,7 +231,7 @@ public sealed class CatalogView
         return CatalogSnapshot.Of(await _store.RangeAsync("", either.Token));
     }
 
-    private void Show(CatalogSnapshot snapshot, bool changed, bool redefined, bool isPartial)
+    private void Show(CatalogSnapshot snapshot, List<CollectionId>? collections, bool changed, bool redefined, bool isPartial)
     {
         if (snapshot.Revision < _current.Revision)
         {
@@ -219,7 +241,12 @@ public sealed class CatalogView
 
         Volatile.Write(ref _changedRevision, changed ? snapshot.Revision : _changedRevision);
         Volatile.Write(ref _definitionsRevision, redefined ? snapshot.Revision : _definitionsRevision);
-        _current = snapshot;
+        lock (_watchers)
+        {
+            _current = snapshot;
+            _watchers.ForEach(watcher => watcher.Add(snapshot, collections));
+        }
+
         if (redefined)
         {
             _redefined.Pulse();

@@ -1,5 +1,4 @@
 using MiniMilvus.Core;
-using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Waiting;
 
 namespace MiniMilvus.Storage.Catalog;
@@ -36,15 +35,11 @@ internal sealed class CollectionChanges(Func<long> current)
     }
 
     /// <summary>Call it when the changes are shown.</summary>
-    public void Raise(MetaWatchBatch batch)
+    public void Raise(IEnumerable<CollectionId> changed, CatalogSnapshot shown)
     {
-        foreach (var change in batch.Events)
+        foreach (var collection in changed)
         {
-            if (CatalogKeys.CollectionOf(change.Entry.Key) is { } collection)
-            {
-                var isGone = change.IsDelete && CatalogKeys.KindOf(change.Entry.Key) == CatalogKeyKind.Collection;
-                Find(collection, isGone)?.RaiseTo(batch.Revision);
-            }
+            Find(collection, isGone: shown.FindCollection(collection) is null)?.RaiseTo(shown.Revision);
         }
     }
 

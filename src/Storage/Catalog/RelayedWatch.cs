@@ -25,7 +25,7 @@ internal sealed class RelayedWatch(string prefix, string address, long fromRevis
     public void Add(long revision, Change[] changes)
     {
         List<MetaEvent>? urgent = null;
-        var movesWork = false;
+        var needsHeld = false;
         foreach (var (change, kind, neededBy) in changes)
         {
             if (revision < fromRevision || !Matches(change.Entry.Key, kind))
@@ -41,12 +41,13 @@ internal sealed class RelayedWatch(string prefix, string address, long fromRevis
 
             _held.Remove(change.Entry.Key);
             (urgent ??= []).Add(change);
-            movesWork |= kind is CatalogKeyKind.Session or CatalogKeyKind.Assignment or CatalogKeyKind.Replicas;
+            needsHeld |= kind is CatalogKeyKind.Session or CatalogKeyKind.Assignment or CatalogKeyKind.Replicas
+                or CatalogKeyKind.LogCheckpoint; // It would otherwise apply to a shard whose own checkpoint is held back (S16).
         }
 
         if (urgent is not null)
         {
-            Send(revision, urgent, includesHeld: movesWork); // This process may now need a checkpoint that was held back.
+            Send(revision, urgent, includesHeld: needsHeld); // This process may now need a checkpoint that was held back.
         }
     }
 

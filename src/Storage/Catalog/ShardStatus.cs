@@ -28,10 +28,11 @@ internal static class ShardStatus
 
     /// <summary>The position below which consumers have persisted entries of a log, which proves that they were confirmed.</summary>
     public static LogPosition ConsumedOf(this CatalogSnapshot catalog, PChannel log) =>
-        catalog.Checkpoints.Values.Select(c => (c.Channel, Until: c.Position))
+        catalog.StoredCheckpoints.Values.Select(c => (c.Channel, Until: c.Position))
             .Concat(catalog.AllDeleteFiles.Select(f => (f.Channel, f.Until)))
             .Concat(catalog.AllSegments.Where(s => s.State == SegmentState.Flushed).Select(s => (s.Channel, Until: s.End.Next)))
-            .Where(c => c.Channel.PChannel == log).Select(c => c.Until).DefaultIfEmpty().Max();
+            .Where(c => c.Channel.PChannel == log).Select(c => c.Until)
+            .Append(catalog.LogCheckpoints.GetValueOrDefault(log)?.Position ?? default).Max();
 
     /// <summary>The faults in the catalog and those that processes report, with the names of their collections.</summary>
     public static List<FaultReport> Faults(this CatalogSnapshot catalog, IEnumerable<FaultReport> reported)

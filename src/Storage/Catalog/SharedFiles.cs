@@ -24,7 +24,8 @@ public sealed class SharedFiles
         _paths.UnionWith(deletes.Where(f => f.Inherited is not null).Select(f => f.Path));
     }
 
-    public static SharedFiles Of(CatalogSnapshot catalog) => new(catalog.AllSegments, catalog.AllDeleteFiles);
+    public static SharedFiles Of(CatalogSnapshot catalog) =>
+        new(catalog.Inherited.Values.OfType<SegmentRecord>(), catalog.Inherited.Values.OfType<DeleteFileRecord>());
 
     public bool Contains(string key) => _paths.Contains(ObjectPaths.ManifestOf(ObjectPaths.IndexFileOf(key)));
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using MiniMilvus.Core;
 using MiniMilvus.Core.Errors;
 using MiniMilvus.Storage.Catalog;
@@ -37,6 +38,27 @@ public static class CollectionFiles
 
         return files;
     }
+
+    /// <summary>
+    /// The files of all collections, for a request per thousand files. Null if a part of the store cannot be listed (D6).
+    /// </summary>
+    internal static async ValueTask<ILookup<CollectionId?, ObjectInfo>?> TryListAllFilesAsync(
+        this IObjectStore objects, CancellationToken ct)
+    {
+        try
+        {
+            return await objects.ListAsync(ObjectPaths.SegmentsRoot, ct).Concat(objects.ListAsync(ObjectPaths.DeletesRoot, ct))
+                .ToLookupAsync(file => OwnerOf(file.Key), cancellationToken: ct);
+        }
+        catch (MiniMilvusException)
+        {
+            return null; // The caller lists each collection, and reports the error for the one that has it.
+        }
+    }
+
+    /// <summary>The collection in whose folder a segment, index or delete file is stored.</summary>
+    internal static CollectionId? OwnerOf(string key) =>
+        key.Split('/') is [_, var folder, _, ..] && long.TryParse(folder, CultureInfo.InvariantCulture, out var id) ? new(id) : null;
 
     /// <summary>Continues past a file that cannot be deleted, and throws its error at the end.</summary>
     internal static async ValueTask<int> DeleteAllAsync(this IObjectStore objects, IEnumerable<string> keys, CancellationToken ct)

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using MiniMilvus.Core;
 using MiniMilvus.Storage.Disk;
 
 namespace MiniMilvus.Storage.Objects;
@@ -34,6 +35,9 @@ public sealed class CountingObjectStore : IObjectStore, IDisposable
     }
 
     public bool MapsViews => _inner.MapsViews;
+
+    /// <summary>The metrics of a collection that no longer exists are added to those of <see cref="Others"/>.</summary>
+    public Func<CollectionId, bool> CollectionExists { get; set; } = _ => true;
 
     public ObjectRequestTotals Totals => _classes.Values.Aggregate(default(ObjectRequestTotals), (sum, tally) => sum + tally.Read());
 
@@ -111,15 +115,20 @@ public sealed class CountingObjectStore : IObjectStore, IDisposable
     private IEnumerable<(string KeyClass, ObjectRequestTotals Totals, decimal Price)> Bill()
     {
         ObjectRequestTotals rest = default;
-        var inOrder = _classes.ToArray().OrderBy(c => c.Value.Number).ThenBy(c => c.Key, StringComparer.Ordinal).ToList();
-        foreach (var (name, tally) in inOrder.Where(c => c.Key != Others).Take(MeasuredClassesMax))
+        var inOrder = _classes.ToArray().OrderBy(c => c.Value.Number).ThenBy(c => c.Key, StringComparer.Ordinal);
+        foreach (var (i, (name, tally)) in inOrder.Index())
         {
             var totals = tally.Read();
-            yield return (name, totals, _tariff.OfRequests(totals));
+            if (i < MeasuredClassesMax && name != Others && (ObjectPaths.ParseCollection(name) is not { } id || CollectionExists(id)))
+            {
+                yield return (name, totals, _tariff.OfRequests(totals));
+            }
+            else
+            {
+                rest += totals;
+            }
         }
 
-        rest = inOrder.Where(c => c.Key != Others).Skip(MeasuredClassesMax).Select(c => c.Value).Append(_classes.GetValueOrDefault(Others))
-            .Aggregate(rest, (sum, tally) => sum + (tally?.Read() ?? default));
         if (rest.Requests > 0)
         {
             yield return (Others, rest, _tariff.OfRequests(rest));

@@ -86,6 +86,9 @@ public static class ObjectPaths
         ? Text($"{path[..(path.LastIndexOf('/') + 1)]}manifest-{attempt}.json")
         : path;
 
+    internal static CollectionId? ParseCollection(string path) =>
+        path.Split('/') is ["segments" or "deletes", var id, ..] && TryNumber(id, out var number) ? new CollectionId(number) : null;
+
     public static bool IsIndexFile(string path) => path.EndsWith(".idx", StringComparison.Ordinal);
 
     public static bool IsGrowingGraph(string path) => path.EndsWith(GrowingGraphSuffix, StringComparison.Ordinal);

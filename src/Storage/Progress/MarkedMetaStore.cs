@@ -24,6 +24,8 @@ internal sealed class MarkedMetaStore : IMetaStore, IAsyncDisposable
     private static readonly string[] s_markedKeys =
         [.. s_ddlKeys, CatalogKeys.SegmentPrefix, CatalogKeys.DeletePrefix, CatalogKeys.Ids, "woodpecker/logs/"];
 
+    private static readonly string[] s_checkedKeys = [.. s_markedKeys, CatalogKeys.CheckpointPrefix, CatalogKeys.LogCheckpointPrefix];
+
     private readonly IMetaStore _meta;
     private readonly IObjectStore _objects;
     private readonly BucketLease? _lease;
@@ -65,8 +67,8 @@ internal sealed class MarkedMetaStore : IMetaStore, IAsyncDisposable
     public async ValueTask<MetaTransactionResult> TransactAsync(
         ImmutableArray<MetaCompare> compares, ImmutableArray<MetaOperation> operations, CancellationToken ct)
     {
-        var isMarked = Changes(operations, s_markedKeys);
-        if (IsExternal && (isMarked || Changes(operations, [CatalogKeys.CheckpointPrefix])))
+        var isMarked = Changes(operations, s_markedKeys) && !operations.All(RegistersSegment);
+        if (IsExternal && Changes(operations, s_checkedKeys))
         {
             // In restored metadata, a new checkpoint would pass the rows of segments whose records are lost.
             await RangeAsync(ProgressMark.Prefix, ct);
@@ -108,6 +110,11 @@ internal sealed class MarkedMetaStore : IMetaStore, IAsyncDisposable
 
     private static bool Changes(ImmutableArray<MetaOperation> operations, string[] prefixes) =>
         operations.Any(operation => prefixes.Any(prefix => operation.Key.StartsWith(prefix, StringComparison.Ordinal)));
+
+    /// <summary>No data depends on the record of a growing segment: consumers treat an unknown segment as growing.</summary>
+    private static bool RegistersSegment(MetaOperation operation) =>
+        operation is MetaOperation.Put put && put.Key.StartsWith(CatalogKeys.SegmentPrefix, StringComparison.Ordinal)
+        && put.Value.Span.IndexOf("\"State\":\"Growing\""u8) >= 0;
 
     private static MetaOperation.Put Put(ProgressMark counter) => new(counter.MetaKey, CatalogCodec.Encode(counter.Count));
 

@@ -20,7 +20,13 @@ internal sealed record AppendRequest(
 
     /// <summary>Only such requests are rejected when memory is full, because deletes are the way to free it (Q15).</summary>
     public bool AddsRows => Bodies.Any(b => b is InsertBody);
+
+    public long Bytes =>
+        Bodies.Sum(b => b switch { InsertBody insert => insert.Rows.Bytes, DeleteBody delete => delete.Keys.Bytes, _ => 0 });
 }
+
+/// <summary>The segments that a shard's parked appends wait for have been registered, or that has failed.</summary>
+internal sealed record ResumeRequest(VChannel Shard) : SequencerRequest;
 
 /// <summary>A request to publish a new tick in memory, without writing it to the log.</summary>
 /// <param name="WaitsForLog">If false and writes are pending, the answer is the last published tick instead of a new one.</param>

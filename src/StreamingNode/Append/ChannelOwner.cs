@@ -157,7 +157,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
         if (request.IsSubjectToBackpressure && attempt.RepeatedSince is null)
         {
             // Wait before queuing the request. A wait in the sequencer would delay all callers and let its timestamps go stale (T8).
-            await _throttle.DelayIfNeededAsync(ct);
+            await _throttle.DelayIfNeededAsync(request, ct);
             await _writer.AdmitAsync(ct);
         }
 
@@ -266,7 +266,7 @@ internal sealed class ChannelOwner : IAsyncDisposable
     private async Task RunAsync(TimeTickStage ticks, SegmentStage segments, TimeProvider time, IStationSink stations)
     {
         var channel = _assignment.Channel;
-        var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests.Reader, _unacked.Writer, Tail,
+        var sequencer = new Sequencer(channel, _assignment.Term, _writer, ticks, segments, _requests, _unacked.Writer, Tail,
             _options, _throttle, _recent, _receipts, Checkpointer, time, stations);
         var tracker = new AckTracker(channel, _assignment.Term, _writer, _unacked.Reader, Tail, Backlog, stations);
         var loops =

@@ -14,6 +14,9 @@ namespace MiniMilvus.StreamingNode.Append;
 internal sealed class SegmentStage(
     Term term, StreamingNodeOptions options, ICoordinator coordinator, Dictionary<VChannel, ShardState> shards)
 {
+    /// <summary>The next segment of a partition, from the start of its registration until its first row.</summary>
+    private readonly Dictionary<(VChannel Shard, PartitionId Partition, int SchemaVersion), Task<SegmentId>> _registered = [];
+
     public IReadOnlyDictionary<VChannel, ShardState> Shards => shards;
 
     /// <summary>Throws if the request must be rejected. Has no side effects.</summary>
@@ -60,6 +63,22 @@ internal sealed class SegmentStage(
 
         MiniMilvusException PartitionDropped(PartitionId partition) =>
             MiniMilvusException.NotFound(ErrorReason.PartitionNotFound, $"channel {channel}: partition {partition} is dropped");
+    }
+
+    /// <summary>Starts to register a segment for each partition that gets its first rows.</summary>
+    /// <returns>Completes when <see cref="PlaceAsync"/> would not have to wait for them.</returns>
+    public Task PrepareAsync(VChannel channel, ImmutableArray<MessageBody> bodies, CancellationToken ct)
+    {
+        List<Task>? pending = null;
+        foreach (var body in bodies)
+        {
+            if (body is InsertBody insert && !shards[channel].Growing.ContainsKey(insert.Partition))
+            {
+                (pending ??= []).Add(RegisterAsync(channel, insert.Partition, ct));
+            }
+        }
+
+        return pending is null ? Task.CompletedTask : Task.WhenAll(pending);
     }
 
     /// <summary>Returns the shard's current state for <see cref="Restore"/>, or null if the shard does not exist.</summary>
@@ -117,6 +136,7 @@ internal sealed class SegmentStage(
                     break;
                 case DropCollectionBody:
                     shards.Remove(channel);
+                    _registered.Keys.Where(key => key.Shard == channel).ToList().ForEach(key => _registered.Remove(key));
                     placed.Add(body);
                     break;
                 case DropPartitionBody drop:
@@ -148,15 +168,29 @@ internal sealed class SegmentStage(
 
         if (growing is null)
         {
-            var id = new SegmentId(await coordinator.AllocateIdsAsync(1, ct));
-            var register = new RegisterGrowing(channel, term, id, shard.Collection, insert.Partition, shard.SchemaVersion);
-            await coordinator.CommitAsync(register, ct);
+            var registration = RegisterAsync(channel, insert.Partition, ct);
+            _registered.Remove((channel, insert.Partition, shard.SchemaVersion));
+            var id = await registration;
             growing = new GrowingAssignment(id);
             placed.Add(new CreateSegmentBody(shard.Collection, insert.Partition, id, shard.SchemaVersion));
         }
 
         shards[channel] = shard with { Growing = shard.Growing.SetItem(insert.Partition, growing.With(insert.Rows)) };
         return growing.Id;
+    }
+
+    private Task<SegmentId> RegisterAsync(VChannel channel, PartitionId partition, CancellationToken ct)
+    {
+        var shard = shards[channel];
+        var key = (channel, partition, shard.SchemaVersion);
+        return _registered.GetValueOrDefault(key) ?? (_registered[key] = CommitAsync());
+
+        async Task<SegmentId> CommitAsync()
+        {
+            var id = new SegmentId(await coordinator.AllocateIdsAsync(1, ct));
+            await coordinator.CommitAsync(new RegisterGrowing(channel, term, id, shard.Collection, partition, shard.SchemaVersion), ct);
+            return id;
+        }
     }
 
     /// <summary>

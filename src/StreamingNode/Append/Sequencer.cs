@@ -28,6 +28,7 @@ namespace MiniMilvus.StreamingNode.Append;
 //   2. Ask the coordinator for a range of ticks for the whole group (TimeTickStage).
 //   3. For each request in turn: reject it if the backlog is too long, its schema is stale, or rows that it read have changed (S13).
 //   4. Assign its rows to a growing segment, with CreateSegment and Flush messages where one begins or ends (SegmentStage).
+//      While a first segment is being registered, the requests of that shard are parked, and the others continue (ParkedAppends).
 //   5. Give each message the next tick. Several messages of a request become a transaction. Append them to the log as one batch.
 //   6. Pass the request to the AckTracker, which replies when the log has made it durable, and continue with the next.
 //
@@ -47,7 +48,7 @@ internal sealed class Sequencer(
     ILogWriter writer,
     TimeTickStage ticks,
     SegmentStage segments,
-    ChannelReader<SequencerRequest> requests,
+    Channel<SequencerRequest> requests,
     ChannelWriter<UnackedItem> unacked,
     TailBuffer tail,
     StreamingNodeOptions options,
@@ -60,18 +61,41 @@ internal sealed class Sequencer(
 {
     private readonly List<SequencerRequest> _group = [];
     private readonly WriteConflicts _conflicts = new(options.RecentKeysMax, ticks.Last);
+    private readonly ParkedAppends _parked = new(requests.Writer);
     private long _stampedAt;
     private long _placedAt;
     private Timestamp _lastWritten;
 
     public async Task RunAsync(CancellationToken ct)
     {
-        while (await requests.WaitToReadAsync(ct))
+        try
+        {
+            await RunGroupsAsync(ct);
+        }
+        catch (Exception e)
+        {
+            _parked.Shards.ToList().SelectMany(_parked.Take).ToList().ForEach(append => append.Done.TrySetException(NothingWritten(e)));
+            throw;
+        }
+    }
+
+    private async Task RunGroupsAsync(CancellationToken ct)
+    {
+        while (await requests.Reader.WaitToReadAsync(ct))
         {
             _group.Clear();
             var messagesMax = 0;
-            while (messagesMax < options.GroupMessagesMax && requests.TryRead(out var request))
+            while (messagesMax < options.GroupMessagesMax && requests.Reader.TryRead(out var request))
             {
+                if (request is ResumeRequest resume)
+                {
+                    // They precede the requests of their shard that this group already has, which would have been parked too.
+                    var resumed = _parked.Take(resume.Shard);
+                    _group.InsertRange(0, resumed);
+                    messagesMax += resumed.Sum(parked => segments.MaxMessageCount(parked.Channel, parked.Bodies));
+                    continue;
+                }
+
                 _group.Add(request);
                 messagesMax += request is AppendRequest append ? segments.MaxMessageCount(append.Channel, append.Bodies) : 1;
             }
@@ -228,7 +252,7 @@ internal sealed class Sequencer(
 
     private async ValueTask AppendAsync(AppendRequest request, TimeTickStage.TickGrant grant, CancellationToken ct)
     {
-        if (TryAnswerRetry(request))
+        if (_parked.TryAppend(request) || TryAnswerRetry(request))
         {
             return;
         }
@@ -245,18 +269,25 @@ internal sealed class Sequencer(
 
             if (request.IsSubjectToBackpressure)
             {
-                backlog.ThrowIfOverloaded(request.Channel, request.AddsRows);
+                backlog.ThrowIfOverloaded(request);
                 // An empty append throws if the log is full. Check this before creating a segment for the rows.
                 await writer.AppendBatchAsync([], isRefusable: true, ct);
             }
 
             segments.Check(request.Channel, request.Bodies);
             _conflicts.Check(request.Channel, request.Bodies);
+            if (segments.PrepareAsync(request.Channel, request.Bodies, ct) is { IsCompleted: false } registering)
+            {
+                _parked.Park(request, registering, ct);
+                return;
+            }
+
             var (bodies, sealedIds) = await segments.PlaceAsync(request.Channel, request.Bodies, ct);
             _placedAt = Now();
             var messages = Stamp(request, bodies, grant);
             var written = await WriteAsync(messages, isRefusable: false, sealedIds, request.Done, ct);
             isWritten = true;
+            backlog.Count(request);
             _conflicts.Record(request.Bodies, messages[^1].TimeTick);
             recent.Add(request.Attempt.Id, messages[^1].TimeTick, request.Done.Task);
             if (messages[^1].Receipt is { } receipt)

@@ -40,8 +40,9 @@ internal sealed record ShardState(CollectionId Collection, int SchemaVersion)
         this with { DroppedPartitions = DroppedPartitions.Add(partition), Growing = Growing.Remove(partition) };
 
     /// <summary>Returns a snapshot with its own copies of the mutable key samples, so that later appends do not affect it.</summary>
-    public ShardState Copy() =>
-        this with { Growing = Growing.ToImmutableSortedDictionary(g => g.Key, g => g.Value with { Keys = g.Value.Keys.Copy() }) };
+    public ShardState Copy() => Growing.IsEmpty
+        ? this
+        : this with { Growing = Growing.ToImmutableSortedDictionary(g => g.Key, g => g.Value with { Keys = g.Value.Keys.Copy() }) };
 
     /// <summary>Records deletes in the key samples of the affected growing segments.</summary>
     public void Delete(PartitionId partition, Column keys)

@@ -12,7 +12,7 @@ using MiniMilvus.Woodpecker;
 namespace MiniMilvus.StreamingNode.Checkpoint;
 
 /// <summary>
-/// Station 21: truncates the log up to the minimum of the shard checkpoints and the reported reader positions (S3). A new owner can rebuild
+/// Station 21: truncates the log up to the minimum of the checkpoints and the reported reader positions (S3). A new owner can rebuild
 /// every growing segment from the remaining log, because a shard's checkpoint never passes the start of a growing segment (S4). A limited
 /// amount of older log is also retained for subscribers (C5).
 /// <code>
@@ -25,6 +25,9 @@ internal sealed class LogTruncation(
 {
     private readonly AsyncGate _gate = new();
 
+    /// <inheritdoc cref="StreamingNodeRole.KeepsLastMessage"/>
+    public bool KeepsLastMessage { get; init; }
+
     /// <summary>Truncates one channel as far as all consumers allow, and returns that position.</summary>
     public async ValueTask<LogPosition> TruncateAsync(ChannelOwner owner, CancellationToken ct)
     {
@@ -35,13 +38,13 @@ internal sealed class LogTruncation(
         var until = owner.Confirmed;
         await catalog.RefreshAsync(ct);
         var snapshot = catalog.Current;
-        owner.Throttle.UpdateBlocked(snapshot.Checkpoints.Keys.Where(shard => shard.PChannel == channel));
+        owner.Throttle.UpdateBlocked(snapshot.StoredCheckpoints.Keys.Where(shard => shard.PChannel == channel));
         if (owner.Throttle.Blocked is { Count: > 0 } blocked)
         {
             owner.Backlog.Release(LowestCheckpoint(snapshot, channel, until, blocked));
         }
 
-        until = LowestCheckpoint(snapshot, channel, until);
+        until = LowestCheckpoint(snapshot, channel, KeepsLastMessage ? LogPosition.Min(until, owner.Tail.LastStart) : until);
         foreach (var entry in (await meta.RangeAsync(CatalogKeys.Readers(channel), ct)).Entries)
         {
             until = LogPosition.Min(until, LogPosition.Parse(Encoding.ASCII.GetString(entry.Value.Span)));
@@ -63,18 +66,15 @@ internal sealed class LogTruncation(
         return until > marks.TruncatedUntil ? until : marks.TruncatedUntil;
     }
 
-    /// <summary>The lowest checkpoint of a channel's shards, but at most <paramref name="until"/>.</summary>
+    /// <summary>The lowest checkpoint of a channel and its shards, but at most <paramref name="until"/>.</summary>
     public static LogPosition LowestCheckpoint(
         CatalogSnapshot snapshot, PChannel channel, LogPosition until, IReadOnlySet<VChannel>? except = null)
     {
-        foreach (var collection in snapshot.Collections.Values)
+        foreach (var (shard, position) in snapshot.HoldersOf(channel))
         {
-            foreach (var vchannel in collection.Channels)
+            if (shard is null || except?.Contains(shard.Value) != true)
             {
-                if (vchannel.PChannel == channel && except?.Contains(vchannel) != true)
-                {
-                    until = LogPosition.Min(until, snapshot.CheckpointOf(vchannel)?.Position ?? LogPosition.Beginning);
-                }
+                until = LogPosition.Min(until, position);
             }
         }
 

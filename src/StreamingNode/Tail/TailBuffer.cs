@@ -43,10 +43,23 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
     private long _firstIndex; // The index of the message at _head, counted from the first message ever published.
     private Reservation _memory = new MemoryQuota(bytesMax).Charge(); // Only a byte counter until ChargeTo replaces it.
     private LogPosition _start = start;
+    private LogPosition _lastStart = start;
     private TimeTick _tick;
     private Exception? _closeReason;
 
     public long Bytes => _memory.Bytes;
+
+    /// <summary>The position of the last message, or of the Begin of its transaction (T3).</summary>
+    public LogPosition LastStart
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _lastStart;
+            }
+        }
+    }
 
     /// <summary>The last published tick. No later message has been acked or delivered to a reader.</summary>
     public Timestamp Tick
@@ -82,6 +95,7 @@ internal sealed class TailBuffer(LogPosition start, long bytesMax)
         {
             _messages.Add((message, bytes));
             _memory.Add(bytes);
+            _lastStart = message.Transaction.Value == 0 || message.Body is BeginTransactionBody ? message.Position : _lastStart;
 
             // A confirmed message also acts as a tick: everything stamped before it is durable (W2, T1).
             _tick = new TimeTick(message.Term, message.TimeTick, message.Position.Next);

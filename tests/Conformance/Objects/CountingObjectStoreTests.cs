@@ -182,6 +182,29 @@ public sealed class CountingObjectStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Series_of_a_collection_end_with_it()
+    {
+        using var store = new CountingObjectStore(new MemoryObjectStore()) { CollectionExists = id => id.Value == 770_001 };
+        await store.HeadAsync("segments/770001/1/1/manifest-1.json", Never);
+        await store.HeadAsync("segments/770002/1/1/manifest-1.json", Never);
+        await store.HeadAsync("deletes/770002/a/1.del", Never);
+        var classes = new HashSet<string>();
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, self) =>
+        {
+            if (instrument.Name == "minimilvus_object_requests")
+            {
+                self.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((_, _, tags, _) => classes.Add((string)tags[0].Value!));
+        listener.Start();
+        listener.RecordObservableInstruments();
+        Assert.Equal(["segments/770001"], classes.Where(name => name.Contains("/77000", StringComparison.Ordinal)));
+        Assert.Contains(CountingObjectStore.Others, classes);
+    }
+
+    [Fact]
     public void A_tariff_prices_requests_and_storage()
     {
         var tariff = new ObjectStoreTariff { Per1000Puts = 5, Per1000Gets = 0.4m, PerGigabyteMonth = 23 };

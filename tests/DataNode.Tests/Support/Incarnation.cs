@@ -67,7 +67,13 @@ internal sealed class Incarnation(ICoordinator coordinator, IObjectStore objects
 
     public ValueTask<ObjectInfo?> HeadAsync(string key, CancellationToken ct) => objects.HeadAsync(key, ct);
 
-    public IAsyncEnumerable<ObjectInfo> ListAsync(string prefix, CancellationToken ct) => objects.ListAsync(prefix, ct);
+    public System.Collections.Concurrent.ConcurrentQueue<string> Listed { get; } = [];
+
+    public IAsyncEnumerable<ObjectInfo> ListAsync(string prefix, CancellationToken ct)
+    {
+        Listed.Enqueue(prefix);
+        return objects.ListAsync(prefix, ct);
+    }
 
     public async ValueTask DeleteAsync(string key, CancellationToken ct) => await RunAsync($"delete {key}", async () =>
     {

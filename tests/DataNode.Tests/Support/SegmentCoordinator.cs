@@ -16,6 +16,7 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
     private readonly System.Collections.Concurrent.ConcurrentDictionary<CancellationToken, long> _registered = [];
     private readonly Core.Concurrency.AsyncGate _gate = new();
     private readonly CompactionCatalog _compactions = new(meta, new TermFence(meta), NullLogger.Instance);
+    private readonly CheckpointCatalog _checkpoints = new(meta, new TermFence(meta));
     private readonly DeleteFileCatalog _deletes = new(meta, new TermFence(meta));
 
     /// <summary>Every commit that changed something, in order.</summary>
@@ -53,6 +54,7 @@ internal sealed class SegmentCoordinator(IMetaStore meta) : FakeCoordinator
             AdvanceCheckpoint c =>
                 await ChangeAsync(CatalogKeys.Checkpoint(c.Channel), e => e is null || Forward(CatalogCodec.Checkpoint(e), c)
                     ? CatalogCodec.Encode(new ChannelCheckpoint(c.Channel, c.Position, c.Tick, c.Term)) : (ReadOnlyMemory<byte>?)null),
+            AdvanceLogCheckpoint c => await DoneAsync(_checkpoints.AdvanceAsync(c, ct)),
             ConfirmTerm => false,
             BeginCompaction c => await DoneAsync(_compactions.BeginAsync(c, ct)),
             CommitCompaction c => await DoneAsync(_compactions.CommitAsync(c, ct)),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using MiniMilvus.Core;
@@ -10,6 +11,7 @@ using MiniMilvus.Core.Query;
 using MiniMilvus.Core.Schema;
 using MiniMilvus.Core.Time;
 using MiniMilvus.DataNode.Flush;
+using MiniMilvus.Storage;
 using MiniMilvus.Storage.Catalog;
 using MiniMilvus.Storage.Meta;
 using MiniMilvus.Storage.Objects;
@@ -34,7 +36,11 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
         View = new CatalogView(_meta, TimeProvider.System);
         Coordinator = new SegmentCoordinator(_meta) { Oracle = FakeCoordinator.OracleOf(TimeProvider.System) };
         _view = View.RunAsync(_stop.Token);
+        _ = SetVersionAsync(ProtocolVersion.Current); // A store in memory completes it at once.
     }
+
+    public Task SetVersionAsync(int version) =>
+        Coordinator.PutAsync(DeploymentMark.MetaKey, Encoding.UTF8.GetBytes($$"""{"id":"test","isPlaced":true,"version":{{version}}}"""));
 
     public TimeProvider Time { get; }
     public FakeLog Log { get; } = new(PChannel);
@@ -55,6 +61,7 @@ internal sealed class World : IAsyncDisposable, IComputePool, ISealRequester, IS
         GarbageInterval = TimeSpan.Zero, // Likewise, a test that runs for over a second would lose its obsolete records.
         CheckpointInterval = TimeSpan.FromMilliseconds(1),
         IdleCheckpointInterval = TimeSpan.FromMilliseconds(2),
+        SmallSegmentRows = 0,
         RetryDelayMin = TimeSpan.FromMilliseconds(1),
         RetryDelayMax = TimeSpan.FromMilliseconds(4),
     };

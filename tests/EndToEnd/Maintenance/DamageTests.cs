@@ -15,6 +15,9 @@ namespace MiniMilvus.EndToEnd;
 /// </summary>
 public sealed class DamageTests
 {
+    /// <summary>Without this, a segment of these sizes would be one object, and have no index.</summary>
+    private static readonly string[] s_separateFiles = ["--dataNode.smallSegmentRows", "0"];
+
     private static readonly string[] s_truncatingSoon =
         ["--streamingnode.truncationInterval", "00:00:01", "--datanode.idleCheckpointInterval", "00:00:01"];
 
@@ -23,7 +26,7 @@ public sealed class DamageTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("hurt");
-        await using (var server = await ServerProcess.StartAsync(folder.Data, "--woodpecker.segmentBytesMax", "60000",
+        await using (var server = await StartAsync(folder.Data, "--woodpecker.segmentBytesMax", "60000",
             "--streamingnode.truncationInterval", "01:00:00", "--streamingnode.segmentRowsMax", "2000"))
         {
             using var client = server.Connect();
@@ -123,7 +126,7 @@ public sealed class DamageTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("mended");
-        await using (var first = await ServerProcess.StartAsync(folder.Data))
+        await using (var first = await StartAsync(folder.Data))
         {
             using var client = first.Connect();
             await ledger.CreateAsync(client);
@@ -136,7 +139,7 @@ public sealed class DamageTests
 
         var damaged = Find(folder, "*.idx");
         Verbs.Flip(damaged, (int)new FileInfo(damaged).Length / 2);
-        await using var second = await Deployment.HostAsync(folder.Data);
+        await using var second = await Deployment.HostAsync(folder.Data, s_separateFiles);
         using var again = second.Connect();
         await Recovery.WaitUntilLoadedAsync(again, "mended", second);
         await ledger.AssertByQueryAsync(again);
@@ -156,7 +159,7 @@ public sealed class DamageTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("scarred");
-        await using (var first = await ServerProcess.StartAsync(folder.Data, "--streamingnode.truncationInterval", "01:00:00"))
+        await using (var first = await StartAsync(folder.Data, "--streamingnode.truncationInterval", "01:00:00"))
         {
             using var client = first.Connect();
             await ledger.CreateAsync(client);
@@ -172,7 +175,7 @@ public sealed class DamageTests
         Verbs.Flip(column, (int)new FileInfo(column).Length / 2);
         Verbs.Flip(Find(folder, "*.del"), 40); // which the segment needs when it is whole again
         await using (var second = await Deployment.StartAsync(
-            Topology.OneProcess, folder.Data, "--streamingnode.truncationInterval", "01:00:00"))
+            Topology.OneProcess, folder.Data, ["--streamingnode.truncationInterval", "01:00:00", .. s_separateFiles]))
         {
             using var client = second.Connect();
             await Recovery.WaitUntilLoadedAsync(client, "scarred", second);
@@ -221,7 +224,7 @@ public sealed class DamageTests
         using var folder = new DataFolder();
         var ledger = new Ledger("scrubbed");
         await using var server = await ServerProcess.HostAsync(
-            folder.Data, "--scrub.interval", "00:00:01", "--streamingnode.truncationInterval", "01:00:00");
+            folder.Data, ["--scrub.interval", "00:00:01", "--streamingnode.truncationInterval", "01:00:00", .. s_separateFiles]);
         using var client = server.Connect();
         await ledger.CreateAsync(client);
         Assert.True(await ledger.InsertAsync(client, 0));
@@ -252,7 +255,7 @@ public sealed class DamageTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("compacted");
-        await using (var first = await ServerProcess.StartAsync(folder.Data,
+        await using (var first = await StartAsync(folder.Data,
             "--scrub.interval", "00:00:01", "--streamingnode.truncationInterval", "01:00:00", "--dataCoord.compaction.mix.triggerInterval",
             "00:00:01", "--dataCoord.compaction.min.segment", "2"))
         {
@@ -272,7 +275,7 @@ public sealed class DamageTests
             await first.KillAsync();
         }
 
-        await using var second = await ServerProcess.StartAsync(folder.Data);
+        await using var second = await StartAsync(folder.Data);
         using var again = second.Connect();
         await ledger.AssertByQueryAsync(again);
         await ledger.AssertBySearchAsync(again, 97);
@@ -283,7 +286,7 @@ public sealed class DamageTests
     {
         using var folder = new DataFolder();
         var ledger = new Ledger("forged");
-        await using (var first = await ServerProcess.StartAsync(folder.Data, "--streamingnode.truncationInterval", "01:00:00"))
+        await using (var first = await StartAsync(folder.Data, "--streamingnode.truncationInterval", "01:00:00"))
         {
             using var client = first.Connect();
             await ledger.CreateAsync(client);
@@ -313,7 +316,7 @@ public sealed class DamageTests
         (code, text) = await Verbs.RunAsync("verify", "--against-log", "false", "--data", folder.Data);
         Assert.True(code == 0 && !text.Contains("compared", StringComparison.Ordinal), $"{code}: {text}");
 
-        await using (var second = await ServerProcess.StartAsync(folder.Data, s_truncatingSoon))
+        await using (var second = await StartAsync(folder.Data, s_truncatingSoon))
         {
             using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(60));
             while (!(await Verbs.RunAsync("verify", "--data", folder.Data)).Output
@@ -415,4 +418,7 @@ public sealed class DamageTests
 
         bool IsCommitted(string pattern) => Files(folder, pattern) is [var first, ..] && IsNamed(folder, first);
     }
+
+    private static Task<ServerProcess> StartAsync(string data, params string[] options) =>
+        ServerProcess.StartAsync(data, [.. options, .. s_separateFiles]);
 }

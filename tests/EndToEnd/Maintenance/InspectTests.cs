@@ -47,7 +47,7 @@ public sealed class InspectTests
 
         // One bit of the first block's payload, and one of an object.
         Verbs.Flip(file, 64 + 64 + 10);
-        var column = Directory.GetFiles(Path.Combine(folder.Data, "objects"), "*.col", SearchOption.AllDirectories)[0];
+        var column = Directory.GetFiles(Path.Combine(folder.Data, "objects"), "manifest-*.json", SearchOption.AllDirectories)[0];
         Verbs.Flip(column, 100);
         before = Verbs.Hashes(folder.Data);
         (code, shown) = await Verbs.RunAsync("inspect", "log", name, "--data", folder.Data, "--segment", "0");

@@ -48,7 +48,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [ConditionalFact<ReleaseBuilds>]
-    public async Task Folder_of_5bf0dced_is_upgraded_and_then_rejects_that_release()
+    public async Task Folder_of_23bdd3ef_is_upgraded_and_then_rejects_that_release()
     {
         await UpgradeAsync();
 
@@ -57,7 +57,7 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
     }
 
     [ConditionalFact<ReleaseAndMinio>]
-    public async Task Bucket_of_5bf0dced_is_upgraded_and_then_needs_no_folder()
+    public async Task Bucket_of_23bdd3ef_is_upgraded_and_then_needs_no_folder()
     {
         await using var minio = await MinioServer.StartAsync();
         _settings =
@@ -67,7 +67,6 @@ public sealed class UpgradeTests(ReleaseBuilds releases) : IDisposable
         ];
         await UpgradeAsync();
 
-        await RunAsync("is now in bucket", "move-metadata", "--to", "bucket");
         Directory.Delete(_folder.Data, recursive: true);
         await using var server = await ServerProcess.HostAsync(_folder.Data, _settings);
         await AssertUnchangedAsync(server);

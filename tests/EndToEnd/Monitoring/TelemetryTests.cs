@@ -16,6 +16,7 @@ public sealed class TelemetryTests
     [
         "--streamingNode.truncationInterval", "00:00:00.1", "--queryNode.reportInterval", "00:00:00.1",
         "--dataCoord.compaction.mix.triggerInterval", "00:00:00.1", "--dataCoord.compaction.min.segment", "2",
+        "--dataNode.smallSegmentRows", "0",
     ];
 
     /// <summary>The query node is another process, which knows of the insert by the log alone.</summary>

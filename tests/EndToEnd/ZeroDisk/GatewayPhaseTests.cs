@@ -101,7 +101,7 @@ public sealed class GatewayPhaseTests
             "--dataCoord.gc.dropTolerance", "00:00:00.2", "--dataNode.garbageInterval", "00:00:00.2",
             "--streamingNode.truncationInterval", "00:00:00.2", "--queryNode.reportInterval", "00:00:00.2",
             "--woodpecker.logstore.retentionPolicy.ttl", "00:00:00.2", "--woodpecker.collectionRetryInterval", "00:00:00.2",
-            "--common.retentionDuration", "00:00:01", "--woodpecker.readerLeaseTime", "00:00:03");
+            "--common.retentionDuration", "00:00:01", "--woodpecker.readerLeaseTime", "00:00:03", "--dataNode.smallSegmentRows", "0");
 
         async Task InsertAsync(MilvusClient to)
         {

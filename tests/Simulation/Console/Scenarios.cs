@@ -24,6 +24,7 @@ internal static class Scenarios
             From(1, "a streaming node took a channel over")),
         ["coordinators"] = new(Failovers, From(1, Happened.DeposedLeaderAsked, Happened.DeposedLeaderWrote)),
         ["bucket"] = new(OnBucket, From(2, Happened.ColdRead, Happened.SegmentPromoted, Happened.SegmentEvicted)),
+        ["tenants"] = new(Tenants, From(1, Happened.ShardClosed, Happened.Compacted)),
         ["imports"] = new(ImportRun.Run, From(6, Happened.ImportBegunAnew, Happened.ImportFailed)),
         ["forks"] = new(seed => ForkRun.Run(seed), From(10, ForkRun.ForkOfFork, ForkRun.OutlivedSource)),
         ["undo"] = new(UndoRun.Run),
@@ -45,6 +46,18 @@ internal static class Scenarios
     {
         var coordinator = new SimOptions().Coordinator with { TimestampWindow = TimeSpan.FromSeconds(15) };
         return Disturb(seed, Roles.Coordinator, new() { Deployment = Deployment.Cluster, Coordinator = coordinator });
+    }
+
+    /// <summary>Shards are flushed and closed within a second, so that reads, writes and faults meet them in every state.</summary>
+    private static SeedReport Tenants(int seed)
+    {
+        var options = SimOptions.Of(seed);
+        options = options with
+        {
+            QueryNode = options.QueryNode with { ShardsKeptOpen = 1, ShardIdleTimeout = TimeSpan.FromMilliseconds(200) },
+            DataNode = options.DataNode with { SealIdle = TimeSpan.FromMilliseconds(400), SmallSegmentRows = 12 },
+        };
+        return SeedRun.Run(seed, new SeedSize { Tenants = 9 }, options: options);
     }
 
     private static SeedReport OnBucket(int seed)

@@ -16,6 +16,9 @@ internal sealed record SeedSize
 
     public int Faults { get; init; } = 14;
 
+    /// <summary>Further collections. Each gets few operations, so that it is often idle and flushed.</summary>
+    public int Tenants { get; init; }
+
     public bool WithFaults { get; init; } = true;
 
     /// <summary>Whether the machine fails and the server is restarted now and then, beside the plan's faults.</summary>
@@ -66,6 +69,7 @@ internal sealed class SeedRun
         _random = new Random(seed * 31 + 7);
         _world = world;
         _collections = [new("c0", 2, world.Violations) { HasText = true }, new("c1", 1, world.Violations), new("c2", 1, world.Violations)];
+        _collections.AddRange(Enumerable.Range(0, size.Tenants).Select(i => new CollectionModel($"tenant{i}", 1, world.Violations)));
         _left = size.Operations / Cost;
     }
 

@@ -40,19 +40,19 @@ internal sealed class LateCommits
 }
 
 /// <summary>
-/// Stands between the roles and the coordinator: compares each checkpoint with the rows that the log has below it (S4), and lets commits
-/// of replaced data nodes arrive late, of which none may have an effect (S9). Every grant passes the leadership checker.
+/// Stands between the roles and the coordinator: compares each checkpoint with the rows that the log has below it (S4, S16), and lets
+/// commits of replaced data nodes arrive late, of which none may have an effect (S9). Every grant passes the leadership checker.
 /// </summary>
 internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, SimWorld world) : ICoordinator
 {
     public async ValueTask CommitAsync(SegmentCommit commit, CancellationToken ct)
     {
-        if (commit is AdvanceCheckpoint advance && world.Ledgers.Any(ledger => ledger.Count > 0))
+        await inner.CommitAsync(commit, ct);
+        if (commit is AdvanceCheckpoint or AdvanceLogCheckpoint && world.Ledgers.Any(ledger => ledger.Count > 0))
         {
-            await CheckRowsBelowAsync(advance, ct);
+            await CheckRowsBelowAsync(commit.Channel.PChannel, ct);
         }
 
-        await inner.CommitAsync(commit, ct);
         // an index of a segment that is gone is passed over before terms are looked at, and the others carry no data node's term
         if (commit is not (CommitIndex or ReportDamage or ReportDamagedDeletes or DiscardIndex or RegisterGrowing or ReportReplica)
             && world.LateCommits.Pass(commit, world.Random) is { } old)
@@ -61,24 +61,27 @@ internal sealed class CommitWatch(ICoordinator inner, CatalogView catalog, SimWo
         }
     }
 
-    private async ValueTask CheckRowsBelowAsync(AdvanceCheckpoint advance, CancellationToken ct)
+    private async ValueTask CheckRowsBelowAsync(PChannel log, CancellationToken ct)
     {
         var snapshot = await catalog.RefreshAsync(ct);
-        if (snapshot.FindCollection(advance.Channel) is not { State: DdlState.Created } collection)
+        foreach (var (segment, first) in world.Ledgers.SelectMany(l => l.FirstRows).Where(f => f.Value.Channel?.PChannel == log))
         {
-            return;
-        }
+            if (snapshot.FindCollection(first.Channel!.Value) is not { State: DdlState.Created } collection
+                || snapshot.CheckpointOf(first.Channel.Value) is not { } checkpoint || first.Position >= checkpoint.Position)
+            {
+                continue;
+            }
 
-        foreach (var (segment, first) in world.Ledgers.SelectMany(l => l.FirstRows)
-            .Where(f => f.Value.Channel == advance.Channel && f.Value.Position < advance.Position))
-        {
             Happened.Shared.Add("rows below a checkpoint were compared with the catalog");
             if (snapshot.FindSegment(collection.Id, segment) is { State: SegmentState.Growing } growing
                 && collection.Partitions.Any(p => p.Id == growing.Partition && p.State == DdlState.Created))
             {
-                world.Violations.Add("S4 a checkpoint is never past the start of a buffer",
-                    $"{advance.Channel}: a checkpoint at {advance.Position} passes segment {segment}, "
-                        + $"which is growing and has a row at {first.Position}");
+                world.Violations.Add(
+                    checkpoint.FollowsLog
+                        ? "S16 a shard with unflushed data is held before its log's checkpoint passes it"
+                        : "S4 a checkpoint is never past the start of a buffer",
+                    $"{first.Channel}: a checkpoint at {checkpoint.Position} passes segment {segment}, "
+                    + $"which is growing and has a row at {first.Position}");
             }
         }
     }

@@ -26,6 +26,7 @@ internal sealed class Happened : IDisposable
     public const string ColdRead = "a read included a cold segment";
     public const string SegmentPromoted = "a cold segment became resident";
     public const string SegmentEvicted = "a resident segment was evicted";
+    public const string ShardClosed = "an idle shard was closed";
     public const string ReadAtCut = "a Strong read did not wait for a pending write";
     public const string FilteredRead = "a filtered read was answered";
 
@@ -60,6 +61,7 @@ internal sealed class Happened : IDisposable
         ["minimilvus_woodpecker_refused_appends"] = "an append was refused for want of room",
         ["minimilvus_querynode_cold_reads"] = ColdRead,
         ["minimilvus_querynode_evicted_segments"] = SegmentEvicted,
+        ["minimilvus_querynode_closed_shards"] = ShardClosed,
         ["woodpecker_reader_demotions"] = "a reader fell behind the tail of its writer and went to the segments",
         ["woodpecker_compaction_segments"] = "a log segment was sealed",
         ["woodpecker_compaction_swept_segments"] = "a sealed log segment's small blocks were deleted",

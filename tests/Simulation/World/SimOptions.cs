@@ -77,7 +77,7 @@ internal sealed record SimOptions
     {
         // A beam as broad as a segment is exact, and what is wrong with a graph shows.
         GraphStepRows = 16, EfDefault = 128, SearchPath = SearchPath.Walk, GrowingBytesMax = 16 * 1024,
-            ReportInterval = TimeSpan.FromSeconds(1), GraphSaveRowsMin = 8, IdleShardsMin = 2,
+            ReportInterval = TimeSpan.FromSeconds(1), GraphSaveRowsMin = 8, 
     };
 
     public DataNodeOptions DataNode { get; init; } = new()
@@ -87,6 +87,7 @@ internal sealed record SimOptions
         CheckpointInterval = TimeSpan.FromMilliseconds(500), IdleCheckpointInterval = TimeSpan.FromSeconds(2),
         RetryDelayMax = TimeSpan.FromSeconds(2),
         GarbageInterval = TimeSpan.FromSeconds(4),
+        SmallSegmentRows = 0,
     };
 
     public ProxyOptions Proxy { get; init; } = new()
@@ -164,7 +165,7 @@ internal sealed record SimOptions
             {
                 SegmentIdleTimeout = TimeSpan.FromMilliseconds(Pick(0, 300, 600)), SealedBytesMax = Pick(96, 96, 1024) * 1024,
             },
-            DataNode = usual.DataNode with { WritesSmallColdIndexes = Pick(true, true, false) },
+            DataNode = usual.DataNode with { WritesSmallColdIndexes = Pick(true, true, false), SmallSegmentRows = Pick(0, 12) },
         };
 
         T Pick<T>(params T[] choices) => choices[random.Next(choices.Length)];

@@ -99,6 +99,27 @@ public sealed class FileViewTests : IDisposable
         Assert.Empty(Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories));
     }
 
+    [ConditionalFact<Linux>]
+    public async Task Mapped_object_holds_no_descriptor()
+    {
+        using var view = await (await OpenAsync()).ViewAsync("a", default);
+
+        Assert.True(view.IsMapped);
+        Assert.DoesNotContain(Directory.GetFiles("/proc/self/fd"), IsObject);
+        Assert.True(view.Bytes.Span.SequenceEqual(s_content));
+
+        bool IsObject(string descriptor) => new FileInfo(descriptor).LinkTarget == Path.Combine(_folder.Path, "objects", "a");
+    }
+
+    [Fact]
+    public async Task Mapping_beyond_the_limit_of_the_process_is_an_error_that_names_the_setting()
+    {
+        using var view = await (await OpenAsync()).ViewAsync("a", default);
+        using var file = File.OpenHandle(Path.Combine(_folder.Path, "objects", "a"), share: FileShare.ReadWrite | FileShare.Delete);
+
+        Assert.Contains("vm.max_map_count", Assert.Throws<IOException>(() => new MappedPages(file, 1, countMax: 1)).Message);
+    }
+
     private static unsafe bool Same(MemoryHandle pin) =>
         new ReadOnlySpan<byte>(pin.Pointer, s_content.Length - 64).SequenceEqual(s_content.AsSpan(64));
 

@@ -114,6 +114,47 @@ public sealed class GoldenTests
     }
 
     [Fact]
+    public async Task Small_segment_of_version_3_opens_and_any_damage_to_it_is_detected()
+    {
+        var (store, origin) = (new MemoryObjectStore(), new SegmentOrigin(
+            new SegmentId(7), new CollectionId(100), new PartitionId(2), new VChannel("by-dev-0_100v0"), 3, new Term(5), 1,
+            default, default));
+        var (_, path) = await SegmentWriter.WriteAsync(store, origin with { MayBeSmall = true }, Sample.Rows(), new long[3], default);
+        var golden = await GoldenAsync("manifest-3.bin", (await store.GetAsync(path, default)).ToArray());
+
+        Assert.Equal(Sample.Columns().Select(Sample.Bytes), await ReadAsync(golden));
+        await Assert.ThrowsAsync<MiniMilvusException>(() => ReadAsync(golden[..^1]));
+        for (var at = 0; at < golden.Length; at += 7)
+        {
+            await Assert.ThrowsAsync<MiniMilvusException>(
+                () => ReadAsync([.. golden[..at], (byte)(golden[at] ^ 4), .. golden[(at + 1)..]]));
+        }
+
+        async Task<IEnumerable<string>> ReadAsync(byte[] content)
+        {
+            var alone = new MemoryObjectStore();
+            await alone.PutAsync(path, new ReadOnlySequence<byte>(content), PutCondition.Always, default);
+            var reader = await SegmentReader.OpenAsync(alone, path, default);
+            await reader.ReadTicksAsync(default);
+            return (await reader.ReadRowsAsync(default)).Columns.Select(Sample.Bytes);
+        }
+    }
+
+    [Fact]
+    public async Task Segment_of_few_but_large_rows_has_a_file_for_each_column()
+    {
+        var (store, key) = (new MemoryObjectStore(), new FieldId(100));
+        var origin = new SegmentOrigin(default, default, default, new VChannel("by-dev-0_100v0"), 1, default, 1, default, default);
+        var rows = new RowBatch(
+            key, [new ScalarColumn<long>(key, DataType.Int64, new long[9]), new FloatVectorColumn(new(101), 30_000, new float[270_000])]);
+
+        var (manifest, path) = await SegmentWriter.WriteAsync(store, origin with { MayBeSmall = true }, rows, new long[9], default);
+
+        Assert.Equal((2, 4), (manifest.FormatVersion, await store.ListAsync("segments/", default).CountAsync()));
+        Assert.Equal(9, (await (await SegmentReader.OpenAsync(store, path, default)).ReadRowsAsync(default)).Count);
+    }
+
+    [Fact]
     public void Manifest_with_Windows_line_endings_opens()
     {
         var text = Encoding.UTF8.GetString(Sample.Backup().Encode());

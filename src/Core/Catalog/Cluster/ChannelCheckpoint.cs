@@ -18,5 +18,11 @@ public sealed record ChannelCheckpoint(VChannel Channel, LogPosition Position, T
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Timestamp ErasedUntil { get; init; }
 
+    /// <summary>
+    /// Whether the position and tick are those of the <see cref="LogCheckpoint"/>. Such a record is stored only for its other fields.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool FollowsLog { get; init; }
+
     public string? FailureOf(string job) => Failures?.GetValueOrDefault(job);
 }

@@ -21,6 +21,9 @@ public static class ProtocolVersion
     /// <summary>Adds progress marks, the bucket lease, link reports and exclusions, and version 3 of the quantized graph.</summary>
     public const int Fourth = 4;
 
+    /// <summary>Adds the checkpoints of logs, and small segments that are one object and have no index.</summary>
+    public const int Fifth = 5;
+
     /// <summary>The version of this release.</summary>
-    public const int Current = Fourth;
+    public const int Current = Fifth;
 }

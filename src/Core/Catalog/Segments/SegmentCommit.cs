@@ -15,6 +15,7 @@ namespace MiniMilvus.Core.Catalog;
 [JsonDerivedType(typeof(ReportDamage), "reportDamage")]
 [JsonDerivedType(typeof(ReportDamagedDeletes), "reportDamagedDeletes")]
 [JsonDerivedType(typeof(AdvanceCheckpoint), "advanceCheckpoint")]
+[JsonDerivedType(typeof(AdvanceLogCheckpoint), "advanceLogCheckpoint")]
 [JsonDerivedType(typeof(BeginCompaction), "beginCompaction")]
 [JsonDerivedType(typeof(CommitCompaction), "commitCompaction")]
 [JsonDerivedType(typeof(EndCompactionPlan), "endCompactionPlan")]
@@ -70,6 +71,13 @@ public sealed record ConfirmTerm(VChannel Channel, Term Term) : SegmentCommit(Ch
 
 public sealed record AdvanceCheckpoint(
     VChannel Channel, Term Term, LogPosition Position, Time.Timestamp Tick) : SegmentCommit(Channel, Term);
+
+/// <summary>By the DataNode: advances the <see cref="LogCheckpoint"/> of the pchannel of <paramref name="Channel"/> (S16).</summary>
+/// <param name="Held">New checkpoints of the shards that have unflushed data.</param>
+/// <param name="Released">The shards that had messages, and have no unflushed data below the position. They follow the log again.</param>
+public sealed record AdvanceLogCheckpoint(
+    VChannel Channel, Term Term, long Sequence, LogPosition Position, Time.Timestamp Tick, ImmutableArray<AdvanceCheckpoint> Held,
+    ImmutableArray<VChannel> Released) : SegmentCommit(Channel, Term);
 
 /// <summary>
 /// By the DataNode, before the first file of a compaction's output is put: the intent, a record in state Compacting whose id no other

@@ -40,6 +40,10 @@ public sealed record SegmentRecord
     public KeyRange? Keys { get; init; }
     public int SchemaVersion { get; init; } = 1;
     public ImmutableArray<SegmentIndexRecord> Indexes { get; init => field = value.IsDefault ? [] : value; } = [];
+    /// <summary>Whether the segment is stored as one object and gets no index files, because scanning it costs less.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSmall { get; init; }
+
     /// <summary>The input segments, if this segment is the output of a compaction.</summary>
     public ImmutableArray<SegmentId> CompactedFrom { get; init => field = value.IsDefault ? [] : value; } = [];
     /// <summary>The output segment that replaced this one, if this segment is Compacted.</summary>

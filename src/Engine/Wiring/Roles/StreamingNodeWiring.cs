@@ -1,4 +1,5 @@
 using MiniMilvus.Core.Errors;
+using MiniMilvus.Host;
 using MiniMilvus.StreamingNode;
 
 namespace MiniMilvus.Engine.Wiring;
@@ -23,6 +24,7 @@ internal static class StreamingNodeWiring
             logger: process.Logs.CreateLogger<StreamingNodeRole>())
         {
             Objects = node.Data.Objects,
+            KeepsLastMessage = node.Options.StorageType == StorageType.Remote && !node.Options.Woodpecker.IsReplicated,
         };
         node.Owners.Local = process.Hooks.Owner(role.Handler);
         process.Runner.Start("streaming node", role.RunAsync);

@@ -4,22 +4,35 @@ using Microsoft.Win32.SafeHandles;
 
 namespace MiniMilvus.Storage.Disk;
 
-/// <summary>A memory-mapped file. The file may be closed or deleted while it is mapped, but must not shrink.</summary>
+/// <summary>A memory-mapped file. It holds no descriptor. The file may be deleted while it is mapped, but must not shrink.</summary>
 internal sealed unsafe class MappedPages : MemoryManager<byte>
 {
-    private readonly MemoryMappedFile _file;
+    /// <summary>The limit is the kernel's and applies to the process, so this count does too.</summary>
+    private static int s_count;
+
     private readonly MemoryMappedViewAccessor _view;
     private readonly byte* _start;
     private readonly int _length;
     private volatile bool _isDisposed;
 
-    public MappedPages(SafeFileHandle file, int length)
+    /// <param name="countMax">Replaces <see cref="CountMax"/>.</param>
+    public MappedPages(SafeFileHandle file, int length, int? countMax = null)
     {
-        _file = MemoryMappedFile.CreateFromFile(file, null, 0, MemoryMappedFileAccess.Read, HandleInheritability.None, leaveOpen: true);
-        _view = _file.CreateViewAccessor(0, length, MemoryMappedFileAccess.Read);
+        if (Volatile.Read(ref s_count) >= (countMax ?? CountMax))
+        {
+            throw new IOException($"this process maps {s_count} files, which is its limit; raise vm.max_map_count, or release collections");
+        }
+
+        using var mapping = MemoryMappedFile.CreateFromFile(
+            file, null, 0, MemoryMappedFileAccess.Read, HandleInheritability.None, leaveOpen: true);
+        _view = mapping.CreateViewAccessor(0, length, MemoryMappedFileAccess.Read);
+        Interlocked.Increment(ref s_count);
         _start = (byte*)_view.SafeMemoryMappedViewHandle.DangerousGetHandle() + _view.PointerOffset;
         _length = length;
     }
+
+    /// <summary>Three quarters of what Linux allows. The runtime needs the rest, and aborts if it cannot map memory.</summary>
+    private static int CountMax { get; } = KernelLimit() / 4 * 3;
 
     public override Span<byte> GetSpan()
     {
@@ -40,11 +53,24 @@ internal sealed unsafe class MappedPages : MemoryManager<byte>
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing)
+        if (disposing && !Interlocked.Exchange(ref _isDisposed, true))
         {
-            _isDisposed = true;
             _view.Dispose();
-            _file.Dispose();
+            Interlocked.Decrement(ref s_count);
+        }
+    }
+
+    private static int KernelLimit()
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() && int.TryParse(File.ReadAllText("/proc/sys/vm/max_map_count"), out var limit)
+                ? limit
+                : int.MaxValue;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 65_530; // The kernel's default.
         }
     }
 }

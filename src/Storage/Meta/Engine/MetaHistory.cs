@@ -13,7 +13,7 @@ internal sealed class MetaHistory(int revisionsMax)
 {
     private const int BatchesPerPull = 256;
     private readonly Lock _lock = new();
-    private readonly Queue<MetaWatchBatch> _batches = new();
+    private readonly Dictionary<long, MetaWatchBatch> _batches = [];
     private readonly LevelWaiters _published = new(0);
     private long _first = 1;
 
@@ -34,11 +34,10 @@ internal sealed class MetaHistory(int revisionsMax)
                 throw MiniMilvusException.Internal($"metadata: published revision {revision}, expected {_first + _batches.Count}");
             }
 
-            _batches.Enqueue(new MetaWatchBatch(revision, events));
+            _batches.Add(revision, new MetaWatchBatch(revision, events));
             if (_batches.Count > revisionsMax)
             {
-                _batches.Dequeue();
-                _first++;
+                _batches.Remove(_first++);
             }
         }
 
@@ -96,8 +95,9 @@ internal sealed class MetaHistory(int revisionsMax)
                 return (found, published);
             }
 
-            foreach (var batch in _batches.Skip((int)(next - _first)))
+            for (var revision = next; revision <= published; revision++)
             {
+                var batch = _batches[revision];
                 var events = prefix.Length == 0
                     ? batch.Events
                     : batch.Events.RemoveAll(e => !e.Entry.Key.StartsWith(prefix, StringComparison.Ordinal));

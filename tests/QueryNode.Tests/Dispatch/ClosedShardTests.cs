@@ -1,0 +1,107 @@
+using MiniMilvus.Core;
+using MiniMilvus.Core.Catalog;
+using MiniMilvus.Core.Time;
+using MiniMilvus.Storage.Catalog;
+
+namespace MiniMilvus.QueryNode.Tests.Dispatch;
+
+public sealed class ClosedShardTests
+{
+    private const int CaughtUp = 6001, Stopped = 6009;
+    private static readonly QueryNodeOptions s_many = new() { ShardsKeptOpen = 1 };
+
+    [Fact]
+    public async Task Flushed_shards_stay_closed_until_they_are_read_but_count_as_loaded()
+    {
+        await using var world = await FlushedAsync(s_many);
+
+        var status = await world.Node.GetLoadStatusAsync(World.Collection, default);
+        Assert.Equal([(1L, 0L), (1L, 0L)], status.Segments.Select(s => (s.Rows, s.Bytes)));
+        Assert.True(world.Node.IsSettled(World.Collection));
+        Assert.Equal((0, 0), (world.Log.Readers, world.Files.Opened));
+
+        Assert.Equal([0, 1], (await world.KeysAsync(20)).Order());
+    }
+
+    [Fact]
+    public async Task Idle_shard_closes_unless_it_has_unflushed_rows_and_opens_for_its_next_write()
+    {
+        await using var world = await FlushedAsync(s_many);
+        await world.KeysAsync(20);
+        world.Insert(21, [2], shard: 0, segment: 3);
+        Assert.Equal(3, (await world.KeysAsync(21)).Count);
+
+        await world.Time.DueWithinAsync(TimeSpan.FromSeconds(6));
+        world.Time.Advance(s_many.ShardIdleTimeout);
+        await world.Journal.WaitAsync(Stopped);
+        Assert.Equal(
+            [$"{world.Channels[1]}: shard released"], world.Journal.Lines.Where(l => l.EndsWith("released", StringComparison.Ordinal)));
+
+        await world.Log.ReadsAsync(1);
+        var reads = world.Log.Readers;
+        world.Delete(22, [1], shard: 1);
+        await world.Journal.WaitAsync(CaughtUp, 3);
+        Assert.Equal([0, 2], (await world.KeysAsync(22)).Order());
+        Assert.Equal(reads, world.Log.Readers);
+    }
+
+    [Fact]
+    public async Task Node_with_few_shards_opens_them_at_its_start_and_keeps_them_open()
+    {
+        await using var world = await FlushedAsync(new QueryNodeOptions());
+        await world.Journal.WaitAsync(CaughtUp, 2);
+
+        world.Time.Advance(TimeSpan.FromDays(1));
+        await world.PutAsync(world.Record);
+
+        Assert.Equal([0, 1], (await world.KeysAsync(20)).Order());
+        Assert.Equal(0, world.Journal.Count(Stopped));
+    }
+
+    /// <summary>S3, S16.</summary>
+    [Fact]
+    public async Task Open_shard_that_follows_the_log_does_not_hold_it_back()
+    {
+        await using var world = await FlushedAsync(new QueryNodeOptions());
+        await world.Journal.WaitAsync(CaughtUp, 2);
+        world.Log.Append(new VChannel("p_6v0"), world.Base + 30, new Core.Messages.ManualFlushBody(new CollectionId(6), []));
+        await world.KeysAsync(30);
+        await CheckpointLogAsync(world, 30);
+
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        while (world.Coordinator.Reports[^1].Position != world.Log.End)
+        {
+            world.Time.Advance(world.Options.ReportInterval);
+            await Task.Delay(1, limit.Token);
+        }
+
+        Assert.Equal(world.Log.End, world.Catalog.Current.CheckpointOf(world.Channels[0])!.Position);
+    }
+
+    private static async Task<World> FlushedAsync(QueryNodeOptions options)
+    {
+        var world = await World.StartAsync(shards: 2, options, run: false, loadWait: TimeSpan.FromSeconds(30));
+        for (var shard = 0; shard < 2; shard++)
+        {
+            world.Insert(10 + (ulong)shard, [shard], shard, segment: 1 + shard);
+            await world.FlushAsync(1 + shard, shard);
+        }
+
+        await CheckpointLogAsync(world, 11);
+        world.Tick(20);
+        world.Run();
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        while ((await world.Node.GetLoadStatusAsync(World.Collection, default)).ProgressPercent < 100)
+        {
+            await Task.Delay(1, limit.Token);
+        }
+
+        return world;
+    }
+
+    private static Task CheckpointLogAsync(World world, ulong tick)
+    {
+        var checkpoint = new LogCheckpoint(world.Channels[0].PChannel, world.Log.End, new Timestamp(world.Base + tick), new Term(1), 1);
+        return world.PutAsync(CatalogKeys.LogCheckpoint(checkpoint.Channel), CatalogCodec.Encode(checkpoint));
+    }
+}
