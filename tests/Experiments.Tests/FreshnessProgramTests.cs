@@ -19,12 +19,13 @@ public sealed class FreshnessProgramTests : IDisposable
     [Fact]
     public async Task Every_experiment_yields_its_figures_and_the_summary_keeps_its_format()
     {
-        var (code, errors) = await RunAsync("--quick", "--repeats", "1", "--backends", "bucket", "--probes", "3", "--rates", "1000");
+        var (code, errors) = await RunAsync(
+            "--quick", "--repeats", "1", "--backends", "bucket", "--probes", "3", "--rates", "1000", "--collections", "4");
         Assert.True(code == 0, errors);
         Assert.Equal(
             [
                 "flush-interval.svg", "freshness.csv", "freshness.svg", "ingest.svg", "levels.svg", "report.html", "run.json",
-                "samples.csv", "saturation.svg", "stale-reads.svg", "stations.svg", "timeticks.svg",
+                "samples.csv", "saturation.svg", "stale-reads.svg", "stations.svg", "tenants.svg", "timeticks.svg",
             ],
             Directory.GetFileSystemEntries(Folder).Select(Path.GetFileName).Order(StringComparer.Ordinal));
         Assert.All(Directory.GetFiles(Folder, "*.svg"), file => Assert.Contains("simulated", File.ReadAllText(file)));
@@ -40,6 +41,16 @@ public sealed class FreshnessProgramTests : IDisposable
         var samples = (await File.ReadAllLinesAsync(Path.Combine(Folder, "samples.csv"))).Select(line => line.Split(',')).ToList();
         var idle = samples.Where(s => s[6] == "entry_bytes_per_hour").ToDictionary(s => s[4], s => double.Parse(s[7]));
         Assert.True(idle["signalled on demand"] == 0 && idle["stored every 200 ms"] > 0);
+        var bills = samples.Where(s => s[0] == "tenants" && s[6] == "cost_per_month" && double.Parse(s[7]) > 0);
+        Assert.Equal(["1 log", "4 logs"], bills.Select(s => s[4]).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Busy_tenant_is_flushed_by_age_and_a_rare_one_after_each_write()
+    {
+        Assert.Equal([6 / 11.0, 3 / 11.0, 2 / 11.0], Tenants.ZipfShares(3), (a, b) => Math.Abs(a - b) < 1e-9);
+        Assert.Equal(3600.1, 1 / Tenants.FlushesPerSecond(10, idle: 600, ageMax: 3600), tolerance: 0.01);
+        Assert.Equal(1_000_600, 1 / Tenants.FlushesPerSecond(1e-6, idle: 600, ageMax: 3600), tolerance: 1.0);
     }
 
     [Fact]

@@ -28,6 +28,9 @@ internal sealed record RunSettings
     /// <summary>The median latency of a request to the simulated bucket.</summary>
     public double BucketLatencyMs { get; init; } = 30;
 
+    /// <summary>Whether servers start without a flush budget, which a short run under sustained load would never spend.</summary>
+    public bool IsFlushBudgetSpent { get; init; }
+
     /// <summary>Server settings for every setup.</summary>
     public IReadOnlyDictionary<string, string> Set { get; init; } = new Dictionary<string, string>();
 

@@ -28,6 +28,9 @@ internal sealed class SampleProgram(
     /// <summary>Checks the program's own options; throws if one is invalid.</summary>
     public Action<RunSettings> Validate { get; init; } = _ => { };
 
+    /// <inheritdoc cref="RunSettings.IsFlushBudgetSpent"/>
+    public bool IsFlushBudgetSpent { get; init; }
+
     /// <summary>The program's own subcommands.</summary>
     public List<Command> Commands { get; init; } = [];
 
@@ -85,6 +88,7 @@ internal sealed class SampleProgram(
     private async Task<int> MeasureAsync(RunSettings run, string output, CancellationToken ct)
     {
         Validate(run);
+        run = run with { IsFlushBudgetSpent = IsFlushBudgetSpent };
         var log = new RunLog();
         if (run.Address is not null)
         {

@@ -48,11 +48,6 @@ internal sealed class OwnCluster : Server
             ["HttpPort"] = $"{port + ClusterLayout.PortCount}",
             ["Woodpecker:Storage:Type"] = backend == Backends.Quorum ? "Quorum" : "Default",
         };
-        if (!cutsLinks)
-        {
-            OwnServer.DisableFlushBudget(all);
-        }
-
         var s3 = backend != Backends.Quorum ? run.S3 ?? "" : cutsLinks && CanStartMinio ? "" : null;
         if (s3 is { Length: > 0 })
         {

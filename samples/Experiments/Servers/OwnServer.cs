@@ -45,7 +45,11 @@ internal sealed class OwnServer : Server
             ["Woodpecker:Storage:Type"] = backend == Backends.Quorum ? "Quorum" : "Default",
         };
         all.TryAdd("LogLevel", "Error");
-        DisableFlushBudget(all);
+        if (run.IsFlushBudgetSpent)
+        {
+            all.TryAdd("Woodpecker:FlushBudget", "0");
+        }
+
         if (backend == Backends.S3Bucket)
         {
             UseBucket(all, run.S3!, name);
@@ -154,9 +158,6 @@ internal sealed class OwnServer : Server
             await DeleteObjectsAsync(Options);
         }
     }
-
-    /// <summary>The experiments model sustained load, but would end long before they had spent the log's flush budget.</summary>
-    public static void DisableFlushBudget(Dictionary<string, string> settings) => settings.TryAdd("Woodpecker:FlushBudget", "0");
 
     /// <summary>Adds the settings for a root path of its own in a real bucket.</summary>
     public static void UseBucket(Dictionary<string, string> settings, string endpoint, string name)
