@@ -3,6 +3,7 @@ using Microsoft.Extensions.VectorData;
 using MiniMilvus.Client;
 using MiniMilvus.VectorData.Filters;
 using MiniMilvus.VectorData.Mapping;
+using MiniMilvus.VectorData.Operations;
 
 namespace MiniMilvus.VectorData;
 
@@ -108,8 +109,9 @@ public partial class MilvusCollection<TKey, TRecord>
         var (encoded, model) = (field.Encode(vector), VectorField.ModelIdOf(vector));
         if (vector != value || model is not null) // The origin of a plain vector is unknown.
         {
+            var probe = vector != value && _options.ProbeEmbeddingModel ? await EmbeddingProbe.OfAsync(field, ct) : null;
             await _remote.RunAsync(
-                operation, _ => _models.CheckSearchAsync(operation, new(field, model), _options.ConsistencyLevel, ct), ct);
+                operation, _ => _models.CheckSearchAsync(operation, new(field, model, probe), _options.ConsistencyLevel, ct), ct);
         }
 
         return encoded;

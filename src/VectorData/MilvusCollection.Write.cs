@@ -29,6 +29,14 @@ public partial class MilvusCollection<TKey, TRecord>
         // Before the embeddings are generated, which may cost money.
         await _remote.RunAsync("Upsert", _ => _setup.CheckSchemaOnceAsync(cancellationToken), cancellationToken);
         await batch.GenerateEmbeddingsAsync(cancellationToken);
+        foreach (var field in _mapper.Vectors.Where(_ => _options.ProbeEmbeddingModel))
+        {
+            if (await EmbeddingProbe.OfAsync(field, cancellationToken) is { } probe)
+            {
+                batch.Models.Add(new(field, Probe: probe));
+            }
+        }
+
         await _remote.RunAsync("Upsert", _ => _models.CheckWriteAsync("Upsert", batch.Models, cancellationToken), cancellationToken);
         foreach (var columns in batch.Requests())
         {

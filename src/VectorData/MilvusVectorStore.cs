@@ -62,5 +62,6 @@ public sealed class MilvusVectorStore(MilvusClient client, MilvusVectorStoreOpti
         EmbeddingGenerator = _options.EmbeddingGenerator,
         ConsistencyLevel = _options.ConsistencyLevel,
         AnalyzerParams = _options.AnalyzerParams,
+        ProbeEmbeddingModel = _options.ProbeEmbeddingModel,
     };
 }

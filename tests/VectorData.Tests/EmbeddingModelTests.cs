@@ -79,6 +79,32 @@ public sealed class EmbeddingModelTests(Database db)
         static Dictionary<string, object?> Row(long id, string model) => new() { ["Id"] = id, ["Text"] = "a", ["an image"] = Image(model) };
     }
 
+    [Fact]
+    public async Task Probe_recognizes_another_model_of_the_same_name_and_is_computed_only_on_request()
+    {
+        var (first, other) = (Probing("oe"), Probing("qo"));
+        await first.EnsureCollectionExistsAsync();
+        await first.UpsertAsync(new Passage { Text = "one" });
+        Assert.Single(await Probing("oe").SearchAsync("one", 9).ToListAsync());
+
+        await Assert.ThrowsAsync<VectorStoreException>(() => other.SearchAsync("one", 1).ToListAsync().AsTask());
+        await Assert.ThrowsAsync<VectorStoreException>(() => other.HybridSearchAsync("one", ["one"], 1).ToListAsync().AsTask());
+        var error = await Assert.ThrowsAsync<VectorStoreException>(() => other.UpsertAsync(new Passage { Text = "two" }));
+
+        using var counter = new LetterCounter("qo", "same");
+        using var plain = new MilvusCollection<Guid, Passage>(db.Client, _name, new() { EmbeddingGenerator = counter });
+        await plain.UpsertAsync(new Passage { Text = "two" });
+        Assert.Equal(2, await plain.SearchAsync("one", 9).CountAsync());
+        Assert.Equal([1, 1], counter.BatchSizes);
+
+        await db.Client.GetCollection(_name).AlterAsync(new Dictionary<string, string> { [error.Message.Split('\'')[^2]] = "" });
+        await other.UpsertAsync(new Passage { Text = "four" });
+        await Assert.ThrowsAsync<VectorStoreException>(() => first.UpsertAsync(new Passage { Text = "one" }));
+
+        MilvusCollection<Guid, Passage> Probing(string letters) =>
+            new(db.Client, _name, new() { EmbeddingGenerator = new LetterCounter(letters, "same"), ProbeEmbeddingModel = true });
+    }
+
     private static Task<VectorStoreException> RejectedAsync(IAsyncEnumerable<object> hits) => RejectedAsync(hits.ToListAsync().AsTask());
 
     private static async Task<VectorStoreException> RejectedAsync(Task call)

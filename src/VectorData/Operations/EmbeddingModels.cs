@@ -6,7 +6,8 @@ using MiniMilvus.VectorData.Mapping;
 namespace MiniMilvus.VectorData.Operations;
 
 /// <summary>A field and the model id in its embedding. That can differ from the generator's, which may be a deployment name.</summary>
-internal readonly record struct ModelUse(VectorField Field, string? Reported = null);
+/// <remarks>It has a probe only with <see cref="MilvusCollectionOptions.ProbeEmbeddingModel"/>.</remarks>
+internal readonly record struct ModelUse(VectorField Field, string? Reported = null, EmbeddingProbe? Probe = null);
 
 /// <summary>
 /// Stores the embedding model of each vector field in the collection's properties, and rejects any other: a search across two models
@@ -29,8 +30,9 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     public Dictionary<string, string> Check(string operation, IEnumerable<ModelUse> uses, IReadOnlyDictionary<string, string> stored)
     {
         Dictionary<string, string> missing = [];
-        foreach (var (field, reported) in uses)
+        foreach (var (field, reported, probe) in uses)
         {
+            RequireProbe(field, $"minimilvus.embedding_probe.{field.Name}", probe);
             var key = $"minimilvus.embedding_model.{field.Name}";
             if (field.ModelId is { } configured)
             {
@@ -44,6 +46,26 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
         }
 
         return missing;
+
+        void RequireProbe(VectorField field, string key, EmbeddingProbe? found)
+        {
+            if (found is null)
+            {
+                return;
+            }
+
+            if (stored.GetValueOrDefault(key) is not { Length: > 0 } expected)
+            {
+                missing[key] = found.Encode();
+            }
+            else if (!found.Matches(expected))
+            {
+                throw StoreErrors.Create(operation, name,
+                    $"vector property '{field.Property.ModelName}': the embedding generator computes other vectors than the model that "
+                    + "filled the collection. Use that model, or embed the records again into a new collection. To accept the new model, "
+                    + $"set the collection property '{key}' to an empty string.");
+            }
+        }
 
         void Require(VectorField field, string key, string? found)
         {
@@ -90,7 +112,7 @@ internal sealed class EmbeddingModels(MilvusCollection collection, string name, 
     /// <summary>Only a Strong search needs the coordinator. While it is unreachable, the others use the properties last read.</summary>
     public async Task CheckSearchAsync(string operation, ModelUse use, ConsistencyLevel level, CancellationToken ct)
     {
-        if ((use.Field.ModelId ?? use.Reported) is null)
+        if ((use.Field.ModelId ?? use.Reported) is null && use.Probe is null)
         {
             return;
         }
